@@ -276,6 +276,10 @@ class Raft:
             raise TooMuchUncommitted(f"{waiting} bytes wait to be committed")
         return append(state, NORMAL, data, announce=announce)
 
+    def announce_at_once(self, index: int) -> None:
+        """Announce this entry's commit without the usual delay, unless another entry follows it."""
+        self._state.urgent_index = index
+
     def propose_change(self, now: int, change: MembershipChange) -> int:
         """Append a membership change and return its index. It takes effect when handed out.
 

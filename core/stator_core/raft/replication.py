@@ -254,7 +254,9 @@ def advance_commit(state: ReplicaState) -> None:
 
 
 def _plan_commit_notice(state: ReplicaState) -> None:
-    if state.commit_notice_at is None:
+    if state.urgent_index == state.log.last_index:
+        state.commit_notice_at, state.append_due = state.now, True  # The next Ready sends it.
+    elif state.commit_notice_at is None:
         state.commit_notice_at = state.now + state.settings.commit_notice_delay
 
 

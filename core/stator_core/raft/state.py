@@ -79,6 +79,7 @@ class ReplicaState:
     heartbeat_at: int = 0
     commit_notice_at: int | None = None
     announced_index: int = 0  # the last entry whose commit is worth a message of its own
+    urgent_index: int = 0  # the last entry for which that message does not wait for an append
     active_at: int = 0  # when something other than a write or a read last happened
     lease_until: int = LONG_AGO
     lease_surrendered: bool = False

@@ -18,6 +18,7 @@ from stator_node import periodic
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.recent_keys import RecentKeys
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.operations.streams import StreamOperations
 from stator_node.engine.routing.leaderless_tables import NEWER_ACCESS, follow_access
@@ -55,6 +56,8 @@ def cluster_router(
 ) -> Executor:
     """Let the features add to a cluster's gateway, and make its router."""
     view = calls.view
+    if not role.settings.strict:  # `--strict` keeps stale reads, so that tests can meet them.
+        calls.recent = RecentKeys()
     role.add_metrics(partial(_old_read_families, view))
     for feature in features.all:
         feature.cluster_gateway(role, calls)

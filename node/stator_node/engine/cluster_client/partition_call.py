@@ -3,6 +3,7 @@
 A call goes to the partition's leader. An eventual read goes to the nearest replica, and to a second
 one if that is slow (a hedge). A replica that may be out of date answers with its age, and is read
 only if no other reachable one serves. Retries are bounded in time, and hedges in number.
+What a gateway has just written is read at the leader instead (`recent_keys.py`).
 
 The promise: a write is executed at most once. The status of a try says whether it was begun:
 
@@ -33,7 +34,8 @@ from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavai
 from stator_core.services import ServiceError
 from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, RESULT, Status
+from stator_node.engine.cluster_client.recent_keys import RecentKeys, Route
+from stator_node.engine.transport.frame_format import CAUGHT_UP, CURRENT, EVENTUAL, RESULT, Status
 from stator_node.engine.transport.links import Answered
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending
@@ -50,11 +52,17 @@ HEDGE_LOOK_SECONDS = 0.01
 # is slow, twice the load would not help.
 HEDGES_PER_READ = 0.05
 HEDGES_SAVED_MAX = 20.0
+# A read of a recent write waits longer for the leader, because its hedge may lack that write. Many
+# hedges are saved up, so that all such reads can leave a leader that has frozen.
+LEADER_HEDGE_SECONDS = 0.25
+LEADER_HEDGES_SAVED_MAX = 2_000.0
+ROUTED_TRIES_MAX = 4  # After that many redirects, any current replica may answer such a read.
 RETRY_SECONDS_MIN = 0.005
 RETRY_SECONDS_MAX = 0.1
 UNKNOWN_OUTCOME = "The request may or may not have taken effect: its partition did not answer."
 NO_LEADER = "The partition that holds this key has no leader at this moment."
 _OF_A_CURRENT_REPLICA = EVENTUAL | CURRENT
+_SCAN = OperationCode.SCAN  # Bound once, because an enumeration's members cost a lookup each time.
 
 
 class Scattered(Exception):
@@ -76,6 +84,7 @@ class PartitionCall(Pending[bytes]):
         "_eventual",
         "_flags",
         "_hedged",
+        "_hedges",
         "_identifier",
         "_is_write",
         "_node_id",
@@ -84,12 +93,18 @@ class PartitionCall(Pending[bytes]):
         "_places",
         "_refusal",
         "_refusers",
+        "_route",
+        "_routed_at",
         "_tries",
     )  # fmt: skip
 
     # The target of the latest try. The next try begins only when every node asked has answered.
     _partition: PartitionDescriptor
     _node_id: str
+    # Of an eventual read: what watches its latest try, and its route with the time of that choice.
+    _hedges: Hedges
+    _route: Route | None
+    _routed_at: float
     # The nodes that have not served an eventual read since one answered with its age: node id to
     # that age, or None for another failure. Not set until then.
     _ages: dict[str, int | None]
@@ -131,8 +146,12 @@ class PartitionCall(Pending[bytes]):
             self.fail(Scattered())
             return
         if self._eventual:
-            node_id = self._next_to_read(partition) if self._tries else view.nearest(partition)
-            self._calls.hedges.watch(self, now)
+            self._hedges = self._calls.hedges
+            if self._tries:
+                node_id = self._next_to_read(partition)
+            else:
+                node_id = self._first_to_read(partition, now)
+            self._hedges.watch(self, now)
         else:
             node_id = view.leader(partition)
         # Without a usable guess, ask the voters in turn: a follower redirects to its leader.
@@ -145,6 +164,29 @@ class PartitionCall(Pending[bytes]):
         self._node_id = node_id
         self._ask(node_id, now, self._answered)
 
+    def _first_to_read(self, partition: PartitionDescriptor, now: float) -> str | None:
+        """Choose the replica, and set the flags, for the first try of an eventual read."""
+        recent, places = self._calls.recent, None if self._operation is _SCAN else self._places
+        self._route = None if recent is None else recent.route(partition.partition_id, places, now)
+        if self._route is not None:
+            self._routed_at = now
+            if (node_id := self._follow_route(partition)) is not None:
+                return node_id
+        return self._calls.view.nearest(partition)
+
+    def _follow_route(self, partition: PartitionDescriptor) -> str | None:
+        """Return the route's node, or give the route up if the leader cannot be reached."""
+        view = self._calls.view
+        leader = view.leader(partition)
+        if leader is None or not view.links.is_up(leader) or self._tries >= ROUTED_TRIES_MAX:
+            self._route = None
+            return None
+        self._flags |= CAUGHT_UP
+        if self._route is Route.NEAREST_IF_CAUGHT_UP:
+            return view.nearest(partition)
+        self._hedges = self._calls.leader_hedges
+        return leader
+
     def _next_to_read(self, partition: PartitionDescriptor) -> str | None:
         """Choose the replica, and set the flags, for a retry of an eventual read.
 
@@ -153,6 +195,8 @@ class PartitionCall(Pending[bytes]):
         """
         view, ages = self._calls.view, getattr(self, "_ages", {})
         self._flags = _OF_A_CURRENT_REPLICA
+        if self._route is not None:
+            return self._follow_route(partition)
         if not ages:
             return None
         in_reach = [each for each in view.nearest_first(partition) if view.links.is_up(each)]
@@ -173,6 +217,7 @@ class PartitionCall(Pending[bytes]):
         if not others or not view.links.is_up(others[0]) or self._flags == EVENTUAL:
             return False
         self._hedged = True
+        self._flags &= ~CAUGHT_UP
         self._ask(others[0], now, partial(self._answered, second=others[0]))
         return True
 
@@ -195,11 +240,14 @@ class PartitionCall(Pending[bytes]):
     def _answered(self, status: Status, body: bytes, second: str | None = None) -> None:
         """Handle an answer. `second` is the answering node, if `hedge` asked it."""
         if self._eventual:
-            self._calls.hedges.forget(self)
+            self._hedges.forget(self)
             if self.done:
                 return  # The other replica was faster.
             if status is RESULT and self._flags == EVENTUAL:
                 self._calls.view.old_reads += 1
+        recent = self._calls.recent
+        if recent is not None and (not self._eventual or self._route or second or self._tries > 1):
+            self._remember(recent, status, is_hedge=second is not None)
         if status is RESULT:
             self.resolve(body)
         elif self._hedged:
@@ -208,6 +256,24 @@ class PartitionCall(Pending[bytes]):
             self.fail(refused_error(body))
         else:
             self._missed(second or self._node_id, status, body)
+
+    def _remember(self, recent: RecentKeys, status: Status, *, is_hedge: bool) -> None:
+        """Note what a client learns from this answer, and reroute a read that was not served."""
+        partition_id, now = self._partition.partition_id, self._calls.clock.monotonic()
+        route = self._route if self._eventual and not is_hedge else None
+        if self._is_write:  # Even a refused write shows something of the item.
+            recent.note_written(partition_id, self._places, now)
+        elif status is RESULT:
+            if route is Route.NEAREST_IF_CAUGHT_UP:
+                recent.note_caught_up(partition_id, self._routed_at)
+            else:
+                places = None if self._operation is _SCAN else self._places
+                recent.note_seen(partition_id, places, now)
+        elif route is not None and status is Status.REDIRECT:
+            recent.note_behind(partition_id, now)
+            self._route = Route.LEADER
+        else:
+            self._route = None
 
     def _missed(self, node_id: str, status: Status, body: bytes) -> None:
         """Retry after this node did not serve, unless a write may have begun there."""
@@ -268,18 +334,21 @@ class PartitionCall(Pending[bytes]):
 class Hedges:
     """Sends slow eventual reads to a second replica, within a budget."""
 
-    def __init__(self, clock: Clock, loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(
+        self, clock: Clock, loop: asyncio.AbstractEventLoop, seconds: float, saved_max: float
+    ) -> None:
+        self._seconds = seconds
         self._clock = clock
         self._loop = loop
         self._due: dict[PartitionCall, float] = {}  # the oldest first
         self._looking = False
-        self._saved = HEDGES_SAVED_MAX
+        self._saved = self._saved_max = saved_max
 
     def watch(self, call: PartitionCall, now: float) -> None:
-        """Hedge the call after HEDGE_SECONDS, unless `forget` comes first."""
-        if self._saved < HEDGES_SAVED_MAX:
-            self._saved = min(HEDGES_SAVED_MAX, self._saved + HEDGES_PER_READ)
-        self._due[call] = now + HEDGE_SECONDS
+        """Hedge the call when its time is over, unless `forget` comes first."""
+        if self._saved < self._saved_max:
+            self._saved = min(self._saved_max, self._saved + HEDGES_PER_READ)
+        self._due[call] = now + self._seconds
         if not self._looking:
             self._looking = True
             self._loop.call_later(HEDGE_LOOK_SECONDS, self._look)
@@ -321,7 +390,9 @@ class PartitionCalls:
         self.clock = clock
         self.chance = chance
         self.loop = asyncio.get_running_loop()
-        self.hedges = Hedges(clock, self.loop)
+        self.hedges = Hedges(clock, self.loop, HEDGE_SECONDS, HEDGES_SAVED_MAX)
+        self.leader_hedges = Hedges(clock, self.loop, LEADER_HEDGE_SECONDS, LEADER_HEDGES_SAVED_MAX)
+        self.recent: RecentKeys | None = None  # set where the calls are those of clients
         self.make: Callable[..., PartitionCall] = PartitionCall  # or that of `traced_call.py`
 
     def send(

@@ -22,6 +22,9 @@ from stator_node.engine.replicas.context import Hosted, ReplicaContext
 
 # While this many writes to the replica's own log are not durable, further items wait and share one.
 PROPOSED_MAX = 2
+# One item's change makes at most this many entries in a global index. An index that gets no more at
+# a time is idle. Its followers, which answer most of its reads, then hear of the commit at once.
+IDLE_INDEX_ENTRIES = 2
 # Entries at whose timestamp a shard of the table's stream may end or begin.
 CUTS_THE_FEED = frozenset((EntryKind.DESCRIBE, EntryKind.ROLL))
 
@@ -99,6 +102,9 @@ class Proposing(Generic[Hosted]):
                 commit.refuse(group)
                 continue
             commit.was_proposed(index, hosted.raft.term, group)
+            state = hosted.state
+            if state is not None and state.is_of_index and len(group.values) <= IDLE_INDEX_ENTRIES:
+                hosted.raft.announce_at_once(index)
             if not commit.has_more():
                 return
             if (ready := hosted.raft.ready()) is not None:

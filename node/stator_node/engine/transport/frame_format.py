@@ -55,6 +55,9 @@ EVENTUAL: Final = 1  # REQUEST flag: any replica may answer, from what it has ap
 # With EVENTUAL: a replica that may be out of date must not serve. It answers UNAVAILABLE with the
 # JSON member `age`, the milliseconds since it was sure to be current. Older releases ignore this.
 CURRENT: Final = 2
+# With EVENTUAL: a follower that has not applied its whole log redirects to its leader, and a leader
+# first finishes the committed transactions that lock the items. Older releases ignore this.
+CAUGHT_UP: Final = 4
 
 
 class Kind(IntEnum):

@@ -59,7 +59,7 @@ from stator_node.engine.replicas.registration import check_free
 from stator_node.engine.replicas.replica_host import Keys, ReplicaHost
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.transactions.lock_resolver import LockResolver
-from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, RESULT, Status
+from stator_node.engine.transport.frame_format import CAUGHT_UP, CURRENT, EVENTUAL, RESULT, Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import StorageFailed
 from stator_node.pending import Pending
@@ -176,6 +176,8 @@ class PartitionRequests:
                 and (age := self._age_of(hosted)) > AGE_MILLISECONDS_MAX
             ):
                 request.answer(Status.UNAVAILABLE, orjson.dumps({"age": age}))
+            elif request.flags & CAUGHT_UP and _may_lack_answered_writes(hosted):
+                request.answer(Status.REDIRECT, redirect(hosted))
             else:
                 self._execute(hosted, request, asked)
             return
@@ -302,7 +304,7 @@ class PartitionRequests:
         commit = hosted.commit
         if request.operation in self._reads:
             # A read minds only applied locks. One in flight has not voted, so it is not committed.
-            is_free = asked or request.flags & EVENTUAL
+            is_free = asked or request.flags & (EVENTUAL | CAUGHT_UP) == EVENTUAL
             return None if is_free else LockCheck(commit.open.locks, commit.applied_record)
         is_free = asked and request.operation in self._give_reasons
         return None if is_free else LockCheck(commit.open.locks, commit.record)
@@ -398,6 +400,14 @@ class PartitionRequests:
         for kinds in self._registered:
             operations.update(kinds.of(hosted, executor, guard))
         return hosted, operations, guard, executor
+
+
+def _may_lack_answered_writes(hosted: HostedReplica) -> bool:
+    """Return whether a leader may have answered entries that this replica has not applied."""
+    raft = hosted.raft
+    if raft.leads:
+        return hosted.log.applied < raft.state.term_start
+    return hosted.log.applied < raft.last_index and hosted.node_of(raft.leader) is not None
 
 
 def _range_of(hosted: HostedReplica) -> Callable[[], tuple[int, int]]:
