@@ -76,6 +76,9 @@ class ScriptedLinks:
     def note_sign_of_life(self, node_id: str) -> None:
         self.may_run.append(node_id)
 
+    def raise_format_level(self, level):
+        pass
+
     def is_up(self, node_id: str) -> bool:
         return node_id in self.addresses and node_id not in self.down
 
