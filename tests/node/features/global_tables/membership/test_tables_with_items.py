@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from stator_core.errors import ServiceUnavailable
+from support.global_tables.cluster_region import cluster_region
 from support.global_tables.virtual_regions import (
     in_regions,
     linked,
@@ -135,3 +136,21 @@ async def test_a_table_is_not_taken_for_empty_while_that_is_unknown(west, east):
         assert "do not answer" in await refusal(join(west, east))
     await wanting(west, east)
     assert want(west, west, east)["State"] == "PLAIN"
+
+
+@pytest.mark.long
+@in_regions
+async def test_an_item_in_any_partition_of_a_cluster_is_found(west):
+    async with cluster_region("east", west.world) as east:
+        await linked(west)
+        units = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 3_000}
+        await east.create(BillingMode="PROVISIONED", ProvisionedThroughput=units)
+        await until(lambda: len(east.node.view.partitions_of(east.table.identifier, 0, 2**64)) > 1)
+        for name in "bcdefg":
+            await east.put(name)
+            assert "has items" in await refusal(join(west, east))
+            await east.delete(name)
+
+        await join(west, east)
+        await together(west, east)
+        assert await east.held() == "a"

@@ -6,6 +6,7 @@ import pytest
 
 from stator_core.model.formats.transaction_format import TOMBSTONE, bounds
 from stator_node.features.global_tables.replication import tombstone_sweep
+from support.global_tables.cluster_region import cluster_region
 from support.global_tables.virtual_regions import DAY, in_regions, linked, together, until
 
 
@@ -136,3 +137,27 @@ async def test_every_replica_keeps_the_tombstone_for_35_days_after_the_expiry(we
     assert await tombstones_after_sweep(west) == 0
     await days_pass(10, *regions)
     assert [await tombstones_after_sweep(each) for each in regions] == [0, 0, 0]
+
+
+@pytest.mark.long
+@in_regions
+async def test_a_cluster_expires_nothing_while_it_is_filled_and_overrules_an_expiry(west):
+    async with cluster_region("east", west.world) as east:
+        await expiring(west)
+        west.plane.progress, progress = lambda: asyncio.sleep(0, []), west.plane.progress
+        await west.change("Create", "east")
+        await asyncio.sleep(8)
+        assert (await west.held(), east.table.shown_status) == ("ab", "CREATING")
+        await west.put("b", ends=int(west.now()) + 3_600)
+        west.plane.progress = progress
+        await together(west, east)
+
+        west.cut = {"east"}
+        await east.call(
+            "UpdateTimeToLive", TimeToLiveSpecification={"Enabled": False, "AttributeName": "ends"}
+        )
+        west.skew += 3_600
+        assert await expire(west) == 1
+        west.cut = set()
+        await asyncio.sleep(5)
+        assert await west.held() == await east.held() == "ab"
