@@ -70,7 +70,7 @@ class Region:
         table = self.catalog.tables[TABLE].identifier.to_bytes(IDENTIFIER_BYTES, "big")
         return {
             node.name: {
-                (family, key[len(prefix) :]): item_format.read(key, value)
+                (family, key[len(prefix) :]): _comparable(family, item_format.read(key, value))
                 for family, prefix in (("items", table), ("transactions", TOMBSTONE + table))
                 for key, value in node.disk.content(family)
                 if key.startswith(prefix)
@@ -170,3 +170,8 @@ class ThreeZones(Region):
         self.router = ClusterRouter(
             view, partition_calls, life.operations() | streams.operations() | own
         )
+
+
+def _comparable(family, stored):
+    """Two Regions may expire one item at different times, and each tombstone keeps its own."""
+    return stored if family == "items" else stored._replace(payload=stored.payload[:1])
