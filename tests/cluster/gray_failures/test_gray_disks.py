@@ -71,6 +71,31 @@ def test_a_node_whose_syncs_never_return_is_named_leads_nothing_and_ends_on_a_si
             load.wait_for_success()
 
 
+def test_a_node_whose_syncs_are_slow_is_named_and_leads_nothing_even_while_idle(tmp_path):
+    try:
+        faults = MachineFaults(tmp_path, ZONES)
+    except NoCompiler as error:
+        pytest.skip(str(error))
+    zones = Zones(tmp_path)
+    zones.environment = faults.environment
+    with ExitStack() as stack:
+        stack.callback(zones.end)
+        zones.start()
+        zones.create_table()
+        zones.wait_until_whole()
+        zone, began = zones.leader_zone(), time.monotonic()
+
+        faults.slow_disk(zone, 0.4)
+        named = f"DiskSlow: Syncs of the disk of node {zones.node_id(zone)}"
+        until(lambda: named in zones.written, "the cause")
+        until(lambda: zones.leads(zone) == 0, "no leads")
+        print(f"a slow disk: its leads have moved after {time.monotonic() - began:.1f} s")
+
+        faults.end()
+        until(lambda: "DiskSlow is over" in zones.written, "its end")
+        assert "failed unexpectedly" not in zones.written
+
+
 def put_noise(connection, table, number):
     noise = os.urandom(NOISE_BYTES // 2).hex()
     item = {"pk": {"S": f"noise-{number}"}, "noise": {"S": noise}}

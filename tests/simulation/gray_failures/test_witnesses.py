@@ -64,7 +64,7 @@ async def return_far_behind(story, code, number):
         pytest.param(*step, lost, restarts, marks=() if is_quick else pytest.mark.long)
         for step in STEPS
         for lost, restarts in (("leader", False), ("leader", True), ("third", True))
-        for is_quick in [step[1] == 3 and lost == "leader"]
+        for is_quick in [step[1] == 3 and lost == "leader" and restarts]
     ],
 )
 def test_at_every_step_of_a_snapshot(code, number, lost, restarts):
