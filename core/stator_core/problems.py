@@ -24,6 +24,7 @@ class Cause(Enum):
     DISK_FULL = "DiskFull"
     FILE_DAMAGED = "FileDamaged"
     LINK_CUT = "LinkCut"
+    MESSAGE_TOO_LARGE = "MessageTooLarge"
     OBJECT_STORE_FAILING = "ObjectStoreFailing"
     SUPERVISOR_RESIGNED = "SupervisorResigned"
 

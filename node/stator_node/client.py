@@ -29,7 +29,8 @@ import grpc.aio
 
 from stator_core import errors
 from stator_core.errors import DynamoDBError
-from stator_core.limits import REQUEST_BYTES_MAX
+from stator_core.limits import BATCH_GET_ANSWER_BYTES_MAX, REQUEST_BYTES_MAX
+from stator_core.model.sizes import JSON_BYTES_PER_BYTE_MAX
 from stator_node.api.access_keys import AccessKey
 from stator_node.api.grpc import errors as grpc_errors
 from stator_node.api.grpc import signature as grpc_signature
@@ -39,9 +40,8 @@ from stator_node.api.invocations import INVOCATION_ID
 
 __all__ = ["Client", "NotInContract", "RetryPolicy"]
 
-# BatchGetItem answers with up to 16 MB of items; protobuf's tags and lengths make a map of small
-# values at most 4.5 times as large.
-ANSWER_BYTES_MAX = 80 * 1_048_576
+# BatchGetItem answers with up to 16 MB of items, whose protobuf is no longer than their JSON.
+ANSWER_BYTES_MAX = JSON_BYTES_PER_BYTE_MAX * BATCH_GET_ANSWER_BYTES_MAX
 
 RECONNECT_MILLISECONDS_MAX = 1_000
 

@@ -10,6 +10,7 @@ import itertools
 from bisect import bisect_left, insort
 from collections.abc import Callable, Iterator, Sequence
 
+from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_node.interfaces import FAMILIES, Family, Operation, StorageFailed
 
 
@@ -19,8 +20,13 @@ class WalkCursor:
     def __init__(self, entries: Iterator[tuple[bytes, bytes]]) -> None:
         self._rest = entries
 
-    def take(self, count: int) -> list[tuple[bytes, bytes]]:
-        return list(itertools.islice(self._rest, count))
+    def take(self, count: int, *, until_large: bool = False) -> list[tuple[bytes, bytes]]:
+        found = []
+        for entry in itertools.islice(self._rest, count):
+            found.append(entry)
+            if until_large and len(entry[1]) > LARGE_VALUE_BYTES:
+                break
+        return found
 
     def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
         return self._rest

@@ -24,6 +24,7 @@ from stator_core.exposition import Family
 from stator_node import periodic
 from stator_node.processor_waits import ProcessorWaits
 
+LONG_STEP_PAUSE_SECONDS = 0.02
 REST_SECONDS_MIN = 0.001  # uvloop takes a shorter time for none.
 
 
@@ -32,6 +33,7 @@ class Scheduler:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, now: Callable[[], float]) -> None:
         self._loop = loop
+        self._long_steps = asyncio.Lock()
         self._now = now
         self._schedule = Schedule(now())
         # Each is called to put its work into the loop's next turn, and has waited since then.
@@ -63,6 +65,15 @@ class Scheduler:
         begun: asyncio.Future[None] = self._loop.create_future()
         self._enqueue(work_class, lambda: None if begun.cancelled() else begun.set_result(None))
         await begun
+
+    async def long_step(self) -> None:
+        """Call it before a step that may take far longer than a slice, such as on a large item.
+
+        Such steps take turns, with a pause in which the loop answers its peers. Twenty indexes that
+        each parsed one large item in a row would cost a node its leaderships.
+        """
+        async with self._long_steps:
+            await asyncio.sleep(LONG_STEP_PAUSE_SECONDS)
 
     def call_in_slice(self, work_class: WorkClass, work: Callable[[], object]) -> None:
         """`next_slice` for work that is no coroutine."""

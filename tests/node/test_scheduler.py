@@ -228,3 +228,15 @@ def test_a_page_does_not_wait_for_the_rest_of_other_work():
         working.cancel()
 
     virtual_time.run(main())
+
+
+def test_long_steps_leave_the_loop_a_pause_between_them():
+    async def step():
+        await running_scheduler().long_step()
+        return asyncio.get_running_loop().time()
+
+    async def story():
+        return await asyncio.gather(step(), step(), step())
+
+    first, second, third = virtual_time.run(story())
+    assert min(second - first, third - second) > 0.01

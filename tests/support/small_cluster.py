@@ -20,6 +20,7 @@ from typing import Any
 import orjson
 
 from stator_core.engine.placement.types import Configuration
+from stator_core.format_level import NEWEST
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -80,10 +81,11 @@ class Pod:
     call: Any = None  # of triggers
     enforces: bool = False
     keys: Any = None  # the steward, where `store` is sealed
+    format_level: int = NEWEST  # that its HELLO names
     level: Any = None  # the `StoredLevel` of its directory
 
     async def start(self) -> None:
-        hello = Hello(CLUSTER, self.node_id, "node", self.zone)
+        hello = Hello(CLUSTER, self.node_id, "node", self.zone, format_level=self.format_level)
         self.node = Node(
             self.store,
             hello,

@@ -86,6 +86,14 @@ groups:
         annotations:
           summary: Links of pod {{ $labels.namespace }}/{{ $labels.pod }} are cut.
           description: It does not reach some pods that others reach. `kubectl stator status` names both ends.
+      - alert: StatorMessageTooLarge
+        expr: max by (namespace, pod) (stator_problem{cause="MessageTooLarge"}) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Pod {{ $labels.namespace }}/{{ $labels.pod }} cannot send a large item to another pod.
+          description: The other pod runs an older release. `kubectl stator status` names it and the partition. Finish the upgrade.
       - alert: StatorObjectStoreFailing
         expr: max by (namespace, pod) (stator_problem{cause="ObjectStoreFailing"}) == 1
         for: 1m

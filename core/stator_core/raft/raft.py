@@ -221,7 +221,7 @@ class Raft:
             if notice_at is not None and notice_at <= state.now and may_quiesce(state):
                 quiesce(state)  # Quiesce carries the commit index too, and needs no answer.
         # Check-quorum (thesis 6.2): a leader that is cut off must not keep its clients waiting.
-        elif not in_touch(state):
+        elif not in_touch(state) and state.now >= state.patient_until:
             step_down(state)
         elif may_quiesce(state):
             quiesce(state)
@@ -268,17 +268,19 @@ class Raft:
         state = self._begin_round(now)
         if state.transfer_target != NO_REPLICA:
             raise LeadershipMoving("leadership is moving to another replica")
-        waiting = state.uncommitted_bytes
-        # An entry above the limit is accepted when nothing else waits, or it never would be.
-        if waiting and waiting + len(data) + ENTRY_OVERHEAD_BYTES > (
-            state.settings.uncommitted_bytes_max
-        ):
-            raise TooMuchUncommitted(f"{waiting} bytes wait to be committed")
+        if not self.has_room_for(len(data)):
+            raise TooMuchUncommitted(f"{state.uncommitted_bytes} bytes wait to be committed")
         return append(state, NORMAL, data, announce=announce)
 
     def announce_at_once(self, index: int) -> None:
         """Announce this entry's commit without the usual delay, unless another entry follows it."""
         self._state.urgent_index = index
+
+    def has_room_for(self, size: int) -> bool:
+        """Return whether `propose` would accept data of this size, beside what is uncommitted."""
+        waiting, limit = self._state.uncommitted_bytes, self._state.settings.uncommitted_bytes_max
+        # An entry above the limit is accepted when nothing else waits, or it never would be.
+        return not waiting or waiting + size + ENTRY_OVERHEAD_BYTES <= limit
 
     def propose_change(self, now: int, change: MembershipChange) -> int:
         """Append a membership change and return its index. It takes effect when handed out.
@@ -367,6 +369,11 @@ class Raft:
         peer = self._set_time(now).progress.get(replica)
         if peer is not None and peer.state is not SNAPSHOT and replica != self._state.replica:
             peer.wait_for_answer()
+
+    def withhold_entries(self, replica: int, until: int) -> None:
+        """Send a peer only heartbeats for a while, because it cannot take its next entry."""
+        if (peer := self._state.progress.get(replica)) is not None:
+            peer.withheld_until = until
 
     def snapshot_finished(self, now: int, replica: int, *, delivered: bool) -> None:
         """Note that an InstallSnapshot has reached this peer, or never will."""

@@ -72,9 +72,11 @@ def send_due(state: ReplicaState) -> None:
 def send_append(state: ReplicaState, peer: Progress, *, empty: bool = False) -> bool:
     """Send one AppendEntries from `peer.next` on, or a snapshot if the log starts later.
 
-    Returns False, and sends nothing, while the entries are loaded from disk. That is as harmless as
-    a lost message.
+    Returns False, and sends nothing, while the entries are loaded from disk or withheld. That is as
+    harmless as a lost message.
     """
+    if state.now < peer.withheld_until:
+        return False
     log, bytes_max = state.log, state.settings.append_bytes_max
     is_stored = peer.next < log.tail_first
     if is_stored and not log.storage.is_at_hand(peer.next, log.tail_first, bytes_max):
@@ -86,6 +88,11 @@ def send_append(state: ReplicaState, peer: Progress, *, empty: bool = False) -> 
     except Compacted:
         send_snapshot(state, peer)
         return True
+    if entries and len(entries[-1].data) > state.settings.large_entry_bytes:
+        if peer.state is PROBE:
+            entries = []  # A probe is repeated at each heartbeat, until the peer has synced it.
+        else:
+            state.patient_until = state.now + state.settings.large_entry_patience
     commit = log.commit
     peer.commit_sent = commit
     state.messages.append(
@@ -309,6 +316,8 @@ def handle_append(state: ReplicaState, message: AppendEntries) -> None:
     ):
         raise MessageRefused(f"entries of replica {message.sender} are out of order")
     state.hear_leader(message.sender)
+    if entries and len(entries[-1].data) > state.settings.large_entry_bytes:
+        state.patient_until = state.now + state.settings.large_entry_patience
     if previous < log.commit:
         # The entry at `previous` may be compacted, but committed entries match any leader's.
         _accept(state, message, log.commit)

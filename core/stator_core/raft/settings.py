@@ -31,6 +31,10 @@ class Settings:
     quiesce_after: int = 5_000
 
     append_bytes_max: int = 1 << 20  # of one AppendEntries, though never less than one entry
+    # A larger entry is sent only after an empty probe has matched. Storing it may block leader and
+    # followers, so for `large_entry_patience` neither takes silence for a failure.
+    large_entry_bytes: int = 8 << 20
+    large_entry_patience: int = 5_000
     apply_bytes_max: int = 4 << 20  # of one Ready's committed entries, but at least one entry
     deferred_entries_max: int = 8  # that a follower collects, to apply them together
     deferred_bytes_max: int = 64 << 10

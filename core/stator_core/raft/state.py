@@ -86,6 +86,8 @@ class ReplicaState:
     transfer_target: int = NO_REPLICA
     transfer_deadline: int = 0
 
+    patient_until: int = 0  # Until then a large entry may explain why a peer is silent.
+
     # The outbox.
     messages: list[Message] = field(default_factory=list)
     messages_after_persistence: list[Message] = field(default_factory=list)
@@ -159,7 +161,7 @@ class ReplicaState:
             spread //= 4
         if self.is_reluctant:
             spread += RELUCTANT_TIMEOUTS * shortest
-        return self.election_timer_start + shortest + spread
+        return max(self.election_timer_start + shortest, self.patient_until) + spread
 
     def promise(self) -> None:
         """Refuse all votes for one election timeout from now. Leases rest on this."""

@@ -6,12 +6,11 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Any, Final, NamedTuple, Protocol
 
-from stator_node.api.http.limits import HttpLimits
+from stator_core.model.sizes import ITEM_TOKENS_MAX, STORED_ITEM_BYTES_MAX
 
-ROW_CHARACTERS_MAX: Final = 4 << 20  # 400 KB take up to 3.7 million with types and escapes
-# What one request may hold. A value is about four tokens of JSON, so this is any item of 400 KB
-# but one of empty strings.
-ROW_TOKENS_MAX: Final = HttpLimits().body_tokens_max
+# Whatever a table can hold, and so an export, can be read again.
+ROW_CHARACTERS_MAX: Final = STORED_ITEM_BYTES_MAX
+ROW_TOKENS_MAX: Final = ITEM_TOKENS_MAX
 TOO_MANY_VALUES: Final = "The row has more values than an item can hold"
 ITEM_TWICE: Final = "The row has Item twice. Give each item a row of its own"
 CUT_OFF: Final = "Unexpected end of item"

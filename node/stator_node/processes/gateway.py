@@ -80,6 +80,7 @@ async def _serve(settings: GatewaySettings) -> int:
     name = process.process_name(next(names, "gateway"))
     hello = Hello(settings.cluster_id, name, "gateway", settings.zone)
     links = Links(hello, clock, chance.random, tls=tls)
+    links.too_large.problems = health.problems
     view = ClusterView(links, clock, settings.zone, health.problems)
     reading = TableReading(view.all_tables, view.statistics, clock, settings.account)
     remote = RemoteTables(links, view.poll, reading, lambda: view.epoch, view.knows_epoch)

@@ -145,6 +145,7 @@ class _Supervising:
         name = f"{process.process_name('supervisor')}-{secrets.token_hex(2)}{of_folder}"
         hello = Hello(settings.cluster_id, name, "gateway", "")
         links = SupervisorLinks(hello, clock, chance.random, tls=for_connecting(settings.tls))
+        links.too_large.problems = self._health.problems
         view = ClusterView(links, clock, "", self._health.problems)
         pods = Seeds(settings.seeds, hello, view.met, links.is_direct, lambda: links.tls)
         around = Surroundings(

@@ -179,3 +179,36 @@ def test_no_notice_is_planned_while_nothing_new_is_committed():
     it = leading()
     it.do("propose", b"x")
     assert it.raft.deadline() == 100
+
+
+def appended(messages):
+    return [(each.receiver, len(each.entries)) for each in messages if type(each) is AppendEntries]
+
+
+def test_a_large_entry_follows_an_empty_probe():
+    it = leading(large_entry_bytes=4)
+    it.do("propose", b"large")
+    it.do("unreachable", 2)
+    assert appended(it.hear(HeartbeatResponse(2, 1, 2, 5, NO_CONTEXT))) == [(2, 0)]
+    assert appended(it.acknowledge(2, index=2)) == [(2, 1)]
+
+
+def test_a_peer_gets_no_entries_while_they_are_withheld():
+    it = leading()
+    it.raft.withhold_entries(2, 50)
+    assert appended(it.do("propose", b"x")) == [(3, 1)]
+    it.now = 50
+    assert (2, 1) in appended(it.hear(HeartbeatResponse(2, 1, 2, 5, NO_CONTEXT)))
+
+
+def test_silence_after_a_large_entry_ends_the_lease_but_for_a_while_no_leadership():
+    leader, follower = leading(large_entry_bytes=0), follower_of_two(large_entry_bytes=0)
+    leader.do("propose", b"x")
+    follower.hear(entries_from(3))
+
+    leader.tick(4_900)
+    assert leader.raft.leads and not leader.raft.lease_valid(4_900)
+    assert follower.tick(4_900) == []
+    leader.tick(5_100)
+    assert not leader.raft.leads
+    assert follower.tick(5_100) != []

@@ -15,6 +15,7 @@ from typing import Any, Literal, TypeVar
 
 import uvloop
 
+from stator_core.format_level import NEWEST
 from stator_node.clock import SystemClock
 from stator_node.engine.transport.frame_format import Hello, Kind, Status, encode_hello
 from stator_node.engine.transport.links import Address, Answer, Links
@@ -80,13 +81,14 @@ class Pod:
         client_tls: ssl.SSLContext | None = None,
         chance: Callable[[], float] = lambda: 0.0,
         relays: bool = False,
+        format_level: int = NEWEST,
     ) -> None:
         self.node_id = node_id
         self.raft: list[tuple[str, int, bytes]] = []
         self.requests: list[Request] = []
         self.answering = True
         self.news: list[tuple[str, ...]] = []  # ("up", node) and ("down", node, reason)
-        hello = hello_of(node_id, role, cluster_id)
+        hello = replace(hello_of(node_id, role, cluster_id), format_level=format_level)
         self.links = Links(hello, SystemClock(), chance, tls=client_tls)
         relays_by = self.links if relays else None
         self.server = FrameServer(hello, self, tls=server_tls, relays_by=relays_by)

@@ -9,8 +9,8 @@ from stator_node.engine.transport.links import Address, Links
 from support.small_cluster import CLUSTER, QuietCluster
 
 
-def at_first_level(*, is_new=False):
-    cluster = QuietCluster()
+def at_first_level(kind=QuietCluster, *, is_new=False):
+    cluster = kind()
     for pod in cluster.pods:
         pod.level = StoredLevel(1)
     if not is_new:

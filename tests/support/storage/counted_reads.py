@@ -17,8 +17,8 @@ class CountingCursor:
     def __init__(self, cursor, reads):
         self._cursor, self._reads = cursor, reads
 
-    def take(self, count):
-        found = self._cursor.take(count)
+    def take(self, count, **how):
+        found = self._cursor.take(count, **how)
         self._reads.entries += len(found)
         return found
 

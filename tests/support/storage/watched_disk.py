@@ -112,8 +112,8 @@ class _Cursor:
     def seek(self, key):
         self._cursor.seek(key)
 
-    def take(self, count):
-        found = self._cursor.take(count)
+    def take(self, count, **how):
+        found = self._cursor.take(count, **how)
         self._disk.note_entries(self._family, found)
         return found
 

@@ -14,9 +14,10 @@ from typing import Final
 from stator_core.model.formats import item_format, object_format
 from stator_core.model.formats.object_format import Entry, NotRestorable
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES
+from stator_core.model.sizes import ITEM_BATCH_BYTES_MAX
 
 NAME: Final = "copied items"
-UNPACKED_BYTES_MAX: Final = 4 << 20
+UNPACKED_BYTES_MAX: Final = ITEM_BATCH_BYTES_MAX
 
 
 def pack(entries: Iterable[Entry]) -> bytes:

@@ -15,7 +15,15 @@ from stator_core.engine.partitions.partition import NOTHING, Evaluation, View, e
 from stator_core.engine.throttling.bill import Bill
 from stator_core.engine.throttling.meter import Meter
 from stator_core.errors import DynamoDBError, TransactionConflictException
-from stator_core.model.formats.transaction_format import LOCK, NO_DIGEST, Attempt, Lock, read_lock
+from stator_core.model.formats.entry_format import StoredWrite
+from stator_core.model.formats.transaction_format import (
+    LOCK,
+    NO_DIGEST,
+    QUICK_LOCK_SECONDS,
+    Attempt,
+    Lock,
+    read_lock,
+)
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.actions import Action, ConditionCheck, Reason, reason_of
 
@@ -28,7 +36,9 @@ class WriteView:
 
     `record` reads the family `transactions`. No item outside `locked` has a lock. `stamp` returns
     the next timestamp, and `now` is the wall clock as a timestamp. `throttled`, if set, is the
-    error with which every action fails. `meter_of` returns a table's meter.
+    error with which every action fails. `meter_of` returns a table's meter. `is_step_full` says
+    that so much of large items was read that further work should wait for another step.
+    `check_entry` raises DynamoDBError if these writes could not be replicated.
     """
 
     view: View
@@ -38,6 +48,8 @@ class WriteView:
     now: int
     throttled: DynamoDBError | None = None
     meter_of: Callable[[Table], Meter] | None = None
+    is_step_full: Callable[[], bool] = lambda: False
+    check_entry: Callable[[Sequence[StoredWrite]], None] = lambda _: None
 
     def lock(self, item_key: bytes) -> Lock | None:
         stored = self.record(LOCK + item_key) if item_key in self.locked else None
@@ -49,11 +61,13 @@ class ActionResults:
     """The outcome of each action. `evaluations` is complete only if no action has a reason.
 
     `twins` are other attempts with the same client token that hold a lock on one of the items.
+    `is_too_slow` says that the evaluation was given up, and nothing else is valid.
     """
 
     evaluations: list[Evaluation] = field(default_factory=list)
     reasons: list[Reason | None] = field(default_factory=list)
     twins: list[Attempt] = field(default_factory=list)
+    is_too_slow: bool = False
 
     def answers(self) -> list[dict[str, Any]]:
         return [
@@ -85,6 +99,10 @@ def try_actions(
             evaluation = _evaluated(action, view, write_view.stamp(), bill)
         except DynamoDBError as error:
             trial.reasons.append(reason_of(error))
+            evaluation = None
+        if write_view.is_step_full() and attempt.lock_seconds == QUICK_LOCK_SECONDS:
+            return ActionResults(is_too_slow=True)
+        if evaluation is None:
             continue
         if isinstance(action.request, ConditionCheck):
             evaluation.unchanged = True

@@ -29,6 +29,7 @@ class Outcome(StrEnum):
     GIVEN_UP = "given up"  # this attempt was too slow; another may succeed
     WAIT = "wait"  # a later attempt with this token holds an item, and will give way
     TOO_LARGE = "too large"  # for one entry of the log: the items have to be prepared
+    TOO_SLOW = "too slow"  # for a quick attempt, because of large items; nothing was done
 
 
 @dataclass(slots=True)

@@ -59,9 +59,9 @@ MISMATCH: Final = (
 Step = tuple[list[StoredWrite], Verdict]
 
 
-def attempt_id(stamp: int, chance: int) -> bytes:
-    """Return an id that sorts by the attempt's start. `stamp` and `chance` have up to 64 bits."""
-    return stamp.to_bytes(8, "big") + chance.to_bytes(8, "big")
+def attempt_id(stamp: int, chance: int, lock_seconds: int = 0) -> bytes:
+    """Return an id that sorts by the attempt's start. `chance` has up to 56 bits."""
+    return stamp.to_bytes(8, "big") + bytes((lock_seconds,)) + chance.to_bytes(7, "big")
 
 
 def records_of(attempt: Attempt) -> list[bytes]:
@@ -75,6 +75,8 @@ def prepare(attempt: Attempt, actions: Sequence[Action], write_view: WriteView) 
     """Lock all of these items, or none. Raises DynamoDBError if the token is in use."""
     trial = try_actions(attempt, actions, write_view)
     stamp = write_view.stamp()
+    if trial.is_too_slow:
+        return [], Verdict(Outcome.TOO_SLOW, stamp)
     if trial.twins:
         # Of attempts with one token the oldest waits and the others fail. If all gave way, none
         # would commit.
@@ -83,6 +85,8 @@ def prepare(attempt: Attempt, actions: Sequence[Action], write_view: WriteView) 
         return [], Verdict(Outcome.WAIT, stamp)
     if any(trial.reasons):
         return [], Verdict(Outcome.CANCELLED, stamp, reasons=trial.reasons)
+    for each in trial.evaluations:  # After the commit it would be too late to refuse.
+        write_view.check_entry(writes_of(each))
     locks = [records.lock_write(_lock(each, attempt, stamp)) for each in trial.evaluations]
     return locks, Verdict(Outcome.DONE, stamp, trial.answers())
 
@@ -109,6 +113,8 @@ def decide(
     if has_token and attempt.id != NO_DIGEST and is_late(attempt, stamp):
         return [], Verdict(Outcome.GIVEN_UP, stamp)
     trial = try_actions(attempt, actions, write_view, stamp)
+    if trial.is_too_slow:
+        return [], Verdict(Outcome.TOO_SLOW, stamp)
     if trial.twins:
         raise _token_in_use(attempt, trial.twins[0])
     if any(trial.reasons) or not votes.all_agree:

@@ -11,12 +11,13 @@ Pure: the changes follow from the two items alone, so a replay makes the same on
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from stator_core.model.keys.keys import entry_key
 from stator_core.model.keys.rules import can_be_indexed
 from stator_core.model.tables.table import Index, Table
-from stator_core.model.values.item import Item, item_size, utf8_length
+from stator_core.model.values.item import Item, item_size, utf8_length, value_size
 from stator_core.model.values.vector import ELEMENT_BYTES, digits_of
 
 
@@ -50,17 +51,43 @@ def index_changes(table: Table, before: Item | None, after: Item | None) -> list
     Source: AWS: Using Global Secondary Indexes, "Data synchronization", "Sparse indexes".
     """
     changes = []
+    measure = item_size if len(table.indexes) == 1 else _measuring_once()
     for index in table.indexes:
         if index.status == "DELETING":
             continue  # Its entries are being deleted; nobody reads them.
-        change = index_change(table, index, before, after)
+        change = index_change(table, index, before, after, measure)
         if change is not None:
             changes.append(change)
     return changes
 
 
+def _measuring_once() -> Callable[[Item], int]:
+    """Return an `item_size` for the entries of one write, which share the item's values.
+
+    It measures each of them once. A list of 100,000 numbers may be in 25 entries.
+    """
+    sizes: dict[int, int] = {}
+
+    def measure(entry: Item) -> int:
+        size = utf8_length("".join(entry))
+        for value in entry.values():
+            if (text := value.get("S")) is not None:  # A vector's digits are no value of the item.
+                size += len(text) if text.isascii() else len(text.encode())
+            elif (known := sizes.get(id(value))) is not None:
+                size += known
+            else:
+                size += sizes.setdefault(id(value), value_size(value))
+        return size
+
+    return measure
+
+
 def index_change(
-    table: Table, index: Index, before: Item | None, after: Item | None
+    table: Table,
+    index: Index,
+    before: Item | None,
+    after: Item | None,
+    measure: Callable[[Item], int] = item_size,
 ) -> IndexChange | None:
     """The change of one index, or None."""
     old_entry, entry = _entry_of(table, index, before), _entry_of(table, index, after)
@@ -73,8 +100,8 @@ def index_change(
         removed_key=None if old_key == put_key else old_key,
         put_key=put_key,
         entry=entry,
-        entry_size=0 if entry is None else _entry_size(index, entry),
-        old_entry_size=0 if old_entry is None else _entry_size(index, old_entry),
+        entry_size=0 if entry is None else _entry_size(index, entry, measure),
+        old_entry_size=0 if old_entry is None else _entry_size(index, old_entry, measure),
     )
 
 
@@ -91,12 +118,12 @@ def _entry_of(table: Table, index: Index, item: Item | None) -> Item | None:
     return {**projected(table, index, item), **filters, vector.attribute: {"S": digits}}
 
 
-def _entry_size(index: Index, entry: Item) -> int:
+def _entry_size(index: Index, entry: Item, measure: Callable[[Item], int]) -> int:
     vector = index.vector
     if vector is None:
-        return item_size(entry)
+        return measure(entry)
     digits = entry[vector.attribute]["S"]
-    return item_size(entry) - len(digits) + ELEMENT_BYTES * vector.dimensions
+    return measure(entry) - len(digits) + ELEMENT_BYTES * vector.dimensions
 
 
 def size_in_units(table: Table, item: Item) -> int:

@@ -36,6 +36,7 @@ REGION_LOG: Final = b"journal/"
 KINDS: Final = (DECISION, LOCK, MEMO, TOMBSTONE, REGION_LOG)
 ANCHOR_BYTES: Final = 12
 DIGEST_BYTES: Final = 16
+QUICK_LOCK_SECONDS: Final = 1  # `Attempt.lock_seconds`, unless it has large items
 NO_DIGEST: Final = bytes(DIGEST_BYTES)
 _LOCK = Struct(">16s12s16s16sB")
 
@@ -55,6 +56,11 @@ class Attempt(NamedTuple):
     primary: bytes
     token: bytes = NO_DIGEST
     fingerprint: bytes = NO_DIGEST
+
+    @property
+    def lock_seconds(self) -> int:
+        """For how long its gateway may need its locks. It is 0 from releases up to 0.3.0."""
+        return self.id[8]
 
 
 class Lock(NamedTuple):

@@ -20,6 +20,7 @@ from __future__ import annotations
 
 import re
 from decimal import Context, Decimal, Inexact
+from functools import lru_cache
 from typing import Final
 
 from stator_core.errors import ValidationException
@@ -39,6 +40,11 @@ _EXPONENT_DIGITS_MAX = 19  # of a 64-bit integer; longer texts are not even read
 _NEGATIVE, _ZERO, _POSITIVE = 1, 2, 3
 # What most numbers look like that are no small integers; `-0` is the one false friend.
 _CANONICAL = re.compile(r"-?(?:0|[1-9][0-9]*)(?:\.[0-9]*[1-9])?")
+# A canonical number that is long only for its zeros, as a storage node gets it from a gateway.
+_PADDED = re.compile(r"-?(?:0\.0{0,129}+[1-9][0-9]{0,37}+(?<!0)|[1-9][0-9]{37}0{0,88}+)")
+_CHARACTERS_MAX = len("-0.") - NUMBER_EXPONENT_MIN - 1 + NUMBER_DIGITS_MAX  # of a canonical number
+_UNPADDED_CHARACTERS_MAX = len("-0.") + NUMBER_DIGITS_MAX
+_CACHED_NUMBERS = 1_024
 _COMPLEMENT = bytes(255 - byte for byte in range(256))
 # Two decimal digits, read as one hexadecimal byte, to their digit byte with the "more" bit set.
 _DIGIT_BYTE = bytes(2 * (10 * (byte >> 4) + (byte & 15)) % 256 | 1 for byte in range(256))
@@ -72,9 +78,16 @@ def canonical(text: str) -> str:
     Source: AWS, Naming rules and data types, "Number"; wordings and edges as captured 2026-10.
     """
     # Most numbers are small integers, already canonical: one look at the characters is enough.
-    if text.isdecimal() and len(text) <= NUMBER_DIGITS_MAX and text[0] != "0" and text.isascii():
+    if len(text) <= NUMBER_DIGITS_MAX and text.isdecimal() and text[0] != "0" and text.isascii():
         return text
     if len(text) <= NUMBER_DIGITS_MAX and text != "-0" and _CANONICAL.fullmatch(text):
+        return text
+    return _recently_rewritten(text) if len(text) <= _CHARACTERS_MAX else _rewritten(text)
+
+
+def _rewritten(text: str) -> str:
+    """Return `canonical` of a text that has an exponent, needless signs or many zeros."""
+    if len(text) > NUMBER_DIGITS_MAX and _PADDED.fullmatch(text):
         return text
     match = _GRAMMAR.fullmatch(text)
     if match is None:
@@ -98,6 +111,11 @@ def canonical(text: str) -> str:
         raise NumberRefused(TOO_PRECISE)
     plain = _plain(digits, leading)
     return "-" + plain if sign == "-" else plain
+
+
+# An item may have 200,000 such numbers, but only by repeating those of one or two digits.
+_recently_rewritten = lru_cache(maxsize=_CACHED_NUMBERS)(_rewritten)
+_recent_decimal = lru_cache(maxsize=_CACHED_NUMBERS)(Decimal)
 
 
 def _exponent(text: str, sign: str, digits: str) -> int:
@@ -153,7 +171,7 @@ def compare(a: str, b: str) -> int:
 
 def sort_key(number: str) -> Decimal:
     """Orders canonical numbers by value, for `sorted`."""
-    return Decimal(number)
+    return Decimal(number) if len(number) <= NUMBER_DIGITS_MAX else _recent_decimal(number)
 
 
 def add(a: str, b: str) -> str:
@@ -197,6 +215,11 @@ def size_bytes(number: str) -> int:
     1 + one byte per two significant digits, the digits before and after the point rounded up apart,
     + 1 if negative (AWS: Item sizes and formats; rounding bisected at the 400 KB gate, 2026-10).
     """
+    if len(number) > _UNPADDED_CHARACTERS_MAX:  # Its digits are at one end, so skip the zeros.
+        negative = number[0] == "-"
+        is_tiny = number[negative] == "0"
+        end = number[-NUMBER_DIGITS_MAX:] if is_tiny else number[negative : NUMBER_DIGITS_MAX + 1]
+        return ((len(end.strip("0")) + 3) >> 1) + negative
     if number.isdecimal():
         return (len(number.rstrip("0")) + 3) >> 1
     negative = number[0] == "-"

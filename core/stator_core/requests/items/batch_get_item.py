@@ -25,6 +25,7 @@ from stator_core.model.expressions.projection import (
 )
 from stator_core.model.expressions.substitutions import Layer, Substitutions, refuse_empty_names
 from stator_core.model.keys.rules import check_key
+from stator_core.model.sizes import PAGE_JSON_BYTES_MAX, STORED_ITEM_BYTES_MAX
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, validate_item
 from stator_core.model.values.rules import EMPTY_NAME, ValueRefused, check_names
@@ -119,17 +120,21 @@ class BatchGetItem:
     is_by_partition: bool = False  # it has `BY_PARTITION`
 
 
+# 16 MB of items could be a gigabyte of JSON. Beyond this much, the other keys are unprocessed.
+_JSON_BYTES_FULL = PAGE_JSON_BYTES_MAX - STORED_ITEM_BYTES_MAX
+
+
 class BatchGetAnswer:
     """Collects the items of one call. Each key is fed once, in any order, by its two positions."""
 
-    __slots__ = ("_bytes", "_found", "_request", "_units", "_unprocessed", "full")
+    __slots__ = ("_bytes", "_found", "_json_bytes", "_request", "_units", "_unprocessed", "full")
 
     def __init__(self, request: BatchGetItem) -> None:
         self._request = request
         self._found: list[list[bytes]] = [[] for _ in request.tables]
         self._unprocessed: list[list[Item]] = [[] for _ in request.tables]
         self._units = [0.0] * len(request.tables)
-        self._bytes = 0
+        self._bytes = self._json_bytes = 0
         self.full = False
 
     def feed(
@@ -153,6 +158,8 @@ class BatchGetAnswer:
             self._found[table].append(
                 payload if wanted.projection is None else wanted.project(payload)
             )
+            self._json_bytes += len(payload)
+            self.full = self._json_bytes > _JSON_BYTES_FULL
         return True
 
     def leave(self, table: int, key: int) -> None:

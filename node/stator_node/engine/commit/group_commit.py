@@ -107,6 +107,7 @@ class Commit(Protocol):
     syncing: Group | None  # its writes are stored and not yet durable: reads of them wait
     failed: str | None
     reads_failed: bool
+    large_bytes_read: int  # of the large values that writers have read, to bound their steps
     reopenings: int  # after each, the store may lack writes that were not synced
     space: Space  # of the disks that a write needs
 
@@ -162,6 +163,7 @@ class GroupCommit:
         self.space = Space.AMPLE
         self.failed: str | None = None  # the store's own message, while it refuses
         self.reads_failed = False  # set after a failed sync: the store may show lost writes
+        self.large_bytes_read = 0  # always 0: one process has no leadership that a long step loses
         self.reopenings = 0  # after each, the store may lack what `on_written` was told
         self.times = SyncTimes()  # of the syncs in the thread
         self._mark = StampMark(store)

@@ -28,11 +28,17 @@ from stator_core.engine.partitions.partition import (
 from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.engine.transactions.evaluation import WriteView
-from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_core.errors import (
+    DynamoDBError,
+    InternalServerError,
+    ServiceUnavailable,
+    ThrottlingException,
+)
 from stator_core.limits import READ_UNIT_BYTES
 from stator_core.model.formats.item_format import contents_of, payload_and_size, size_of
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import PREFIX_BYTES, identifier_of
+from stator_core.model.sizes import STEP_BYTES_MAX
 from stator_core.model.tables.table import Table
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.ranges.page import PageReader, whole_page
@@ -42,7 +48,7 @@ from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.disk_reads.waiting import disk_reads_of
 from stator_node.engine.usage.meters import Meters
-from stator_node.interfaces import Clock, Cursor, ItemStore, Operation
+from stator_node.interfaces import Clock, Cursor, ItemStore, Operation, is_end
 from stator_node.memory import WalkCursor
 from stator_node.pending import Pending, as_pending, failed
 from stator_node.scheduler import scheduler_of
@@ -52,6 +58,9 @@ SLICE_ENTRIES = 200
 STEP_ENTRIES = 25  # The rest of a page, and all of a Scan's, is read in steps of this size.
 FETCHED_ITEMS = 1_000  # preloaded for a page of a local index: 1 MB of items of 1 KB
 
+# Once a batch has replaced this much of large items, its other writes are left unprocessed.
+BATCH_READ_BYTES_MAX = 4 * STEP_BYTES_MAX
+REPLACES_TOO_MUCH = "The batch replaces too many large items at once. Try again."
 WRITTEN_IN_PART = "The request may have taken effect in part."
 NO_REGIONS = "This table is strongly consistent over Regions, and this server was told of none."
 
@@ -164,7 +173,7 @@ class ItemExecutor:
         """Return the items that a page of a local index is likely to fetch, from its entries."""
         count = min(read.limit or FETCHED_ITEMS, FETCHED_ITEMS)
         try:
-            payloads, _ = contents_of(_walk(self.store, read).take(count))
+            payloads, _ = contents_of(_walk(self.store, read).take(count, until_large=True))
         except STORAGE_ERRORS:
             return []  # Reading the page will meet the same error, and report it.
         return [("items", read.base_key(each)) for each in payloads]
@@ -209,8 +218,11 @@ class ItemExecutor:
 
             return listener
 
+        read_bytes_max = self.commit.large_bytes_read + BATCH_READ_BYTES_MAX
         for number, (table, request) in enumerate(writes):
             try:
+                if self.commit.large_bytes_read > read_bytes_max and not is_free:
+                    raise ThrottlingException(REPLACES_TOO_MUCH)
                 written = self.write(table, request, is_free=is_free)
             except THROTTLED as error:
                 written = failed(error)
@@ -227,7 +239,10 @@ class ItemExecutor:
         now = int(self._clock.now() * 1000)
         stamp = partial(self._stamps.next, now)
         locks, meter_of = commit.open.locks, self.meters.of
-        return WriteView(self.view, commit.record, locks, stamp, stamp_at(now), None, meter_of)
+        view = WriteView(self.view, commit.record, locks, stamp, stamp_at(now), None, meter_of)
+        read_bytes_max = commit.large_bytes_read + STEP_BYTES_MAX
+        view.is_step_full = lambda: commit.large_bytes_read > read_bytes_max
+        return view
 
     def stage(self, operations: Sequence[Operation]) -> None:
         """Stage the writes of a transaction's step, so that all become durable or none."""
@@ -291,8 +306,8 @@ class ItemExecutor:
             else:
                 ((start, end),) = read.ranges
                 walk = self.store.cursor(read.family, start, end, reverse=read.reverse)
-                found = walk.take(at_once)
-                if len(found) < at_once:
+                found = walk.take(at_once, until_large=True)
+                if is_end(found, at_once):
                     answer = whole_page(found, read.page_bytes_max)
                     if answer is not None:
                         charge(_units_of_whole(read, found, answer), len(found))
@@ -390,13 +405,13 @@ class PageInSlices:
             self._walk = _walk(self._executor.store, read)
         if read.limit is not None:
             count = min(count, read.limit - reader.scanned_count)
-        return self.feed(self._walk.take(count), count)
+        return self.feed(self._walk.take(count, until_large=True), count)
 
     def feed(self, found: list[tuple[bytes, bytes]], count: int) -> bool:
         """Feed the result of asking for `count` entries. Return whether the page is complete."""
         read, reader = self.read, self._reader
         full = self._feed_fetched(found) if read.fetch_base else reader.feed_stored(found)
-        return full or len(found) < count
+        return full or is_end(found, count)
 
     def _feed_fetched(self, found: list[tuple[bytes, bytes]]) -> bool:
         """Feed local index entries with the items they stand for."""

@@ -24,19 +24,23 @@ from collections.abc import Callable, Iterable, Sequence
 
 from stator_core.engine.full_disk import Space
 from stator_core.errors import DynamoDBError, InternalServerError
+from stator_core.model.formats import item_format
 from stator_core.model.formats.entry_format import StoredWrite
+from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, LARGE_VALUE_BYTES
 from stator_node.engine.commit.group_commit import Group, WaitObserver
 from stator_node.engine.commit.open_records import OpenRecords
 from stator_node.interfaces import Family, ItemStore, Operation
 from stator_node.pending import Pending
 
 # A group beyond this many bytes is closed: followers should not wait for one huge entry.
-GROUP_BYTES_MAX = 1024 * 1024
+GROUP_BYTES_MAX = BATCH_FILL_BYTES_MAX // 4
 # Once this many bytes wait to be proposed, a disk or a quorum hangs, and further writes are
 # refused.
 WAITING_BYTES_MAX = 32 * 1024 * 1024
 # How long an uncertain group waits for its outcome. The new leader should be heard well before.
 UNCERTAIN_MILLISECONDS_MAX = 1_000
+SMALL_VALUE_BYTES = 64 * 1024  # All actions of a transaction fit into one step with such items.
+USUAL_GROWTH_MAX = 12  # Only numbers with many zeros grow more as JSON.
 DELETION_COUNTERS = 256
 OUTCOME_UNKNOWN = "The request may or may not have taken effect: its partition lost its leader."
 
@@ -66,6 +70,7 @@ class RaftCommit:
         self.space = Space.AMPLE
         self.failed: str | None = None
         self.reads_failed = False
+        self.large_bytes_read = 0
         self.reopenings = 0  # always 0: a pod whose disk fails ends instead
         self.collecting = Group()
         self.collecting_bytes = 0
@@ -73,6 +78,7 @@ class RaftCommit:
         # Closed for their size and not yet proposed: (bytes, group).
         self._waiting: deque[tuple[int, Group]] = deque()
         self._waiting_bytes = 0
+        self._lacks_room = False
         self._proposed: deque[tuple[int, int, Group]] = deque()  # (index, term, group)
         # Proposed before leadership was lost, by (index, term). Later writes do not see these.
         self._uncertain: dict[tuple[int, int], Group] = {}
@@ -91,7 +97,10 @@ class RaftCommit:
     def item(self, key: bytes) -> bytes | None:
         """Return the stored item as a writer must see it, with the writes in flight."""
         group = self.group_of(key)
-        return self.store.get(key) if group is None else group.values[key]
+        stored = self.store.get(key) if group is None else group.values[key]
+        if stored is not None and len(stored) > SMALL_VALUE_BYTES:
+            self._count_if_large(stored)
+        return stored
 
     def index_entry(self, key: bytes) -> bytes | None:
         """Return an index entry as a writer must see it, with the writes in flight."""
@@ -109,7 +118,15 @@ class RaftCommit:
 
     def applied_record(self, key: bytes) -> bytes | None:
         """Return a transaction record as a reader must see it, without the writes in flight."""
-        return self.store.get_from("transactions", key)
+        stored = self.store.get_from("transactions", key)
+        if stored is not None and len(stored) > SMALL_VALUE_BYTES:
+            self._count_if_large(stored)
+        return stored
+
+    def _count_if_large(self, stored: bytes) -> None:
+        """Count an item or a lock whose JSON is far longer than DynamoDB's size of the item."""
+        if len(stored) > min(LARGE_VALUE_BYTES, USUAL_GROWTH_MAX * item_format.size_of(stored)):
+            self.large_bytes_read += len(stored)
 
     def is_in_flight(self, family: Family, key: bytes) -> bool:
         return any(group.writes(family, key) for group in self._newest_first())
@@ -240,6 +257,18 @@ class RaftCommit:
         self.collecting_bytes = 0
         return group
 
+    def must_wait_for_room(self, has_room_for: Callable[[int], bool]) -> bool:
+        """Return whether the next group is a large one that must wait until others are applied.
+
+        Raft would refuse it, which would fail the rest of a request that is written in part.
+        """
+        if not self._proposed:
+            return False
+        size = self._waiting[0][0] if self._waiting else self.collecting_bytes
+        # The margin is for the headers of its writes.
+        self._lacks_room = size > GROUP_BYTES_MAX and not has_room_for(size + GROUP_BYTES_MAX)
+        return self._lacks_room
+
     def has_more(self) -> bool:
         """Whether another group waits to be proposed."""
         return bool(self._waiting or self.collecting.waiters)
@@ -284,16 +313,19 @@ class RaftCommit:
             is_gone = value is None and not self.is_in_flight("transactions", key)
             if is_gone and self.applied_record(key) is None:
                 self.open.discard(key)
+        if self._lacks_room:
+            self._lacks_room = False
+            self._propose_soon()
         group.answer()
 
-    def refuse(self, group: Group) -> None:
-        """Fail a group that could not be proposed, and all later ones, with NotLeading.
+    def refuse(self, group: Group, error: DynamoDBError | None = None) -> None:
+        """Fail a group that could not be proposed, and all later ones, with `error` or NotLeading.
 
         The later ones were evaluated against its writes, which never happened.
         """
         behind = self._not_proposed()
         for each in (group, *behind):
-            each.answer(NotLeading())
+            each.answer(error or NotLeading())
 
     def refuse_all(self) -> None:
         """Fail the groups that are not in the log yet, as range or description have changed."""

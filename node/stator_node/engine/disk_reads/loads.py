@@ -63,7 +63,7 @@ class Loads:
         """Load one or more misses for a request of `size` bytes. Fails with ServiceUnavailable."""
         if (
             self.count >= REQUESTS_MAX
-            or self._bytes + size > REQUEST_BYTES_MAX
+            or (self._bytes and self._bytes + size > REQUEST_BYTES_MAX)  # One may be larger.
             or len(self.loading) >= MISSES_MAX
         ):
             self.refused["too_many"] += 1

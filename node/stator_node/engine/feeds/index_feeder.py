@@ -34,6 +34,7 @@ from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import LAG_SECONDS_MAX, IndexEntry
 from stator_core.model.formats import change_format
 from stator_core.model.keys.key_format import hash_of
+from stator_core.model.sizes import BATCH_FILL_BYTES_MAX
 from stator_core.model.tables.table import Index, Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
@@ -52,6 +53,7 @@ logger = logging.getLogger(__name__)
 
 BATCH_RECORDS = 64  # a few milliseconds of the loop
 FILL_VECTORS = 16  # in a batch, since their entries are large
+VECTORS_LIMIT = Limit(FILL_VECTORS, BATCH_FILL_BYTES_MAX)
 BATCH_BYTES_MAX = 512 * 1024
 CALL_SECONDS = 2.0  # for one batch; after a failure the view is refreshed
 LOOK_SECONDS = 0.25
@@ -166,7 +168,7 @@ class IndexFeeder:
 class IndexConsumer(BatchConsumer):
     """Feeds one index from one led partition, in one term."""
 
-    limit = Limit(BATCH_RECORDS)
+    limit = Limit(BATCH_RECORDS, BATCH_FILL_BYTES_MAX)
     retry_seconds = 0.01, LOOK_SECONDS
     saves_at_rest = True  # for a merge, a restore, and the end of a fill
 
@@ -289,7 +291,7 @@ class IndexConsumer(BatchConsumer):
             self._filled = filled, self.reader.last_stamp(delivered)
 
     async def read_items(self, start: bytes, *, is_urgent: bool) -> Items:
-        limit = self.limit if self._index()[1].vector is None else Limit(FILL_VECTORS)
+        limit = self.limit if self._index()[1].vector is None else VECTORS_LIMIT
         return await self.reader.items(start, limit, is_urgent=is_urgent)
 
     async def take_items(self, items: Items) -> None:

@@ -25,6 +25,7 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.feeds.stream import STAMPS
 from stator_core.model.formats.change_format import feed_bounds, stamp_of
+from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.disk_reads.background import STEP_BYTES, load_range
 from stator_node.engine.feeds.feed_reading import FeedEntry, entries_of, first_stamp, last_stamp
@@ -166,7 +167,9 @@ class Portion(ABC):
         if self._size >= self._load_at:
             self._load_at = self._size + STEP_BYTES // 2
             await load_range(self._reader.source.commit.store, self._family, key, self._end)
-        if not self._is_due(key):
+        if size > LARGE_VALUE_BYTES:
+            await running_scheduler().long_step()
+        elif not self._is_due(key):
             await running_scheduler().give_way(WorkClass.FEEDS, steps)
         elif self._reader.is_turn_used_up(size, steps):
             await asyncio.sleep(0)

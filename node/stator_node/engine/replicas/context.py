@@ -20,6 +20,7 @@ from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.engine.storage.log_store import LogStore
+from stator_node.engine.transport.links import Links
 from stator_node.interfaces import ItemStore, Operation
 
 
@@ -89,6 +90,7 @@ class ReplicaContext(Protocol[Hosted]):
 
     store: ItemStore
     sync: SyncLoop
+    links: Links
     stamps: HybridClock
     knows_time: bool  # False until the pod has learned the cluster's time
     settings: Settings

@@ -14,7 +14,9 @@ from typing import Generic
 
 from stator_core.engine.partitions.changes import WRITE_BARRIERS
 from stator_core.engine.partitions.state import PartitionState
+from stator_core.errors import ServiceUnavailable
 from stator_core.model.formats.entry_format import EntryKind, encode_change, encode_writes
+from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_core.raft.membership import Change, ChangeKind, MembershipChange
 from stator_core.raft.refusals import NotLeader, Refusal
 from stator_node.engine.commit.raft_commit import stored_writes
@@ -25,6 +27,7 @@ PROPOSED_MAX = 2
 # One item's change makes at most this many entries in a global index. An index that gets no more at
 # a time is idle. Its followers, which answer most of its reads, then hear of the commit at once.
 IDLE_INDEX_ENTRIES = 2
+MESSAGE_HEADERS_BYTES = 128  # at most, around an entry that travels alone
 # Entries at whose timestamp a shard of the table's stream may end or begin.
 CUTS_THE_FEED = frozenset((EntryKind.DESCRIBE, EntryKind.ROLL))
 
@@ -92,14 +95,20 @@ class Proposing(Generic[Hosted]):
             if not hosted.may_write:
                 commit.lead_no_more(context.now(), hosted.raft.term)
                 return
+            if not all_of_it and commit.must_wait_for_room(hosted.raft.has_room_for):
+                return
             group = commit.take()
             if group is None:
                 return
             data = encode_writes(self._timestamp(), stored_writes(group))
             try:
+                self.check_entry_size(len(data))
                 index = hosted.raft.propose(context.now(), data, announce=not context.is_busy)
             except Refusal:
                 commit.refuse(group)
+                continue
+            except ServiceUnavailable as too_large:
+                commit.refuse(group, too_large)
                 continue
             commit.was_proposed(index, hosted.raft.term, group)
             state = hosted.state
@@ -109,6 +118,18 @@ class Proposing(Generic[Hosted]):
                 return
             if (ready := hosted.raft.ready()) is not None:
                 hosted.handle(ready)  # This counts it in `writing`.
+
+    def check_entry_size(self, size: int) -> None:
+        """Raise ServiceUnavailable if a replica's node could not be sent an entry of this size.
+
+        Once in the log, such an entry would keep every later one from that replica.
+        """
+        hosted = self._hosted
+        if size > LARGE_VALUE_BYTES and hosted.state is not None:
+            asked = hosted.partition_id, size + MESSAGE_HEADERS_BYTES
+            for member in hosted.state.descriptor.replicas:
+                if refusal := self._context.links.size_refusal(member.node_id, *asked):
+                    raise ServiceUnavailable(str(refusal))
 
     def _timestamp(self) -> int:
         """Return the next entry's timestamp. All earlier entries were applied or stamped here."""

@@ -19,6 +19,7 @@ from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.errors import ServiceUnavailable, TransactionConflictException
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import hash_of
+from stator_core.model.sizes import STEP_BYTES_MAX
 from stator_core.model.tables.table import Table
 from stator_core.requests.items import batch_get_item, batch_write_item
 from stator_core.requests.items.batch_write_item import TableWrites
@@ -27,9 +28,10 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.operations.plain import is_plain_put, put_body
-from stator_node.pending import Pending, Tasks, all_ended, wait
+from stator_node.pending import Pending, Tasks, all_ended, failed, wait
 
 Body = dict[str, Any]
+PART_BYTES_MAX = 2 * STEP_BYTES_MAX  # A full batch of text or binary data is smaller.
 ALL_WRITTEN = b'{"UnprocessedItems":{}}'
 _PLAIN_PUT = OperationCode.PLAIN_PUT  # An enumeration's members cost a lookup by name each time.
 
@@ -46,6 +48,10 @@ class BatchEntry:
 
 
 Part = list[BatchEntry]
+
+
+class _TooLargeAtOnce(Exception):
+    """A part's items are so large as JSON that they must be sent one after another."""
 
 
 class Batches:
@@ -108,6 +114,8 @@ class Batches:
             else:
                 places, code = [entry.place for entry in part], OperationCode.BATCH_WRITE_ITEM
                 data = orjson.dumps({**body, "RequestItems": of(part)})
+                if len(data) > PART_BYTES_MAX and len(part) > 1:
+                    return failed(_TooLargeAtOnce())
             return self._calls.send(first.table.identifier, places, code, data, is_write=True)
 
         return self._tasks.start(self._in_parts(entries, send, left))
@@ -128,7 +136,11 @@ class Batches:
         answers: list[bytes] = []
         refused: list[BaseException] = []
         parts = self._divide(entries)
-        while parts:
+        singly: list[BatchEntry] = []
+        if sum(len(each.plain_put or b"") for each in entries) > PART_BYTES_MAX:
+            parts, singly = [], entries[::-1]
+        while parts or singly:
+            parts = parts or [[singly.pop()]]
             calls = list(map(send, parts))
             await wait(all_ended(calls))
             sent, parts = parts, []
@@ -138,6 +150,8 @@ class Batches:
                         answers.append(call.result())
                     case Scattered():
                         parts += self._divide(part)
+                    case _TooLargeAtOnce():
+                        singly += part
                     case TransactionConflictException() if len(part) > 1:
                         parts += [[entry] for entry in part]  # to find the locked ones
                     case TransactionConflictException():

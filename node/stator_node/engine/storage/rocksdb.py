@@ -39,6 +39,7 @@ from rocksdict import (
     WriteOptions,
 )
 
+from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_node.engine.storage import log_files, log_holes
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
 from stator_node.engine.storage.write_throttle import WriteThrottle
@@ -185,8 +186,8 @@ class RocksCursor:
         self._reverse = reverse
         self._is_placed = False
 
-    def take(self, count: int) -> list[tuple[bytes, bytes]]:
-        """The next entries; fewer than `count` only at the end. Raises StorageFailed."""
+    def take(self, count: int, *, until_large: bool = False) -> list[tuple[bytes, bytes]]:
+        """As `interfaces.Cursor` says. Raises StorageFailed."""
         iterator = self._iterator
         key, value = iterator.key, iterator.value
         found: list[tuple[bytes, bytes]] = []
@@ -194,19 +195,16 @@ class RocksCursor:
             if not self._is_placed:
                 self._is_placed = True
                 iterator.seek_to_last() if self._reverse else iterator.seek(self._start)
-            if self._reverse:
-                # rocksdict takes a lower bound and then ignores it, so it is kept here.
-                start, step = self._start, iterator.prev
-                while len(found) < count and (at := key()) is not None and at >= start:
-                    found.append((at, value()))
-                    step()
-            else:
-                step = iterator.next
-                while len(found) < count and (at := key()) is not None:  # None: past the end
-                    found.append((at, value()))
-                    step()
-            if len(found) < count:
-                iterator.status()
+            # rocksdict takes a lower bound and then ignores it, so it is kept here.
+            start, step = (self._start, iterator.prev) if self._reverse else (None, iterator.next)
+            for _ in range(count):
+                if (at := key()) is None or (start is not None and at < start):  # past the end
+                    iterator.status()
+                    break
+                found.append((at, stored := value()))
+                step()
+                if until_large and len(stored) > LARGE_VALUE_BYTES:
+                    break
         except Exception as error:
             raise self._failure(error) from error
         return found
@@ -224,7 +222,7 @@ class RocksCursor:
                 iterator.prev()
 
     def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
-        while found := self.take(WALK_ENTRIES):
+        while found := self.take(WALK_ENTRIES, until_large=True):
             yield from found
 
 

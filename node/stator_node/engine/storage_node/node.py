@@ -233,6 +233,7 @@ class Node:
         hello = replace(links.hello, knows_files=True, knows_batches=True)
         server = FrameServer(hello, requests, tls=for_listening(tls), relays_by=links)
         contacts.listen_to(server)
+        links.too_large.problems = self.host.problems
         cuts = LinkCuts(links, self.host.problems, lambda: contacts.heard)
         requests.reported[UNREACHED], requests.on_reached = cuts.unreached, cuts.said_to_run
         self.run(contacts.run)

@@ -22,7 +22,7 @@ from stator_core.model.keys.key_format import IDENTIFIER_BYTES, PREFIX_BYTES
 from stator_core.model.tables.table import Index
 from stator_node.engine.disk_reads import misses
 from stator_node.engine.storage.worker.range_walks import Entries, LoadedSlices, RangeJob, slices
-from stator_node.interfaces import Family, ItemStore, KeyRange
+from stator_node.interfaces import Family, ItemStore, KeyRange, is_end
 
 SAMPLE_ENTRIES = 1_000  # some milliseconds
 SHORT_SAMPLE_ENTRIES = 24  # Its estimate is off by about a fifth.
@@ -157,7 +157,7 @@ class _Sampling:
         counted, found = self._counted, self._found
         found += more
         self._size += _stored_bytes(more)
-        if len(more) < self._at_a_time:
+        if is_end(more, self._at_a_time):
             return True
         if len(found) < self._entries * counted.shares and self._size < SAMPLE_BYTES:
             return False

@@ -3,6 +3,9 @@
 The gateway stores nothing. It may die or sleep at any moment, and `recovery.py` ends what it has
 left. Invariants: an attempt is decided at most once, and the gateway aborts its locks only when it
 surely was not committed.
+
+An attempt is *quick* at first. If its items turn out to be large as JSON, a *slow* one follows. It
+prepares one action at a time, so that no leader is blocked for long, and its locks last longer.
 """
 
 from __future__ import annotations
@@ -10,6 +13,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from typing import Any
+
+import orjson
 
 from stator_core.clock import HybridClock
 from stator_core.engine.transactions import steps
@@ -28,7 +33,8 @@ from stator_core.errors import (
     ServiceUnavailable,
     TransactionInProgressException,
 )
-from stator_core.model.formats.transaction_format import ANCHOR_BYTES, Attempt
+from stator_core.model.formats.transaction_format import ANCHOR_BYTES, QUICK_LOCK_SECONDS, Attempt
+from stator_core.model.sizes import STEP_BYTES_MAX
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.actions import Action, Reason, Token, Written, cancelled
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -45,6 +51,9 @@ from stator_node.pending import Pending, Tasks, wait
 
 ATTEMPTS_MAX = 5
 STEP_SECONDS_MIN = 1.0
+# A slow attempt has this long for each action, within `steps.ATTEMPT_SPAN`.
+SLOW_ACTION_SECONDS = 5
+SLOW_SECONDS_MAX = 50
 FINISH_SECONDS = 1.0  # then recovery takes over
 # A commit's locks are finished a little later, together with those of others. The delay is this
 # share of the time that the transaction took, within these bounds.
@@ -93,9 +102,13 @@ class Coordinator:
         started = clock.monotonic()
         deadline = started + TOTAL_SECONDS_MAX
         primary = min(each.key for each in actions)[:ANCHOR_BYTES]
+        slow_seconds = min(SLOW_ACTION_SECONDS * (1 + len(actions)), SLOW_SECONDS_MAX)
+        lock_seconds = QUICK_LOCK_SECONDS
+        if len(orjson.dumps([each.sent for each in actions])) > STEP_BYTES_MAX:
+            lock_seconds, deadline = slow_seconds, started + slow_seconds
         for _ in range(ATTEMPTS_MAX):
             began = self._stamps.next(int(clock.now() * 1000))
-            own_id = steps.attempt_id(began, int(partition_calls.chance() * 2**53))
+            own_id = steps.attempt_id(began, int(partition_calls.chance() * 2**53), lock_seconds)
             run = AttemptRun(
                 partition_calls, Attempt(own_id, primary, *(token or ())), actions, deadline
             )
@@ -105,6 +118,10 @@ class Coordinator:
             finally:
                 self._under_way -= 1
             self._stamps.observe(verdict.stamp)  # The primary's clock judges if an attempt is late.
+            if verdict.outcome is Outcome.DONE and run.is_slow:
+                # Its locks end slowly too, and the client's next write should not meet them.
+                await run.finish(verdict.stamp)
+                return Written(verdict.answers)
             if verdict.outcome is Outcome.DONE:
                 # The client need not wait, because a request that meets a lock asks the primary.
                 self._finish_later(run.finishes(verdict.stamp), clock.monotonic() - started)
@@ -114,6 +131,8 @@ class Coordinator:
                 return Written(verdict.answers, replayed=True)
             if verdict.outcome is Outcome.CANCELLED:
                 raise cancelled(run.reasons)
+            if verdict.outcome is Outcome.TOO_SLOW:
+                lock_seconds, deadline = slow_seconds, clock.monotonic() + slow_seconds
             if clock.monotonic() >= deadline:
                 break
         raise ServiceUnavailable(TOO_SLOW)
@@ -152,6 +171,8 @@ class AttemptRun:
         self._deadline = deadline
         self._answers: list[dict[str, Any] | None] = [None] * len(actions)
         self._stamp = 0
+        self._is_too_slow = False
+        self.is_slow = attempt.lock_seconds > QUICK_LOCK_SECONDS
         self.reasons: list[Reason | None] = [None] * len(actions)
         self.anchors: dict[bytes, None] = {}
 
@@ -163,8 +184,10 @@ class AttemptRun:
         by_key = sorted(range(len(self._actions)), key=self._key)
         at_primary, *others = fan_out.divide(self._calls.view, by_key, self._key)
         away = [number for part in others for number in part]
+        if self.is_slow:
+            away, at_primary = by_key, []
         try:
-            while await self._prepare(away):
+            while await (self._prepare_singly(away) if self.is_slow else self._prepare(away)):
                 verdict = await self._decide(sorted(at_primary))
                 if verdict is not None:
                     return verdict
@@ -176,16 +199,23 @@ class AttemptRun:
         except DynamoDBError:
             await self.finish(ABORTED)
             raise
-        return Verdict(Outcome.GIVEN_UP, self._stamp)
+        return Verdict(Outcome.TOO_SLOW if self._is_too_slow else Outcome.GIVEN_UP, self._stamp)
 
     def finishes(self, resolution: int) -> list[Finish]:
         return [Finish(anchor, self._attempt.id, resolution) for anchor in self.anchors]
 
     async def finish(self, resolution: int) -> None:
-        await fan_out.finish(self._calls, self.finishes(resolution), FINISH_SECONDS)
+        seconds = self._seconds() if self.is_slow else FINISH_SECONDS
+        await fan_out.finish(self._calls, self.finishes(resolution), seconds)
+
+    async def _prepare_singly(self, numbers: list[int]) -> bool:
+        for number in numbers:
+            if self._calls.clock.monotonic() >= self._deadline or not await self._prepare([number]):
+                return False
+        return True
 
     async def _prepare(self, numbers: list[int]) -> bool:
-        """Collect the votes on these actions. Return False if one was lost on its way."""
+        """Collect the votes on these actions. Return False if one was lost or too slow."""
         for _ in range(SAME_TOKEN_TRIES_MAX):
             answers = await fan_out.send_parts(
                 self._calls,
@@ -200,8 +230,10 @@ class AttemptRun:
             for error in errors:
                 if not isinstance(error, InternalServerError):
                     raise error
-            if errors or not numbers:
-                return not errors
+            if errors or self._is_too_slow:
+                return False
+            if not numbers:
+                return True
             await asyncio.sleep(SAME_TOKEN_SECONDS)
         raise TransactionInProgressException(steps.IN_PROGRESS)
 
@@ -212,6 +244,9 @@ class AttemptRun:
             self._stamp = max(self._stamp, verdict.stamp)
             if verdict.outcome is Outcome.WAIT:
                 return part
+            if verdict.outcome is Outcome.TOO_SLOW:
+                self._is_too_slow = True
+                return []
             if verdict.outcome is Outcome.CANCELLED:
                 self._note_reasons(part, verdict)
                 return []

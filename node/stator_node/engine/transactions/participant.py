@@ -8,7 +8,7 @@ aborts.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 import orjson
 
@@ -18,15 +18,17 @@ from stator_core.engine.partitions.partition import point_reads_at
 from stator_core.engine.transactions import messages, steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.engine.transactions.messages import ABORTED, Outcome, Verdict
-from stator_core.errors import DynamoDBError
+from stator_core.errors import DynamoDBError, ServiceUnavailable
 from stator_core.model.expressions.translated import from_gateway
+from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK, Attempt
 from stator_core.model.keys import keys
+from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, LARGE_VALUE_BYTES
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.action_parsing import Write
 from stator_core.requests.transactions.actions import Action
 from stator_node.engine.commit.item_executor import ItemExecutor
-from stator_node.engine.commit.raft_commit import size_of
+from stator_node.engine.commit.raft_commit import NotLeading, size_of
 from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -37,12 +39,12 @@ from stator_node.engine.transactions.step_runner import (
     read_items,
     run_step,
 )
-from stator_node.pending import Pending
+from stator_node.pending import Pending, then
 
-# A hundred small updates of large items write 40 MB, and a frame carries 18.
-DECISION_BYTES_MAX = 2 * 1024 * 1024
+# A hundred small updates of large items write 40 MB, for which followers should not wait at once.
+DECISION_BYTES_MAX = BATCH_FILL_BYTES_MAX // 2
 PIGGYBACK_SECONDS = 0.003
-OLD_ITEMS_BYTES_MAX = 16 * 1024 * 1024
+OLD_ITEMS_BYTES_MAX = 16 * 1024 * 1024  # Gateways of every release take an answer of this size.
 
 
 class Participant:
@@ -65,6 +67,8 @@ class Participant:
         self._stamps = stamps
         self._serving = serving
         self._throttled = throttled
+        self._last_full_step: Pending[bytes] | None = None  # of `finish`
+        self._unsendable: dict[bytes, int] = {}  # by item key: the entry size that `finish` needs
 
     def prepare(self, body: bytes) -> Pending[bytes]:
         attempt, requests, _ = messages.read_step(body)
@@ -72,6 +76,7 @@ class Participant:
 
         def step(write_view: WriteView) -> bytes:
             write_view.throttled = self._throttled()
+            write_view.check_entry = self._check_entry
             locks, verdict = steps.prepare(attempt, actions, write_view)
             for lock in locks:  # They need not share an entry.
                 self._executor.stage((lock,))
@@ -97,7 +102,11 @@ class Participant:
         return self._run(step)
 
     def finish(self, body: bytes) -> Pending[bytes]:
-        """Commit or abort locks, and answer once none of them is left. Safe to repeat."""
+        """Commit or abort locks, and answer once none of them is left. Safe to repeat.
+
+        Locks of large items take several steps. Each but the last fails with NotLeading once it is
+        applied, so that the sender asks again.
+        """
         resolutions = {
             (anchor, of): resolution for anchor, of, resolution in messages.read_finishes(body)
         }
@@ -107,22 +116,54 @@ class Participant:
 
         commit, write_view, has_committed = self._commit, self._executor.write_view(), False
         locked = [each for each in commit.open.locks if each[:ANCHOR_BYTES] in anchors]
+        if locked and self._last_full_step is not None and not self._last_full_step.done:
+            raise NotLeading
         if (disk := self._executor.disk_reads).is_checking:
             disk.need(self._reads_of_finish(locked))
         self._stamps.observe(max(resolutions.values()))
+        refusal: ServiceUnavailable | None = None
         for key in locked:
-            lock = write_view.lock(key)
-            if (
-                lock
-                and (resolution := resolutions.get((key[:ANCHOR_BYTES], lock.attempt.id)))
-                is not None
-            ):
-                self._executor.stage(steps.finish(self._table(), lock, resolution, write_view))
-                has_committed |= resolution != ABORTED
+            try:
+                resolution = self._end_lock(key, resolutions, write_view)
+            except ServiceUnavailable as error:
+                refusal, resolution = error, None
+            has_committed |= resolution not in (None, ABORTED)
+            if resolution is not None and write_view.is_step_full():
+                self._last_full_step = then(commit.answer_after(commit.collecting, b""), _ask_again)
+                return self._last_full_step
+        if refusal is not None:
+            return commit.answer_after(commit.collecting, refusal)
         # No client waits. A reader that does sends another finish, which hurries it.
         if has_committed:
             return commit.answer_piggybacked(b"", PIGGYBACK_SECONDS)
         return commit.answer_after(commit.collecting, b"")
+
+    def _end_lock(
+        self, key: bytes, resolutions: dict[tuple[bytes, bytes], int], write_view: WriteView
+    ) -> int | None:
+        """Stage the end of an item's lock, and return its resolution. None: it has none of these.
+
+        Raises ServiceUnavailable while a replica's node cannot take the entry.
+        """
+        if key in self._unsendable:  # Checked first, because evaluating it again is expensive.
+            self._hosted.check_entry_size(self._unsendable[key])
+            del self._unsendable[key]
+        lock = write_view.lock(key)
+        if lock is None:
+            return None
+        if (resolution := resolutions.get((key[:ANCHOR_BYTES], lock.attempt.id))) is not None:
+            writes = steps.finish(self._table(), lock, resolution, write_view)
+            try:
+                self._check_entry(writes)
+            except ServiceUnavailable:
+                self._unsendable[key] = size_of(writes)
+                raise
+            self._executor.stage(writes)
+        return resolution
+
+    def _check_entry(self, writes: Sequence[StoredWrite]) -> None:
+        if (size := size_of(writes)) > LARGE_VALUE_BYTES:
+            self._hosted.check_entry_size(size)
 
     def abort(self, body: bytes) -> Pending[bytes]:
         attempt, _, _ = messages.read_step(body)
@@ -216,11 +257,15 @@ class Participant:
         return run_step(self._executor, (self._table(),), step)
 
 
+def _ask_again(_answer: bytes) -> bytes:
+    raise NotLeading
+
+
 def _told(verdict: Verdict) -> bytes:
-    """Return the verdict's JSON, leaving out old items beyond what a frame can carry."""
+    """Return the verdict's JSON, leaving out old items beyond what one answer may have."""
     size = 0
     for reason in filter(None, verdict.reasons):
         size += len(orjson.dumps(reason))
-        if size > OLD_ITEMS_BYTES_MAX:
+        if size > OLD_ITEMS_BYTES_MAX and len(verdict.reasons) > 1:  # Large items come singly.
             reason.pop("Item", None)
     return orjson.dumps(verdict)

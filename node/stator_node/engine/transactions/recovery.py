@@ -10,20 +10,22 @@ from __future__ import annotations
 import asyncio
 import itertools
 import logging
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from dataclasses import dataclass, field
+from functools import partial
 
 from stator_core.engine.transactions.messages import Finish
 from stator_core.model.formats import transaction_format as records
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.transaction_format import DECISION, LOCK, Decision, Lock
+from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_node import periodic
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.transactions.lock_resolver import LockResolver
 from stator_node.interfaces import StorageDamaged
-from stator_node.pending import Pending
+from stator_node.pending import Pending, then
 
 logger = logging.getLogger(__name__)
 
@@ -39,6 +41,14 @@ class Watched:
 
     since: dict[bytes, float] = field(default_factory=dict)
     busy: set[bytes] = field(default_factory=set)  # attempts, and DECISION for all decisions
+    # Locks of large items, by item key and without their images, so that no round reads them again.
+    large: dict[bytes, Lock] = field(default_factory=dict)
+
+    def note_settled(self, attempt_id: bytes, have_ended: bool) -> bool:
+        """Forget an attempt's locks once they have ended, since others may have their keys now."""
+        if have_ended:
+            self.large = {key: it for key, it in self.large.items() if it.attempt.id != attempt_id}
+        return have_ended
 
 
 class Recovery:
@@ -88,17 +98,24 @@ class Recovery:
     def _end_old_locks(self, hosted: HostedReplica, watched: Watched) -> None:
         now, taken_up = self._host.clock.monotonic(), hosted.commit.open.locks
         held: dict[bytes, list[Lock]] = {}
-        for key, stored in _applied(hosted, LOCK, taken_up):
+        large = watched.large = {key: it for key, it in watched.large.items() if key in taken_up}
+        for lock in large.values():
+            held.setdefault(lock.attempt.id, []).append(lock)
+        for key, stored in _applied(hosted, LOCK, taken_up, large):
             lock = records.read_lock(key, stored)
+            if len(stored) > LARGE_VALUE_BYTES:
+                lock = large[lock.item_key] = lock._replace(image=b"")
             held.setdefault(lock.attempt.id, []).append(lock)
         watched.since = {each: watched.since.get(each, now) for each in held}
         for attempt, locks in held.items():
             further = sum(each.size for each in locks) // BYTES_PER_FURTHER_SECOND
             age = now - watched.since[attempt] - further
+            seconds = max(LOCK_SECONDS_MAX, locks[0].attempt.lock_seconds)
             # A lock loaded from the store has no known age. Aborting early costs only an attempt.
-            is_old = taken_up[locks[0].item_key] or age >= LOCK_SECONDS_MAX
+            is_old = taken_up[locks[0].item_key] or age >= seconds
             if is_old and attempt not in watched.busy:
-                _occupy(watched, attempt, self._lock_resolver.settle(locks, abort=True))
+                settled = self._lock_resolver.settle(locks, abort=True)
+                _occupy(watched, attempt, then(settled, partial(watched.note_settled, attempt)))
 
     def _confirm_decisions(self, hosted: HostedReplica, watched: Watched) -> None:
         if DECISION in watched.busy:
@@ -133,10 +150,10 @@ class Recovery:
 
 
 def _applied(
-    hosted: HostedReplica, kind: bytes, known: dict[bytes, bool]
+    hosted: HostedReplica, kind: bytes, known: dict[bytes, bool], skipped: Container[bytes] = ()
 ) -> Iterator[tuple[bytes, bytes]]:
     """Yield the stored records of `known`, and drop keys that are neither stored nor in flight."""
-    for key in tuple(known):
+    for key in [each for each in known if each not in skipped]:
         stored = hosted.commit.applied_record(kind + key)
         if stored is not None:
             yield kind + key, stored

@@ -10,10 +10,12 @@ another cluster, before any other frame; after `refuse`, `close` or `abort` the 
 from __future__ import annotations
 
 import asyncio
-import logging
+import math
 import struct
+from collections.abc import Callable
 from typing import Protocol, cast
 
+from stator_core.model.sizes import COMPRESSED_BYTES_MAX, MESSAGE_BYTES_MAX, STEP_BYTES_MAX
 from stator_node.engine.transport.frame_format import (
     FRAME_BYTES_MAX,
     FRAME_HEADER,
@@ -24,14 +26,15 @@ from stator_node.engine.transport.frame_format import (
     frame_header,
     read_frame_header,
 )
+from stator_node.engine.transport.large_messages import TooLarge, busy_seconds, compress, decompress
 from stator_node.engine.transport.tls_files import name_mismatch
-
-logger = logging.getLogger(__name__)
 
 QUEUE_BYTES_MAX = 64 * 1024 * 1024
 LINGER_SECONDS = 1.0  # for the last bytes to leave, and a refusal to be read
-_KINDS = frozenset(map(int, Kind))
+_PLAIN_KINDS = frozenset(map(int, Kind)) - {Kind.COMPRESSED}
 _HEADER_BYTES = FRAME_HEADER.size
+
+assert _HEADER_BYTES + COMPRESSED_BYTES_MAX < QUEUE_BYTES_MAX
 
 
 class Owner(Protocol):
@@ -50,6 +53,10 @@ class FrameConnection(asyncio.Protocol):
 
     def __init__(self, owner: Owner, queue_bytes_max: int = QUEUE_BYTES_MAX) -> None:
         self.peer_host = "unknown"
+        self.peer_name = "a peer"
+        self.compresses = False  # Set by the owner once both ends are known to take such frames.
+        # Told of an answer that was too large, with its partition.
+        self.on_too_large: Callable[[TooLarge, int], None] = lambda _refusal, _partition_id: None
         self.tls: object = None  # the transport's `ssl_object`
         self._owner = owner
         self._queue_bytes_max = queue_bytes_max
@@ -61,6 +68,7 @@ class FrameConnection(asyncio.Protocol):
         self._needed_bytes = _HEADER_BYTES
         self.silence = 0  # the latest result of `silent_for`
         self._heard = True
+        self._peer_busy_until = -math.inf
         self._queue: list[bytes] = []
         self._queue_bytes = 0
         self._flushing = False
@@ -73,17 +81,29 @@ class FrameConnection(asyncio.Protocol):
     def is_open(self) -> bool:
         return self._transport is not None
 
+    @property
+    def is_peer_busy(self) -> bool:
+        """Whether the peer may be silent because it works on a large message from here."""
+        return self._loop.time() < self._peer_busy_until
+
     def send(self, kind: Kind, head: bytes = b"", body: bytes = b"") -> bool:
-        """Queue a frame. Return False if it is too large, the queue full or the connection gone."""
+        """Queue a frame. Return False if the queue is full or the connection gone.
+
+        Raises TooLarge if trying again would not help.
+        """
         transport = self._transport
         if transport is None:
             return False
         size = len(head) + len(body)
+        # A peer that is silent already gets no more time, or a dead one would never be dropped.
+        if size >= STEP_BYTES_MAX and (self._heard or not self.silence):
+            self._peer_busy_until = self._loop.time() + busy_seconds(size)
         try:
             header = frame_header(kind, size)
-        except FrameRefused as error:
-            logger.error("%s to %s is not sent: %s", kind.name, self.peer_host, error)
-            return False
+        except FrameRefused:
+            head, body = b"", self._compressed(kind, head, body)
+            size = len(body)
+            header = FRAME_HEADER.pack(size + 1, Kind.COMPRESSED)
         waiting = queued = self._queue_bytes + _HEADER_BYTES + size
         if self._paused:
             waiting += transport.get_write_buffer_size()
@@ -95,6 +115,19 @@ class FrameConnection(asyncio.Protocol):
             self._flushing = True
             self._loop.call_soon(self._flush)
         return True
+
+    def check_size(self, payload_bytes: int) -> None:
+        """Raise TooLarge if the peer takes no payload of this size."""
+        if payload_bytes > MESSAGE_BYTES_MAX:
+            raise TooLarge(payload_bytes, self.peer_name, is_peer_old=False)
+        if payload_bytes >= FRAME_BYTES_MAX and not self.compresses:
+            raise TooLarge(payload_bytes, self.peer_name, is_peer_old=True)
+
+    def _compressed(self, kind: Kind, head: bytes, body: bytes) -> bytes:
+        self.check_size(size := len(head) + len(body))
+        if len(payload := compress(kind, head, body)) >= COMPRESSED_BYTES_MAX:
+            raise TooLarge(size, self.peer_name, is_peer_old=False)
+        return payload
 
     def flush(self) -> None:
         """Write the queued frames now, and not in the next turn, unless the socket is full."""
@@ -209,17 +242,28 @@ class FrameConnection(asyncio.Protocol):
         self._needed_bytes = header
         while end - position >= header and self._transport is not None:
             length, kind = read_frame_header(data, position)
-            if not 1 <= length <= FRAME_BYTES_MAX:
-                raise FrameRefused(f"a frame of {length} bytes, the limit is {FRAME_BYTES_MAX}")
-            if kind not in _KINDS:
-                raise FrameRefused(f"frame kind {kind} is unknown to this version")
+            is_plain = 1 <= length <= FRAME_BYTES_MAX and kind in _PLAIN_KINDS
+            if not is_plain:
+                self._check_compressed(length, kind)
             next_position = position + LENGTH_BYTES + length
             if next_position > end:
                 self._needed_bytes = LENGTH_BYTES + length
                 break
-            received(self, kind, data[position + header : next_position])
+            if is_plain:
+                received(self, kind, data[position + header : next_position])
+            else:
+                received(self, *decompress(data[position + header : next_position]))
             position = next_position
         return data[position:] if position else data
+
+    def _check_compressed(self, length: int, kind: int) -> None:
+        """Raise FrameRefused unless this is the header of a COMPRESSED frame that may come now."""
+        is_compressed = kind == Kind.COMPRESSED and self.compresses
+        limit = COMPRESSED_BYTES_MAX if is_compressed else FRAME_BYTES_MAX
+        if not 1 <= length <= limit:
+            raise FrameRefused(f"a frame of {length} bytes, the limit is {limit}")
+        if not is_compressed:
+            raise FrameRefused(f"frame kind {kind} is unknown to this version")
 
     def _flush(self) -> None:
         self._flushing = False

@@ -14,6 +14,7 @@ it).
     RAFT      partition_id u64 | message, or a batch of them (`raft_message_format.py`)
     REQUEST   request_id u64 | partition_id u64 | flags u8 | operation u8 | body
     ANSWER    request_id u64 | status u8 | body
+    COMPRESSED  kind u8 | the payload of a RAFT, REQUEST or ANSWER in zstd (`large_messages.py`)
 
 Integers are big-endian. DO NOT REORDER OR REUSE the numbers of kinds, operations or statuses: pods
 of two versions speak to each other during every upgrade. Called by `connection.py`, which cuts the
@@ -33,7 +34,7 @@ import orjson
 from stator_core.format_level import FIRST, NEWEST, too_old
 
 PROTOCOL_VERSION: Final = 1
-# A request's body has DynamoDB's 16 MB at most, an answer little more than 16 MB of items.
+# Every release takes plain frames up to this size. A larger message goes in a COMPRESSED frame.
 FRAME_BYTES_MAX: Final = 18 * 1024 * 1024
 FRAME_HEADER = Struct(">IB")
 LENGTH_BYTES: Final = 4  # of a frame, before what it counts
@@ -68,6 +69,7 @@ class Kind(IntEnum):
     RAFT = 5
     REQUEST = 6
     ANSWER = 7
+    COMPRESSED = 8
 
 
 class Status(IntEnum):

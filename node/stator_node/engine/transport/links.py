@@ -20,7 +20,9 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import NamedTuple
 
+from stator_core.errors import ServiceUnavailable
 from stator_core.format_level import FIRST
+from stator_core.model.sizes import STEP_BYTES_MAX
 from stator_node import periodic
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.detours import Detours
@@ -40,7 +42,14 @@ from stator_node.engine.transport.frame_format import (
     encode_hello,
     partition_header,
     read_answer_header,
+    read_request_header,
     request_header,
+)
+from stator_node.engine.transport.large_messages import (
+    TooLarge,
+    TooLargeWatch,
+    busy_seconds,
+    takes_compressed,
 )
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
 from stator_node.interfaces import Clock
@@ -118,7 +127,7 @@ class Link:
         return self._task.done()
 
     def send(self, kind: Kind, head: bytes, body: bytes) -> bool:
-        """Send a frame if the link is up and has room."""
+        """Send a frame if the link is up and has room. Raises TooLarge."""
         connection = self._attempt.connection
         return self.is_up and connection is not None and connection.send(kind, head, body)
 
@@ -132,7 +141,15 @@ class Link:
     ) -> None:
         """Send a request; ended by its answer, by the deadline, or by the loss of the link."""
         connection = self._attempt.connection
-        if self.is_up and connection is not None and connection.send(REQUEST, header, body):
+        try:
+            is_sent = self.is_up and connection and connection.send(REQUEST, header, body)
+        except TooLarge as refusal:
+            self.links.too_large.note(refusal, read_request_header(header)[1])
+            answered(Status.REFUSED, refusal.as_refusal(ServiceUnavailable))
+            return
+        if is_sent:
+            if len(body) >= STEP_BYTES_MAX:
+                deadline += busy_seconds(len(body))
             self._requests[number] = answered, deadline
         else:
             answered(*NOT_SENT)
@@ -151,7 +168,7 @@ class Link:
             self._unanswered += 1
         else:
             self._unanswered = 0 if pings else None
-        if (self._unanswered or 0) > SILENT_SWEEPS_MAX:
+        if (self._unanswered or 0) > SILENT_SWEEPS_MAX and not connection.is_peer_busy:
             seconds = SILENT_SWEEPS_MAX * SWEEP_SECONDS * self.links.patience
             connection.abort(f"silent for {seconds:g} s")
         elif pings:
@@ -309,7 +326,7 @@ class _Attempt:
             link.refused = decode_refusal(payload)
             connection.abort(f"it refuses this pod: {link.refused}")
         elif not self.was_up:
-            self._greet(kind, payload)
+            self._greet(connection, kind, payload)
         elif kind == Kind.PONG:
             link.ponged(payload)
         else:
@@ -321,7 +338,7 @@ class _Attempt:
         self.settled.set()
         self.ended.set()
 
-    def _greet(self, kind: int, payload: bytes) -> None:
+    def _greet(self, connection: FrameConnection, kind: int, payload: bytes) -> None:
         if kind != Kind.HELLO:
             raise FrameRefused("the first frame must be a HELLO")
         link = self._link
@@ -331,6 +348,10 @@ class _Attempt:
         if hello.sender_id != link.node_id:
             raise FrameRefused(f"expected node {link.node_id}, reached {hello.sender_id}")
         hello.check_supports(link.links.format_level)
+        relay = None if link.via is None else link.links.link(link.via)
+        first_hop = hello if relay is None else relay.peer
+        connection.compresses = takes_compressed(hello) and takes_compressed(first_hop)
+        connection.peer_name = f"{hello.role} {hello.sender_id}"
         self.was_up = True
         self.settled.set()
         link.greeted(hello)
@@ -359,6 +380,7 @@ class Links:
         self.chance = chance
         self.tls = tls
         self.complaints = PeerWarnings()
+        self.too_large = TooLargeWatch()
         if tls is not None:
             self.renew(tls)
         self.on_up: Callable[[str], None] = lambda _: None
@@ -452,7 +474,22 @@ class Links:
     def send_raft(self, node_id: str, partition_id: int, message: bytes) -> bool:
         """Send a Raft message. Return False if it was dropped, which Raft tolerates."""
         link = self._routes.get(node_id)
-        return link is not None and link.send(RAFT, partition_header(partition_id), message)
+        try:
+            return link is not None and link.send(RAFT, partition_header(partition_id), message)
+        except TooLarge as refusal:
+            self.too_large.note(refusal, partition_id)
+            return False
+
+    def size_refusal(self, node_id: str, partition_id: int, payload_bytes: int) -> TooLarge | None:
+        """Return why a connected node takes no payload of this size, and report it as a problem."""
+        link = self._routes.get(node_id)
+        try:
+            if link is not None and link.connection is not None:
+                link.connection.check_size(payload_bytes)
+        except TooLarge as refusal:
+            self.too_large.note(refusal, partition_id)
+            return refusal
+        return None
 
     def ask(
         self,

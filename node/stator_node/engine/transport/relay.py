@@ -23,6 +23,8 @@ class Relay:
         self._asker = asker
         self._hello = replace(hello, via=None, origin=asker.peer_host)
         self._receiver = FrameConnection(self)
+        # Each end compresses only if the other end's HELLO allows it.
+        asker.compresses = self._receiver.compresses = True
         self._connecting: asyncio.Task[None] | None = None
         link = links.link(hello.receiver_id or "")
         if link is None or not link.is_up:

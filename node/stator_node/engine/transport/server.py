@@ -16,6 +16,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Protocol
 
+from stator_core.errors import InternalServerError
 from stator_core.format_level import FIRST
 from stator_node import open_files, periodic
 from stator_node.engine.transport.connection import FrameConnection
@@ -38,6 +39,7 @@ from stator_node.engine.transport.frame_format import (
     read_partition_header,
     read_request_header,
 )
+from stator_node.engine.transport.large_messages import TooLarge, TooLargeWatch, takes_compressed
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
 from stator_node.engine.transport.relay import Relay
@@ -73,8 +75,15 @@ class Request:
     def answer(self, status: Status, body: bytes) -> None:
         """Send the answer; nothing happens if the asker has gone."""
         header = answer_header(self._number, status)
-        if not self._connection.send(ANSWER, header, body):
-            # The answer may be too large for a frame. UNKNOWN spares the asker its deadline.
+        try:
+            is_sent = self._connection.send(ANSWER, header, body)
+        except TooLarge as refusal:
+            self._connection.on_too_large(refusal, self.partition_id)
+            # A write has taken effect by now, and a 503 would promise that it has not.
+            self.answer(Status.REFUSED, refusal.as_refusal(InternalServerError))
+            return
+        if not is_sent:
+            # The queue is full. UNKNOWN spares the asker its deadline.
             header = answer_header(self._number, Status.UNKNOWN)
             self._connection.send(ANSWER, header)
 
@@ -130,6 +139,7 @@ class FrameServer:
         self._relays_by = relays_by
         self.inbound = inbound
         self.complaints = PeerWarnings()
+        self._too_large = TooLargeWatch() if relays_by is None else relays_by.too_large
         # Called with a sender's HELLO when its connection is accepted, and when it ends.
         self.on_greeted: Callable[[Hello], None] = lambda _: None
         self.on_left: Callable[[Hello], None] = lambda _: None
@@ -243,6 +253,10 @@ class FrameServer:
         self._connections[connection] = hello
         connection.peer_host = hello.origin or connection.peer_host
         self._check(connection, hello)
+        # A relay of an older release drops the format level from the HELLO that it passes on.
+        connection.compresses = takes_compressed(hello)
+        connection.peer_name = _name_of(connection, hello)
+        connection.on_too_large = self._too_large.note
         self.complaints.well(_name_of(connection, hello))
         self.on_greeted(hello)
         connection.send(Kind.HELLO, encode_hello(self.hello))

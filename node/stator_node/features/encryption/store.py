@@ -55,11 +55,11 @@ class _Cursor:
     def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
         return iter(self._walk)
 
-    def take(self, count: int) -> list[tuple[bytes, bytes]]:
+    def take(self, count: int, *, until_large: bool = False) -> list[tuple[bytes, bytes]]:
         if self._failure is not None:
             raise StorageFailed(self._failure)
         try:
-            return self._walk.take(count)
+            return self._walk.take(count, until_large=until_large)
         except StorageFailed as error:
             self._failure = str(error)
             raise

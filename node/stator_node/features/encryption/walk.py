@@ -16,7 +16,14 @@ from stator_core.model.keys.key_format import successor
 from stator_node.engine.commit.sliced_walk import one_by_one
 from stator_node.features.encryption.entries import Entries, Entry
 from stator_node.features.encryption.key_layout import ENCRYPTED, WITHOUT_ANCHORS, anchor_end
-from stator_node.interfaces import Cursor, Family, SeekingCursor, SeekingStore, StorageFailed
+from stator_node.interfaces import (
+    Cursor,
+    Family,
+    SeekingCursor,
+    SeekingStore,
+    StorageFailed,
+    is_end,
+)
 from stator_node.memory import WalkCursor
 
 FIRST_ENTRIES: Final = 8  # many walks want only one
@@ -86,8 +93,8 @@ class _InOrder:
         self._plain = plain
         self._rest_at = rest_at
 
-    def take(self, count: int) -> list[Entry]:
-        found = self._cursor.take(count)
+    def take(self, count: int, *, until_large: bool = False) -> list[Entry]:
+        found = self._cursor.take(count, until_large=until_large)
         return self._entries.opened(self._family, found, self._plain, self._rest_at)
 
     def __iter__(self) -> Iterator[Entry]:
@@ -114,9 +121,9 @@ class _Groups:
         count = FIRST_ENTRIES
         held: list[Entry] = []  # the beginning of a group
         while True:
-            more = self._cursor.take(count)
+            more = self._cursor.take(count, until_large=True)
             found, held = held + more, []
-            if len(more) < count:
+            if is_end(more, count):
                 yield self._sorted(found)
                 return
             last = found[-1][0]

@@ -35,7 +35,9 @@ def test_keys_outside_the_piece_are_left_out():
         b"rubbish",
         GOLDEN[:-1] + b"]",
         copied_items.pack([(THERE, ITEM[:-1] + b"]")]),
-        copied_items.pack([(THERE, item_format.encode(THERE, bytes(5 << 20), 5, 1))]),
+        copied_items.pack(
+            [(THERE, item_format.encode(THERE, bytes(copied_items.UNPACKED_BYTES_MAX), 5, 1))]
+        ),
     ],
     ids=["no zstd", "a flipped byte", "a damaged item", "too large"],
 )

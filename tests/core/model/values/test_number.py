@@ -268,3 +268,16 @@ def test_a_number_weighs_a_byte_per_two_digits_and_one(number, size) -> None:
 @given(st.integers(min_value=-(10**37), max_value=10**37))
 def test_a_number_weighs_21_bytes_at_most(value) -> None:
     assert 1 <= size_bytes(str(value)) <= 21
+
+
+@pytest.mark.parametrize("sign", ["", "-"])
+@pytest.mark.parametrize("count", [1, 2, 3, 37, 38, 39])
+def test_a_number_written_with_all_its_zeros_has_the_same_limits_and_size(sign, count):
+    for exponent in (*range(-132, 0), *range(count - 1, 128)):
+        text = f"{Decimal(f'{sign}{10 ** (count - 1) + 1}E{exponent - count + 1}'):f}"
+        if count > 38 or not -130 <= exponent <= 125:
+            with pytest.raises(NumberRefused):
+                canonical(text)
+        else:
+            assert canonical(text) == text == canonical(text + ("0" if "." in text else ".0"))
+            assert size_bytes(text) == 1 + (count + 1) // 2 + len(sign)

@@ -326,7 +326,7 @@ async def test_an_attempt_carries_the_clients_token_the_time_and_its_chance():
     calls.chance, began = lambda: 0.5, stamp_at(int(calls.clock.now() * 1000))
     await wait(Coordinator(calls).write(TWO_ITEMS, token))
     sent = Attempt(*map(bytes.fromhex, orjson.loads(calls.sent[0][2])["attempt"]))
-    assert sent == (steps.attempt_id(began, 2**52), key_in(1)[:12], *token)
+    assert sent == (steps.attempt_id(began, 2**52, 1), key_in(1)[:12], *token)
 
 
 @in_virtual_time

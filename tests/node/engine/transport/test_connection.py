@@ -18,10 +18,12 @@ from stator_node.engine.transport.frame_format import (
     Kind,
     decode_refusal,
 )
+from stator_node.engine.transport.large_messages import TooLarge
 from support import virtual_time
 from support.engine.frame_peers import frame
 
-FRAMES = st.lists(st.tuples(st.sampled_from(Kind), st.binary(max_size=40)), max_size=12)
+PLAIN_KINDS = [each for each in Kind if each is not Kind.COMPRESSED]
+FRAMES = st.lists(st.tuples(st.sampled_from(PLAIN_KINDS), st.binary(max_size=40)), max_size=12)
 
 
 class Wire(asyncio.Transport):
@@ -221,16 +223,16 @@ def test_what_waits_to_be_sent_is_bounded_whoever_holds_it() -> None:
     virtual_time.run(story())
 
 
-def test_a_frame_that_is_too_large_is_not_sent_and_said(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_frame_that_is_too_large_is_not_sent_and_said() -> None:
     async def story() -> None:
         connection, wire, _ = opened(queue_bytes_max=1 << 30)
-        assert not connection.send(Kind.ANSWER, bytes(FRAME_BYTES_MAX))
+        with pytest.raises(TooLarge, match="18,874,368 bytes cannot be sent"):
+            connection.send(Kind.ANSWER, bytes(FRAME_BYTES_MAX))
         assert connection.send(Kind.ANSWER, b"small")
         await asyncio.sleep(0)
         assert wire.writes == [frame(7, b"small")]
 
     virtual_time.run(story())
-    assert "ANSWER to 10.0.0.7 is not sent: a frame of 18874369 bytes" in caplog.text
 
 
 def test_close_lets_what_is_queued_leave() -> None:

@@ -54,6 +54,7 @@ def test_numbers_on_the_wire_never_change() -> None:
         "RAFT": 5,
         "REQUEST": 6,
         "ANSWER": 7,
+        "COMPRESSED": 8,
     }
     assert [status.value for status in Status] == [0, 1, 2, 3, 4]
     assert frame_format.PROTOCOL_VERSION == 1

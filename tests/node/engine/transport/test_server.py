@@ -212,21 +212,6 @@ def test_a_handler_s_bug_costs_its_own_request_alone(caplog: pytest.LogCaptureFi
     assert "a request for partition 7 failed" in caplog.text
 
 
-def test_an_answer_too_large_for_a_frame_is_unknown_at_once() -> None:
-    async def story() -> None:
-        a, b = Pod("a"), await Pod("b").start()
-        b.answering = False
-        await a.server.start(HOST, 0)
-        await a.reach(b)
-        asked = a.ask("b")
-        await until(lambda: b.requests)
-        b.requests[0].answer(Status.RESULT, bytes(FRAME_BYTES_MAX))
-        await until(lambda: asked.done)
-        assert asked.result().status is Status.UNKNOWN
-
-    run(story())
-
-
 def test_an_answer_to_somebody_who_has_gone_is_nothing() -> None:
     async def story() -> None:
         b = await Pod("b").start()

@@ -156,7 +156,7 @@ def write(
             if writes:
                 stage(writes)
         told.append(answer)
-        if (size := size + len(answer)) > ANSWER_BYTES_MAX:
+        if (size := size + len(answer)) > ANSWER_BYTES_MAX or write_view.is_step_full():
             break
     return b"[%b]" % b",".join(told)
 

@@ -20,7 +20,7 @@ from typing import Generic, NamedTuple, Protocol, TypeVar
 from stator_core.engine.scheduling import Clients, WorkClass
 from stator_node.engine.disk_reads.background import STEP_BYTES, ReadAhead
 from stator_node.engine.storage.staged_files.staging import MemoryStaging, Staging
-from stator_node.interfaces import Cursor, ItemStore, KeyRange
+from stator_node.interfaces import Cursor, ItemStore, KeyRange, is_end
 from stator_node.scheduler import running_scheduler
 
 T = TypeVar("T")
@@ -140,9 +140,9 @@ def slices(store: ItemStore, walked: KeyRange, entries: int = SLICE_ENTRIES) -> 
     versions of everything, and keep the database from closing.
     """
     family, start, end = walked
-    while found := store.cursor(family, start, end).take(entries):
+    while found := store.cursor(family, start, end).take(entries, until_large=True):
         yield found
-        if len(found) < entries:
+        if is_end(found, entries):
             return
         start = found[-1][0] + b"\0"
 
@@ -150,7 +150,7 @@ def slices(store: ItemStore, walked: KeyRange, entries: int = SLICE_ENTRIES) -> 
 def slices_of(cursors: Iterable[Cursor]) -> Iterator[Entries]:
     """All that the cursors have, in slices. Raises StorageFailed."""
     for cursor in cursors:
-        while found := cursor.take(SLICE_ENTRIES):
+        while found := cursor.take(SLICE_ENTRIES, until_large=True):
             yield found
 
 

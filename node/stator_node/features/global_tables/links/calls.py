@@ -13,6 +13,7 @@ from pathlib import Path
 
 import orjson
 
+from stator_core.errors import ServiceUnavailable, ValidationException
 from stator_core.model.tables.replication import Peer
 from stator_node import periodic
 from stator_node.engine.cluster_client.partition_call import refused_error
@@ -27,6 +28,7 @@ __all__ = ["RegionCalls", "RegionUnreachable"]
 
 ANSWER_SECONDS = 10.0  # more than the other Region's own patience with its partitions
 UNUSED_SECONDS = 60.0
+TOO_LARGE_FOR_A_RELEASE = "A batch must be zstd of at most 16777216 bytes"  # as 0.3.0 answers
 
 
 class RegionCalls:
@@ -50,7 +52,15 @@ class RegionCalls:
 
     async def carry(self, peer: Peer, body: bytes) -> bytes:
         """The `Carrier`."""
-        return await self.call(peer.region, peer.endpoint, Call.BATCH, body)
+        try:
+            return await self.call(peer.region, peer.endpoint, Call.BATCH, body)
+        except ValidationException as error:
+            if error.message != TOO_LARGE_FOR_A_RELEASE:
+                raise
+        raise ServiceUnavailable(
+            f"Region {peer.region} runs a release that takes no item above 16 MiB of JSON. "
+            "Upgrade that Region: this item and all later changes wait for it."
+        )
 
     async def ask(self, region: str, endpoint: str, members: Members) -> Members:
         """Of that Region's controller."""

@@ -90,7 +90,8 @@ class RegionServer:
 
     def request_received(self, sender: Hello, request: Request) -> None:
         share, size = (sender.sender_id, request.operation), max(len(request.body), CALL_BYTES_MIN)
-        if self._under_way[share] + size > UNDER_WAY_BYTES_MAX:
+        # One call may exceed the bound by itself, or it would never be taken.
+        if self._under_way[share] and self._under_way[share] + size > UNDER_WAY_BYTES_MAX:
             request.answer(Status.UNAVAILABLE, b"")
             return
         self._under_way[share] += size

@@ -12,6 +12,7 @@ from stator_core.clock import milliseconds_of
 from stator_core.engine.full_disk import check_following_write
 from stator_core.engine.partitions.partition import point_reads_at
 from stator_core.engine.transactions.evaluation import WriteView
+from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
 from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import Head, Write
@@ -86,11 +87,15 @@ class BatchApplier:
                         milliseconds_of(each.version[0]) / 1000 for each in (beaten, write)
                     )
                     conflicts.append(Conflict(now, shown, lost, won, head.source_region))
+                if write_view.is_step_full() and table.strong is None and write is not writes[-1]:
+                    return b""  # The sender repeats the batch, and these writes are passed over.
             return orjson.dumps(winners)
 
         def durable(answer: bytes) -> bytes:
             self._counts[table.name, head.source_region] += len(conflicts)
             self._recent[table.identifier] += conflicts
+            if not answer:
+                raise ServiceUnavailable("The batch replaces large items, and is taken in parts")
             return answer
 
         return then(run_step(executor, (table,), step), durable)

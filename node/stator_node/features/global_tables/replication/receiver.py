@@ -16,10 +16,11 @@ from stator_core.errors import ValidationException
 from stator_core.features.global_tables import batches, copy_messages
 from stator_core.features.global_tables.batches import Head, Write
 from stator_core.features.global_tables.strong import messages
+from stator_core.model.sizes import ITEM_BATCH_BYTES_MAX
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.replication.copy_receiving import RunReceiver
 
-UNPACKED_BYTES_MAX = 16 << 20
+UNPACKED_BYTES_MAX = ITEM_BATCH_BYTES_MAX
 Deliver = Callable[[Table, Head, list[Write]], Awaitable[list[int]]]
 
 

@@ -21,6 +21,7 @@ from stator_core.features.global_tables.membership import copying
 from stator_core.features.global_tables.membership.copying import Duty
 from stator_core.model.replicas.time_to_live import setting_version
 from stator_core.model.samples import Point, value
+from stator_core.model.sizes import BATCH_FILL_BYTES_MAX
 from stator_core.model.tables.replication import Peer
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -45,7 +46,7 @@ HOLD_SECONDS = 0.25
 class Sender(BatchConsumer):
     """For one round. `latency` is how long the last change took to reach the peer, in seconds."""
 
-    limit = Limit(WRITES_MAX, 2 << 20)
+    limit = Limit(WRITES_MAX, BATCH_FILL_BYTES_MAX // 2)
     turn_entries = WRITES_MAX
     gather_seconds = 0.01
     damage = "the data of this Region is damaged"

@@ -15,6 +15,7 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from stator_core.features.triggers.trigger import Target
+from stator_core.model.sizes import CHANGE_BYTES_MAX
 from stator_node.features.triggers.flags import FunctionSettings
 from stator_node.features.triggers.local_functions.handlers import LOAD_SECONDS
 from stator_node.features.triggers.local_functions.invocations import NotRun, Runner
@@ -30,7 +31,7 @@ from stator_node.roles.role import CannotStart
 HOST: Final = "127.0.0.1"
 HOST_NAMES: Final = (HOST, "localhost", "host.docker.internal")
 SECRET_HEADER: Final = "X-Stator-Function-Secret"
-REQUEST_BYTES_MAX: Final = 2 * ANSWER_BYTES_MAX  # A full batch may come with a window's state.
+REQUEST_BYTES_MAX: Final = CHANGE_BYTES_MAX + ANSWER_BYTES_MAX  # one record and a window's state
 SPARE_SECONDS: Final = 5.0
 CLOSE_SECONDS: Final = 0.1
 

@@ -9,7 +9,12 @@ import zstandard
 
 from stator_node.features.backups.files import reading
 from stator_node.item_files import unpacking
-from stator_node.item_files.rows import TOO_LONG, TOO_MANY_VALUES
+from stator_node.item_files.rows import (
+    ROW_CHARACTERS_MAX,
+    ROW_TOKENS_MAX,
+    TOO_LONG,
+    TOO_MANY_VALUES,
+)
 from support.backups.file_rows import boat, read, read_chunks
 
 JSON = "DYNAMODB_JSON"
@@ -110,7 +115,7 @@ def test_the_largest_item_is_read_and_no_larger_one(input_format):
     "input_format,compression", [(JSON, "GZIP"), ("ION", "ZSTD"), ("CSV", "ZSTD")]
 )
 def test_a_huge_row_is_refused_without_being_held(input_format, compression):
-    packed = PACK[compression]((b"x" * (24 << 20)).join(AROUND_A_VALUE[input_format]))
+    packed = PACK[compression]((b"x" * (2 * ROW_CHARACTERS_MAX)).join(AROUND_A_VALUE[input_format]))
 
     tracemalloc.start()
     try:
@@ -120,7 +125,7 @@ def test_a_huge_row_is_refused_without_being_held(input_format, compression):
         tracemalloc.stop()
 
     assert rows == [f"2: {TOO_LONG}", boat("Pip")]
-    assert peak < 20 << 20
+    assert peak < ROW_CHARACTERS_MAX + (16 << 20)
 
 
 def test_no_member_of_an_ion_row_is_dropped():
@@ -130,8 +135,8 @@ def test_no_member_of_an_ion_row_is_dropped():
 
 
 @pytest.mark.parametrize("input_format", [JSON, pytest.param("ION", marks=pytest.mark.long)])
-def test_a_row_has_no_more_values_than_a_request(input_format):
-    wide = b'{"Item":{"name":{"S":"a"},"v":{"L":[' + b"{}," * 430_000 + b"{}]}}}\n"
+def test_a_row_has_no_more_values_than_an_item(input_format):
+    wide = b'{"Item":{"name":{"S":"a"},"v":{"L":[' + b"{}," * (ROW_TOKENS_MAX // 2) + b"{}]}}}\n"
 
     assert read_chunks([wide], input_format) == [f"1: {TOO_MANY_VALUES}"]
 

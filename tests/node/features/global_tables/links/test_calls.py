@@ -1,8 +1,14 @@
 """Calls to another Region: answers, errors, and answers that are slow or rubbish."""
 
+from types import SimpleNamespace
+
 import pytest
 
-from stator_core.errors import ConditionalCheckFailedException
+from stator_core.errors import (
+    ConditionalCheckFailedException,
+    ServiceUnavailable,
+    ValidationException,
+)
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import FrameServer
 from stator_node.features.global_tables.links.calls import (
@@ -65,5 +71,18 @@ def test_rubbish_is_a_bad_answer(status, body):
             link.number = 1
             error = await link.failure()
             assert (error.reason, error.was_sent) == ("BadAnswer", True)
+
+    run(story())
+
+
+def test_a_region_whose_release_takes_no_large_item_is_named_with_the_remedy():
+    async def refuse(sender, body):
+        raise ValidationException(f"A batch must be zstd of at most {16 << 20} bytes")
+
+    async def story():
+        async with open_link() as link:
+            link.handle = refuse
+            with pytest.raises(ServiceUnavailable, match=r"Region us runs .* Upgrade that Region"):
+                await link.calls.carry(SimpleNamespace(region="us", endpoint=link.endpoint), b"")
 
     run(story())

@@ -1,6 +1,7 @@
 """Which writes from another Region win at a leader."""
 
 import asyncio
+from dataclasses import replace
 
 from stator_core.sdk_metrics import page
 from support.global_tables.replicating import between_two, cut, settled
@@ -55,3 +56,16 @@ async def test_a_clock_far_ahead_neither_freezes_an_item_nor_moves_the_other_clo
 
     assert await settled(west, east) == {"a": "later"}
     assert (await east.records())[-1]["dynamodb"]["ApproximateCreationDateTime"] <= east.now()
+
+
+@between_two
+async def test_a_batch_that_is_taken_in_steps_arrives_whole_with_its_conflicts(west, east):
+    write_view = east.node.executor.write_view
+    east.node.executor.write_view = lambda: replace(write_view(), is_step_full=lambda: True)
+    cut(west, east)
+    for name in "abc":
+        await east.write(name, "lost")
+        await west.write(name, "won")
+
+    assert await settled(west, east) == dict.fromkeys("abc", "won")
+    assert len(await east.plane.conflicts(east.table)) == 3
