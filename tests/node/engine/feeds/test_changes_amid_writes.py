@@ -143,6 +143,7 @@ async def test_a_first_global_index_has_every_item_and_no_other(zones, view):
         await music.check_index()
 
 
+@pytest.mark.long
 @everywhere
 @in_virtual_time
 async def test_a_first_vector_index_has_every_item_and_no_other(zones):
@@ -179,6 +180,7 @@ async def test_every_write_behind_a_new_replicas_cursor_can_be_sent_to_it(zones)
         assert all(change_format.own_write(*it) for it in music.records_since(cursor.delivered))
 
 
+@pytest.mark.long
 @everywhere
 @in_virtual_time
 async def test_time_to_live_knows_when_each_item_expires(zones):
@@ -191,6 +193,7 @@ async def test_time_to_live_knows_when_each_item_expires(zones):
         music.check_expiries()
 
 
+@pytest.mark.long
 @everywhere
 @in_virtual_time
 async def test_a_trigger_that_begins_with_the_existing_items_gets_the_whole_table(zones):
