@@ -43,7 +43,7 @@ class SyncLoop:
         self._syncing: list[Done] | None = None
         self._scheduled = False
         self._broken = False
-        self.times = SyncTimes(loop.time)
+        self.times = SyncTimes(self._now)
         self.on_synced: Done = lambda: None  # Called after the callbacks of each sync.
         self._thread = thread(self._sync, loop, self._synced)
 
@@ -101,6 +101,9 @@ class SyncLoop:
             self._syncing = waiting
             self.times.begin()
             self._thread.begin()
+
+    def _now(self) -> float:
+        return self._loop.time()
 
     def _sync(self) -> None:
         self._store.sync()
