@@ -99,8 +99,8 @@ async def test_a_restore_just_after_a_crash_has_what_only_bundles_hold(operation
 @in_virtual_time
 async def test_no_answer_just_after_a_crash_shows_an_earlier_time(operation):
     pool = await ArchivedPool().make("Music")
-    await asyncio.sleep(30)
-    shown = (await described(pool))[TIME]
+    await asyncio.sleep(3)
+    shown = await shown_after_writing(pool, KEYS)
     await pool.restart()
 
     again = (await pool.call(operation))["Tables"][0] if operation else await described(pool)
