@@ -37,7 +37,7 @@ AREAS = {
     "raft": Area(
         """core/raft/dispatch core/raft/election core/raft/log core/raft/membership
         core/raft/progress core/raft/quorum core/raft/raft core/raft/reconfiguration
-        core/raft/replication core/raft/state node/engine/replicas/applying
+        core/raft/replication core/raft/state core/raft/witness node/engine/replicas/applying
         node/engine/replicas/proposing node/engine/replicas/rebuilding
         node/engine/replicas/sync_loop""",
         """core/raft/test_* node/engine/replicas/test_* node/engine/commit/test_raft_commit
