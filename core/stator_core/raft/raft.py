@@ -370,6 +370,10 @@ class Raft:
         if peer is not None and peer.state is not SNAPSHOT and replica != self._state.replica:
             peer.wait_for_answer()
 
+    def expect_silence(self, now: int) -> None:
+        """Neither campaign nor step down for a while, because a replica works on a large item."""
+        self._state.patient_until = now + self._state.settings.large_entry_patience
+
     def withhold_entries(self, replica: int, until: int) -> None:
         """Send a peer only heartbeats for a while, because it cannot take its next entry."""
         if (peer := self._state.progress.get(replica)) is not None:

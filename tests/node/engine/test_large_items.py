@@ -10,6 +10,7 @@ from stator_core.engine.ingestion import copied_items
 from stator_core.errors import ServiceUnavailable, TransactionCanceledException
 from stator_core.format_level import FIRST, NEWEST
 from stator_core.model.formats import item_format
+from stator_core.model.sizes import STEP_BYTES_MAX
 from stator_core.problems import Cause
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.global_tables.replication import receiver
@@ -233,3 +234,15 @@ def test_the_longest_row_and_that_with_most_values_are_imported(make):
     item = {"name": {"S": "a"}, "v": make()}
     rows = read_chunks([orjson.dumps({"Item": item})], "DYNAMODB_JSON")
     assert [row == item or str(row)[:100] for row in rows] == [True]
+
+
+@on_two_tables
+async def test_a_leader_that_begins_on_a_large_request_may_be_silent_for_five_seconds(cluster):
+    leader = cluster.leader()
+    await cluster.ask(leader.node_id, 99, OperationCode.PLAIN_GET, bytes(STEP_BYTES_MAX))
+    await leader.kill()
+
+    await asyncio.sleep(4)
+    assert not cluster.has_leader()
+    await asyncio.sleep(2)
+    assert cluster.has_leader()

@@ -26,7 +26,7 @@ from stator_core.engine.full_disk import Space
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.model.formats import item_format
 from stator_core.model.formats.entry_format import StoredWrite
-from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, LARGE_VALUE_BYTES
+from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, LARGE_VALUE_BYTES, STEP_BYTES_MAX
 from stator_node.engine.commit.group_commit import Group, WaitObserver
 from stator_node.engine.commit.open_records import OpenRecords
 from stator_node.interfaces import Family, ItemStore, Operation
@@ -71,6 +71,7 @@ class RaftCommit:
         self.failed: str | None = None
         self.reads_failed = False
         self.large_bytes_read = 0
+        self.before_long_step: Callable[[], None] = lambda: None
         self.reopenings = 0  # always 0: a pod whose disk fails ends instead
         self.collecting = Group()
         self.collecting_bytes = 0
@@ -126,7 +127,10 @@ class RaftCommit:
     def _count_if_large(self, stored: bytes) -> None:
         """Count an item or a lock whose JSON is far longer than DynamoDB's size of the item."""
         if len(stored) > min(LARGE_VALUE_BYTES, USUAL_GROWTH_MAX * item_format.size_of(stored)):
+            steps = self.large_bytes_read // STEP_BYTES_MAX
             self.large_bytes_read += len(stored)
+            if self.large_bytes_read // STEP_BYTES_MAX > steps:
+                self.before_long_step()
 
     def is_in_flight(self, family: Family, key: bytes) -> bool:
         return any(group.writes(family, key) for group in self._newest_first())

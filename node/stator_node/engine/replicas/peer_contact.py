@@ -27,6 +27,7 @@ class PeerContact:
         self._host = host
         self.contacts = contacts
         contacts.on_lost, contacts.on_made = self._lost, self._made
+        contacts.on_busy = self._busy
 
     def age_of(self, hosted: HostedReplica) -> int:
         """Return how many milliseconds ago a replica was last sure to have all committed writes.
@@ -63,6 +64,12 @@ class PeerContact:
             return now
         seconds = self.contacts.confirmed_at(hosted.node_of(replica_id) or "")
         return int(seconds * 1000) if math.isfinite(seconds) else LONG_AGO
+
+    def _busy(self, node_id: str) -> None:
+        """Keep the leaders of the node's partitions while it works on a large item."""
+        for hosted, replica_id in self._replicas_on(node_id):
+            if hosted.raft.leads or hosted.raft.leader == replica_id:
+                hosted.raft.expect_silence(self._host.now())
 
     def _lost(self, node_id: str, reason: str) -> None:
         """Wake the quiet groups that the node led, and have leaders probe its replicas."""

@@ -83,8 +83,11 @@ class FrameConnection(asyncio.Protocol):
 
     @property
     def is_peer_busy(self) -> bool:
-        """Whether the peer may be silent because it works on a large message from here."""
+        """Whether the peer may be silent because it works on a large item."""
         return self._loop.time() < self._peer_busy_until
+
+    def expect_silence(self, seconds: float) -> None:
+        self._peer_busy_until = max(self._peer_busy_until, self._loop.time() + seconds)
 
     def send(self, kind: Kind, head: bytes = b"", body: bytes = b"") -> bool:
         """Queue a frame. Return False if the queue is full or the connection gone.
@@ -97,7 +100,7 @@ class FrameConnection(asyncio.Protocol):
         size = len(head) + len(body)
         # A peer that is silent already gets no more time, or a dead one would never be dropped.
         if size >= STEP_BYTES_MAX and (self._heard or not self.silence):
-            self._peer_busy_until = self._loop.time() + busy_seconds(size)
+            self.expect_silence(busy_seconds(size))
         try:
             header = frame_header(kind, size)
         except FrameRefused:

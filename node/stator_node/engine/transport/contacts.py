@@ -34,6 +34,8 @@ class Contacts:
         self._links = links
         self._seen: dict[str, float] = {}  # by the latest look
         self._confirmed: dict[str, float] = {}  # by the look before it
+        self.on_busy: Callable[[str], None] = lambda _node: None
+        links.on_busy = lambda node_id: self.on_busy(node_id)
         links.on_up = lambda node_id: self.on_made(node_id, True)
         links.on_rerouted = lambda node_id: self.on_made(node_id, False)
         links.on_down = lambda node_id, reason: self.on_lost(node_id, reason)

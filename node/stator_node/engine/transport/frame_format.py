@@ -15,6 +15,7 @@ it).
     REQUEST   request_id u64 | partition_id u64 | flags u8 | operation u8 | body
     ANSWER    request_id u64 | status u8 | body
     COMPRESSED  kind u8 | the payload of a RAFT, REQUEST or ANSWER in zstd (`large_messages.py`)
+    BUSY      nothing: the server begins to work on a large item, and may be silent for a while
 
 Integers are big-endian. DO NOT REORDER OR REUSE the numbers of kinds, operations or statuses: pods
 of two versions speak to each other during every upgrade. Called by `connection.py`, which cuts the
@@ -70,6 +71,7 @@ class Kind(IntEnum):
     REQUEST = 6
     ANSWER = 7
     COMPRESSED = 8
+    BUSY = 10
 
 
 class Status(IntEnum):

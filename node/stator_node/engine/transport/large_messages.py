@@ -29,6 +29,7 @@ COMPRESSING_FORMAT_LEVEL = 2
 # The problem ends when nothing was refused for this long. Senders retry more often.
 PROBLEM_SECONDS = 30.0
 BUSY_SECONDS_MAX = 10
+BUSY_NOTICE_SECONDS = 5  # For so long after a BUSY frame, its sender's silence is no failure.
 
 
 def takes_compressed(peer: Hello | None) -> bool:

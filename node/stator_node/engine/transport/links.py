@@ -46,6 +46,7 @@ from stator_node.engine.transport.frame_format import (
     request_header,
 )
 from stator_node.engine.transport.large_messages import (
+    BUSY_NOTICE_SECONDS,
     TooLarge,
     TooLargeWatch,
     busy_seconds,
@@ -329,6 +330,9 @@ class _Attempt:
             self._greet(connection, kind, payload)
         elif kind == Kind.PONG:
             link.ponged(payload)
+        elif kind == Kind.BUSY:
+            connection.expect_silence(BUSY_NOTICE_SECONDS)
+            link.links.on_busy(link.node_id)
         else:
             raise FrameRefused(f"frame kind {kind} is not expected here")
 
@@ -383,6 +387,9 @@ class Links:
         self.too_large = TooLargeWatch()
         if tls is not None:
             self.renew(tls)
+        # Called with a node, which may be this one, that begins to work on a large item.
+        self.on_busy: Callable[[str], None] = lambda _: None
+        self.announce_busy: Callable[[], None] = lambda: None  # A node's server sets it.
         self.on_up: Callable[[str], None] = lambda _: None
         self.on_down: Callable[[str, str], None] = lambda _node, _reason: None
         # Called when a node that is up gets another connection, or its route changes.

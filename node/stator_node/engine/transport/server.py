@@ -18,6 +18,7 @@ from typing import Protocol
 
 from stator_core.errors import InternalServerError
 from stator_core.format_level import FIRST
+from stator_core.model.sizes import STEP_BYTES_MAX
 from stator_node import open_files, periodic
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import (
@@ -39,7 +40,12 @@ from stator_node.engine.transport.frame_format import (
     read_partition_header,
     read_request_header,
 )
-from stator_node.engine.transport.large_messages import TooLarge, TooLargeWatch, takes_compressed
+from stator_node.engine.transport.large_messages import (
+    BUSY_NOTICE_SECONDS,
+    TooLarge,
+    TooLargeWatch,
+    takes_compressed,
+)
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
 from stator_node.engine.transport.relay import Relay
@@ -137,6 +143,10 @@ class FrameServer:
         """With `relays_by`, the server relays detours to the nodes that those links reach."""
         self.hello = replace(hello, relays=relays_by is not None)
         self._relays_by = relays_by
+        # The notice is repeated at this many sweeps, because the item is logged and applied later.
+        self._busy_sweeps = 0
+        if relays_by is not None:
+            relays_by.announce_busy = self.announce_busy
         self.inbound = inbound
         self.complaints = PeerWarnings()
         self._too_large = TooLargeWatch() if relays_by is None else relays_by.too_large
@@ -174,6 +184,22 @@ class FrameServer:
         for connection, hello in tuple(self._connections.items()):
             if hello and hello.format_level < level:
                 connection.abort("the format level has risen")
+
+    def announce_busy(self) -> None:
+        """Tell all peers at once that work on a large item may block this process for a while.
+
+        Otherwise they would elect other leaders, which would fail at the same item in turn.
+        """
+        self._busy_sweeps = int(BUSY_NOTICE_SECONDS / SWEEP_SECONDS)
+        self._send_busy()
+
+    def _send_busy(self) -> None:
+        for connection, hello in self._connections.items():
+            if connection.compresses and hello is not None and hello.receiver_id is not None:
+                connection.send(Kind.BUSY)
+                connection.flush()
+        if self._relays_by is not None:
+            self._relays_by.on_busy(self.hello.sender_id)
 
     def silences(self) -> dict[str, int]:
         """Return for how many sweeps each node that keeps a link here has been silent."""
@@ -285,6 +311,9 @@ class FrameServer:
     @periodic.timer
     def _sweep(self) -> None:
         """Drop connections whose other side has gone silently."""
+        if self._busy_sweeps:
+            self._busy_sweeps -= 1
+            self._send_busy()
         for connection in tuple(self._connections):
             if connection.silent_for() > SILENT_SWEEPS_MAX:
                 connection.abort("silent for too long")
@@ -315,6 +344,8 @@ class _InboundOwner:
 
     def frame_received(self, connection: FrameConnection, kind: int, payload: bytes) -> None:
         sender = self._sender
+        if len(payload) >= STEP_BYTES_MAX and sender is not None:
+            self._server.announce_busy()
         if sender is not None and kind == RAFT:
             (partition_id,) = read_partition_header(payload)
             try:

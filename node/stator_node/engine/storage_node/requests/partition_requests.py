@@ -386,6 +386,7 @@ class PartitionRequests:
 
     def _put_together(self, hosted: HostedReplica) -> Served:
         host = self._host
+        hosted.commit.before_long_step = lambda: host.links.announce_busy()
         executor = ItemExecutor(
             hosted.commit,
             host.loop,
