@@ -15,7 +15,7 @@ from support.blackbox import ACCESS_KEY, SECRET, wait_for, wait_until_active
 from support.console.console_items import put, stored, upload
 from support.console.console_tables import HOSTILE, described, forbid, page_of
 from support.table_bodies import attributes
-from support.vectors import random_vectors, vector, vector_index
+from support.vectors import random_vectors, search, vector, vector_index
 
 SHOP = {"shop": {"S": HOSTILE}}
 ITEMS = (
@@ -140,6 +140,9 @@ def test_an_index_of_long_vectors_is_made_and_searched_in_chromium(tab, create_t
     tab.click("Create vector index")
     tab.shows("ACTIVE")
     tab.judge("vector-indexes")
+    # A first search gets 503 if loading the index takes seconds, and the console does not retry.
+    first = search(*vectors["item-1-7"], where=SHOP, TableName=table)
+    assert connection.surely("SearchVectors", first).status == 200
 
     tab.click("near")
     tab.fill("Vector,", pasted := json.dumps(vectors["item-1-7"]))
