@@ -95,7 +95,7 @@ def damage_block(pod, *, stays=False):
     hosted, opened = pod.partitions[1], pod.store.cursor
     raft, (first, last) = hosted.raft, hosted.state.item_bounds()
 
-    def take(_):
+    def take(_count, **_):
         raise StorageDamaged("block checksum mismatch")
 
     def cursor(family, start, end, **options):
