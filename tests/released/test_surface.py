@@ -71,6 +71,10 @@ HARMLESS |= {
 HARMLESS[f"{RESOURCE} StoragePool.spec: rules has(self.zones) || !has(oldSelf.zones)"] = (
     "the releases required zones"
 )
+HARMLESS[
+    f"{RESOURCE} GlobalTable.spec.regions[]: rules "
+    "!has(self.acceptLoss) || !self.acceptLoss || has(self.givenUp) && self.givenUp"
+] = "the releases had no acceptLoss"
 HARMLESS |= {
     f"{spec}.encryption: rules {rule}": "without oldKmsSocketName it says what was said before"
     for spec in POOL_SPECS[:2]
