@@ -43,6 +43,9 @@ TRANSACTION_JSON_BYTES_MAX: Final = (
     JSON_BYTES_PER_BYTE_MAX * limits.TRANSACTION_BYTES_MAX
     + limits.TRANSACTION_ACTIONS_MAX * ENVELOPE_BYTES_MAX
 )
+# The old items in a cancelled transaction's reasons, unless there is only one. Gateways of every
+# release take an answer of this size.
+OLD_ITEMS_BYTES_MAX: Final = 16 * MIB
 
 # One message between two processes. A gateway divides a BatchWriteItem that would be larger.
 MESSAGE_BYTES_MAX: Final = max(LOG_ENTRY_BYTES_MAX, PAGE_JSON_BYTES_MAX, TRANSACTION_JSON_BYTES_MAX)

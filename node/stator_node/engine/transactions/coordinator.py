@@ -34,7 +34,7 @@ from stator_core.errors import (
     TransactionInProgressException,
 )
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, QUICK_LOCK_SECONDS, Attempt
-from stator_core.model.sizes import STEP_BYTES_MAX
+from stator_core.model.sizes import OLD_ITEMS_BYTES_MAX, STEP_BYTES_MAX
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.actions import Action, Reason, Token, Written, cancelled
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -172,6 +172,7 @@ class AttemptRun:
         self._answers: list[dict[str, Any] | None] = [None] * len(actions)
         self._stamp = 0
         self._is_too_slow = False
+        self._old_items_bytes = 0
         self.is_slow = attempt.lock_seconds > QUICK_LOCK_SECONDS
         self.reasons: list[Reason | None] = [None] * len(actions)
         self.anchors: dict[bytes, None] = {}
@@ -278,6 +279,12 @@ class AttemptRun:
     def _note_reasons(self, part: list[int], verdict: Verdict) -> None:
         for number, reason in zip(part, verdict.reasons, strict=True):
             self.reasons[number] = reason
+            # A partition limits each answer, but a slow attempt gets one answer for each action.
+            if self.is_slow and reason and "Item" in reason:
+                is_first = not self._old_items_bytes
+                self._old_items_bytes += len(orjson.dumps(reason))
+                if self._old_items_bytes > OLD_ITEMS_BYTES_MAX and not is_first:
+                    del reason["Item"]
 
     def _key(self, number: int) -> bytes:
         return self._actions[number].key

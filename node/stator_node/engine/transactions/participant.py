@@ -23,7 +23,7 @@ from stator_core.model.expressions.translated import from_gateway
 from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK, Attempt
 from stator_core.model.keys import keys
-from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, LARGE_VALUE_BYTES
+from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, LARGE_VALUE_BYTES, OLD_ITEMS_BYTES_MAX
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.action_parsing import Write
 from stator_core.requests.transactions.actions import Action
@@ -44,7 +44,6 @@ from stator_node.pending import Pending, then
 # A hundred small updates of large items write 40 MB, for which followers should not wait at once.
 DECISION_BYTES_MAX = BATCH_FILL_BYTES_MAX // 2
 PIGGYBACK_SECONDS = 0.003
-OLD_ITEMS_BYTES_MAX = 16 * 1024 * 1024  # Gateways of every release take an answer of this size.
 
 
 class Participant:
