@@ -186,7 +186,7 @@ class AttemptRun:
         at_primary, *others = fan_out.divide(self._calls.view, by_key, self._key)
         away = [number for part in others for number in part]
         if self.is_slow:
-            away, at_primary = by_key, []
+            away, at_primary = sorted(by_key), []  # so that the first reasons keep their items
         try:
             while await (self._prepare_singly(away) if self.is_slow else self._prepare(away)):
                 verdict = await self._decide(sorted(at_primary))
