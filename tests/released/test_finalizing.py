@@ -18,6 +18,7 @@ from stator_node.cli import commands
 from stator_node.cli.cluster import NotDone, status_tables
 from stator_node.cli.endpoint import Endpoint, Refused
 from support.blackbox import ServerFailed
+from support.variants import thorough_but
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(600)]
 REFUSED = r"(?s)^exit code 1:.*has format 4; .* Use the version that wrote it"
@@ -34,7 +35,7 @@ def test_a_new_directory_begins_at_the_newest_level(name, tmp_path):
         until(lambda: set(map(level_of, deployment.copies())) == {2}, "the newest level")
 
 
-@pytest.mark.parametrize("name", ["one-process", "three-zones"])
+@pytest.mark.parametrize("name", thorough_but("one-process", ["one-process", "three-zones"]))
 def test_stator_local_is_rolled_back_until_it_is_finalized(name, tmp_path, capsys):
     with DEPLOYMENTS[name](tmp_path, time.time()) as deployment:
 
