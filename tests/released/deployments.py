@@ -184,7 +184,13 @@ class Replicated(Deployment):
         """A zone begins anew with an empty folder, and is sent a snapshot of every partition."""
         lost = self.node_of(zone)
         self._empty(zone, lost)
-        self.steering.wait_until_without(lost)
+
+        def is_replaced():
+            # With its last old node gone, a supervisor stops listening to try moving its record.
+            with contextlib.suppress(NotDone):
+                return self.steering.wait_until_without(lost)
+
+        wait_for(is_replaced, "the supervisor answers", HEAL_SECONDS)
 
     def signal(self, zone, number):
         os.kill(int((self.node_folder(zone) / "LOCK").read_text()), number)
