@@ -281,11 +281,12 @@ class Pool(Replicated):
         wait_for(removed, "the lost node is given up")
 
     def stop(self):
-        running = [self.server, self.pods.supervisor, *self.pods.nodes.values()]
-        for each in running:
-            each.process.terminate()
-        for each in running:
-            assert each.process.wait(HEAL_SECONDS) == 0, each.written
+        """The nodes end last, so that all of them get the supervisor's last records."""
+        for running in ((self.server, self.pods.supervisor), self.pods.nodes.values()):
+            for each in running:
+                each.process.terminate()
+            for each in running:
+                assert each.process.wait(HEAL_SECONDS) == 0, each.written
 
     def kill(self):
         self.pods.end()
