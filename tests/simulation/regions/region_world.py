@@ -152,11 +152,11 @@ class ThreeZones(Region):
         ReplicationRequests(product, self._calls(node).carry)
         handle = product.items.handle
 
-        def handle_or_refuse(request, **options):
+        def handle_or_refuse(request, asked=False):
             if self.keeps_locks and request.operation == OperationCode.FINISH:
                 request.answer(Status.UNAVAILABLE, b"")
             else:
-                handle(request, **options)
+                handle(request, asked)
 
         product.items.handle = handle_or_refuse
 
