@@ -11,7 +11,6 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, get_args
 
-from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_node.pending import Pending
 
 if TYPE_CHECKING:
@@ -23,6 +22,8 @@ FAMILIES: tuple[Family, ...] = get_args(Family)
 # (family, key, value); value None deletes the key.
 Operation = tuple[Family, bytes, bytes | None]
 KeyRange = tuple[Family, bytes, bytes]  # [start, end)
+
+TAKE_BYTES = 128 * 1024  # what one `Cursor.take` reads, unless the caller gives another budget
 
 
 class StorageFailed(Exception):
@@ -137,21 +138,17 @@ class Clock(Protocol):
 class Cursor(Protocol):
     """A walk over the entries of a range in key order, or against it, as they were at its start."""
 
-    def take(self, count: int, *, until_large: bool = False) -> list[tuple[bytes, bytes]]:
-        """The next entries; fewer than `count` only at the end. Raises StorageFailed.
+    is_exhausted: bool  # whether the last `take` has met the end of the range
 
-        With `until_large` they also end after a large value, because a hundred items can take
-        gigabytes. Then only `is_end`, or an empty result, shows that none is left.
+    def take(self, count: int, bytes_max: int = TAKE_BYTES) -> list[tuple[bytes, bytes]]:
+        """Return up to `count` entries, ending with the one that brings the values to `bytes_max`.
+
+        So a short result does not mean that no entry is left. Only an empty result or
+        `is_exhausted` does. Raises StorageFailed.
         """
 
     def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
         """The entries one by one. Raises StorageFailed."""
-
-
-def is_end(found: Sequence[tuple[bytes, bytes]], count: int) -> bool:
-    """Return whether no entry follows these, which `take(count, until_large=True)` has given."""
-    # The margin is for a value that was large only while it was encrypted.
-    return len(found) < count and not (found and len(found[-1][1]) > LARGE_VALUE_BYTES - 1_024)
 
 
 class SeekingCursor(Cursor, Protocol):

@@ -10,8 +10,7 @@ import itertools
 from bisect import bisect_left, insort
 from collections.abc import Callable, Iterator, Sequence
 
-from stator_core.model.sizes import LARGE_VALUE_BYTES
-from stator_node.interfaces import FAMILIES, Family, Operation, StorageFailed
+from stator_node.interfaces import FAMILIES, TAKE_BYTES, Family, Operation, StorageFailed
 
 
 class WalkCursor:
@@ -19,13 +18,17 @@ class WalkCursor:
 
     def __init__(self, entries: Iterator[tuple[bytes, bytes]]) -> None:
         self._rest = entries
+        self.is_exhausted = False
 
-    def take(self, count: int, *, until_large: bool = False) -> list[tuple[bytes, bytes]]:
+    def take(self, count: int, bytes_max: int = TAKE_BYTES) -> list[tuple[bytes, bytes]]:
         found = []
         for entry in itertools.islice(self._rest, count):
             found.append(entry)
-            if until_large and len(entry[1]) > LARGE_VALUE_BYTES:
-                break
+            bytes_max -= len(entry[1])
+            if bytes_max <= 0:
+                self.is_exhausted = False
+                return found
+        self.is_exhausted = len(found) < count
         return found
 
     def __iter__(self) -> Iterator[tuple[bytes, bytes]]:

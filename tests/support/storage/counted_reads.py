@@ -17,8 +17,9 @@ class CountingCursor:
     def __init__(self, cursor, reads):
         self._cursor, self._reads = cursor, reads
 
-    def take(self, count, **how):
-        found = self._cursor.take(count, **how)
+    def take(self, count, *budget):
+        found = self._cursor.take(count, *budget)
+        self.is_exhausted = self._cursor.is_exhausted
         self._reads.entries += len(found)
         return found
 

@@ -112,8 +112,9 @@ class _Cursor:
     def seek(self, key):
         self._cursor.seek(key)
 
-    def take(self, count, **how):
-        found = self._cursor.take(count, **how)
+    def take(self, count, *budget):
+        found = self._cursor.take(count, *budget)
+        self.is_exhausted = self._cursor.is_exhausted
         self._disk.note_entries(self._family, found)
         return found
 

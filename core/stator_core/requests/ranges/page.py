@@ -137,6 +137,11 @@ class PageReader:
         fed = zip(stored, payloads, sizes, strict=True)
         return any(self.feed(key, payload, size) for (key, _), payload, size in fed)
 
+    @property
+    def bytes_left(self) -> int:
+        """How many more bytes fill the page."""
+        return self._bytes_max - self.bytes_read - self._fetched_bytes
+
     def _room(self) -> int:
         """How many entries Limit still allows on the page."""
         assert not self.full

@@ -48,13 +48,14 @@ from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.disk_reads.waiting import disk_reads_of
 from stator_node.engine.usage.meters import Meters
-from stator_node.interfaces import Clock, Cursor, ItemStore, Operation, is_end
+from stator_node.interfaces import TAKE_BYTES, Clock, Cursor, ItemStore, Operation
 from stator_node.memory import WalkCursor
 from stator_node.pending import Pending, as_pending, failed
 from stator_node.scheduler import scheduler_of
 
 # A Query reads this many entries at once, so that a small one never waits for the scheduler.
 SLICE_ENTRIES = 200
+SLICE_BYTES = 256 * 1024
 STEP_ENTRIES = 25  # The rest of a page, and all of a Scan's, is read in steps of this size.
 FETCHED_ITEMS = 1_000  # preloaded for a page of a local index: 1 MB of items of 1 KB
 
@@ -173,7 +174,7 @@ class ItemExecutor:
         """Return the items that a page of a local index is likely to fetch, from its entries."""
         count = min(read.limit or FETCHED_ITEMS, FETCHED_ITEMS)
         try:
-            payloads, _ = contents_of(_walk(self.store, read).take(count, until_large=True))
+            payloads, _ = contents_of(_walk(self.store, read).take(count, SLICE_BYTES))
         except STORAGE_ERRORS:
             return []  # Reading the page will meet the same error, and report it.
         return [("items", read.base_key(each)) for each in payloads]
@@ -306,14 +307,14 @@ class ItemExecutor:
             else:
                 ((start, end),) = read.ranges
                 walk = self.store.cursor(read.family, start, end, reverse=read.reverse)
-                found = walk.take(at_once, until_large=True)
-                if is_end(found, at_once):
+                found = walk.take(at_once, SLICE_BYTES)
+                if walk.is_exhausted:
                     answer = whole_page(found, read.page_bytes_max)
                     if answer is not None:
                         charge(_units_of_whole(read, found, answer), len(found))
                         return answer
                 page = PageInSlices(self, read, charge, walk)
-                complete = page.feed(found, at_once)
+                complete = page.feed(found) or walk.is_exhausted
             if complete:
                 return page.response()
         except STORAGE_ERRORS as error:
@@ -405,13 +406,14 @@ class PageInSlices:
             self._walk = _walk(self._executor.store, read)
         if read.limit is not None:
             count = min(count, read.limit - reader.scanned_count)
-        return self.feed(self._walk.take(count, until_large=True), count)
+        found = self._walk.take(count, min(TAKE_BYTES, reader.bytes_left))
+        return self.feed(found) or self._walk.is_exhausted
 
-    def feed(self, found: list[tuple[bytes, bytes]], count: int) -> bool:
-        """Feed the result of asking for `count` entries. Return whether the page is complete."""
-        read, reader = self.read, self._reader
-        full = self._feed_fetched(found) if read.fetch_base else reader.feed_stored(found)
-        return full or is_end(found, count)
+    def feed(self, found: list[tuple[bytes, bytes]]) -> bool:
+        """Feed entries to the page. Return whether it is full."""
+        return (
+            self._feed_fetched(found) if self.read.fetch_base else self._reader.feed_stored(found)
+        )
 
     def _feed_fetched(self, found: list[tuple[bytes, bytes]]) -> bool:
         """Feed local index entries with the items they stand for."""

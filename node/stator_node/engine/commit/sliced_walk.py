@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from stator_core.engine.scheduling import WorkClass
 from stator_node.engine.commit.group_commit import Commit, Group
 from stator_node.engine.disk_reads.background import ReadAhead
-from stator_node.interfaces import Cursor, Family, ItemStore, is_end
+from stator_node.interfaces import Cursor, Family, ItemStore
 from stator_node.pending import Pending, wait
 from stator_node.scheduler import running_scheduler
 
@@ -28,9 +28,9 @@ def one_by_one(cursor: Cursor, first: int = TAKEN_ENTRIES, most: int = TAKEN_ENT
     This takes `first` entries, and then twice as many each time, up to `most`.
     """
     count = first
-    while found := cursor.take(count, until_large=True):
+    while found := cursor.take(count):
         yield from found
-        if is_end(found, count):
+        if cursor.is_exhausted:
             return
         count = min(2 * count, most)
 

@@ -184,7 +184,8 @@ class SweepPass(Pass):
         commit = self._partition.executor.commit
         owed = self._sizes.next(table) - added  # for what was written during a load
         size = batch.entries_left + added
-        found = commit.store.cursor("expiries", max(start, self._position), end).take(size)
+        cursor = commit.store.cursor("expiries", max(start, self._position), end)
+        found = cursor.take(size)
         if not found:
             return True
         if not self._position:
@@ -195,7 +196,7 @@ class SweepPass(Pass):
             batch.removals.append(
                 (commit.answer_after(commit.stage_beside(stale), b""), len(stale))
             )
-        return len(found) < size and self._position > found[-1][0]
+        return cursor.is_exhausted and self._position > found[-1][0]
 
     def _begin(
         self, table: Table, found: Iterable[tuple[bytes, bytes]], now: float, batch: _Batch

@@ -41,7 +41,7 @@ def read_entries(
     yield Step(0, 0, ("items", *bounds))
     entries: list[SizedItem] = []
     cursor, items, size, following = store.cursor("items", *bounds), 0, 0, None
-    while following is None and (found := cursor.take(STEP_ITEMS, until_large=True)):
+    while following is None and (found := cursor.take(STEP_ITEMS)):
         entries += index_files.entries_of(table, index, found)
         read, rest = sum([len(value) for _, value in found]), found[-1][0] + b"\0"
         items, size = items + len(found), size + read

@@ -39,11 +39,17 @@ from rocksdict import (
     WriteOptions,
 )
 
-from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_node.engine.storage import log_files, log_holes
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
 from stator_node.engine.storage.write_throttle import WriteThrottle
-from stator_node.interfaces import FAMILIES, Family, Operation, StorageDamaged, StorageFailed
+from stator_node.interfaces import (
+    FAMILIES,
+    TAKE_BYTES,
+    Family,
+    Operation,
+    StorageDamaged,
+    StorageFailed,
+)
 
 logger = logging.getLogger(__name__)
 
@@ -166,7 +172,17 @@ class RocksCursor:
     keeps `options` alive, or a walk would end at a random place.
     """
 
-    __slots__ = ("_end", "_failure", "_is_placed", "_iterator", "_options", "_reverse", "_start")
+    __slots__ = (
+        "_end",
+        "_failure",
+        "_is_placed",
+        "_iterator",
+        "_must_step",
+        "_options",
+        "_reverse",
+        "_start",
+        "is_exhausted",
+    )
 
     def __init__(
         self,
@@ -184,9 +200,11 @@ class RocksCursor:
         self._start = start
         self._end = end
         self._reverse = reverse
-        self._is_placed = False
+        self._is_placed = self.is_exhausted = False
+        # The iterator stays on the last entry taken, because a step reads the next entry's block.
+        self._must_step = False
 
-    def take(self, count: int, *, until_large: bool = False) -> list[tuple[bytes, bytes]]:
+    def take(self, count: int, bytes_max: int = TAKE_BYTES) -> list[tuple[bytes, bytes]]:
         """As `interfaces.Cursor` says. Raises StorageFailed."""
         iterator = self._iterator
         key, value = iterator.key, iterator.value
@@ -197,21 +215,28 @@ class RocksCursor:
                 iterator.seek_to_last() if self._reverse else iterator.seek(self._start)
             # rocksdict takes a lower bound and then ignores it, so it is kept here.
             start, step = (self._start, iterator.prev) if self._reverse else (None, iterator.next)
+            must_step, self.is_exhausted = self._must_step, False
             for _ in range(count):
+                if must_step:
+                    step()
                 if (at := key()) is None or (start is not None and at < start):  # past the end
+                    self._must_step = False
                     iterator.status()
-                    break
+                    self.is_exhausted = True
+                    return found
                 found.append((at, stored := value()))
-                step()
-                if until_large and len(stored) > LARGE_VALUE_BYTES:
+                must_step = True
+                bytes_max -= len(stored)
+                if bytes_max <= 0:
                     break
+            self._must_step = must_step
         except Exception as error:
             raise self._failure(error) from error
         return found
 
     def seek(self, key: bytes) -> None:
         """As `interfaces.SeekingCursor` says. What fails here is raised by the next `take`."""
-        iterator, self._is_placed = self._iterator, True
+        iterator, self._is_placed, self._must_step = self._iterator, True, False
         if not self._reverse:
             iterator.seek(max(key, self._start))
         elif key >= self._end:
@@ -222,7 +247,7 @@ class RocksCursor:
                 iterator.prev()
 
     def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
-        while found := self.take(WALK_ENTRIES, until_large=True):
+        while found := self.take(WALK_ENTRIES):
             yield from found
 
 

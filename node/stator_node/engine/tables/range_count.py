@@ -22,7 +22,7 @@ from stator_core.model.keys.key_format import IDENTIFIER_BYTES, PREFIX_BYTES
 from stator_core.model.tables.table import Index
 from stator_node.engine.disk_reads import misses
 from stator_node.engine.storage.worker.range_walks import Entries, LoadedSlices, RangeJob, slices
-from stator_node.interfaces import Family, ItemStore, KeyRange, is_end
+from stator_node.interfaces import Family, ItemStore, KeyRange
 
 SAMPLE_ENTRIES = 1_000  # some milliseconds
 SHORT_SAMPLE_ENTRIES = 24  # Its estimate is off by about a fifth.
@@ -147,18 +147,15 @@ class _Sampling:
 
     def __init__(self, counted: CountedRange, store: ItemStore, entries: int) -> None:
         self._counted, self._store, self._entries = counted, store, entries
-        self._at_a_time = min(entries, SAMPLE_SLICE_ENTRIES)
         self._found: Entries = []
         self._size, self._has_more = 0, False
-        self.slices = slices(store, counted.key_range, self._at_a_time)
+        self.slices = slices(store, counted.key_range, min(entries, SAMPLE_SLICE_ENTRIES))
 
     def add(self, more: Entries) -> bool:
         """Add a slice, and return whether the sample is complete. Raises StorageFailed."""
         counted, found = self._counted, self._found
         found += more
         self._size += _stored_bytes(more)
-        if is_end(more, self._at_a_time):
-            return True
         if len(found) < self._entries * counted.shares and self._size < SAMPLE_BYTES:
             return False
         rest = self._store.cursor(counted.family, found[-1][0] + b"\0", counted.end)

@@ -28,6 +28,7 @@ from stator_node.features.encryption.unused_key_sets import unused
 from stator_node.features.encryption.walk import walk
 from stator_node.interfaces import (
     FAMILIES,
+    TAKE_BYTES,
     Cursor,
     Family,
     Operation,
@@ -46,23 +47,26 @@ _END: Final = ENCRYPTED + ENCRYPTED
 class _Cursor:
     """One that has failed fails again: its walk is over, and must not seem to have ended."""
 
-    __slots__ = ("_failure", "_walk")
+    __slots__ = ("_failure", "_walk", "is_exhausted")
 
     def __init__(self, found: Cursor) -> None:
         self._walk = found
+        self.is_exhausted = False
         self._failure: str | None = None
 
     def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
         return iter(self._walk)
 
-    def take(self, count: int, *, until_large: bool = False) -> list[tuple[bytes, bytes]]:
+    def take(self, count: int, bytes_max: int = TAKE_BYTES) -> list[tuple[bytes, bytes]]:
         if self._failure is not None:
             raise StorageFailed(self._failure)
         try:
-            return self._walk.take(count, until_large=until_large)
+            found = self._walk.take(count, bytes_max)
         except StorageFailed as error:
             self._failure = str(error)
             raise
+        self.is_exhausted = self._walk.is_exhausted
+        return found
 
 
 class EncryptedStore:

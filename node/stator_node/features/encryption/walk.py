@@ -17,12 +17,12 @@ from stator_node.engine.commit.sliced_walk import one_by_one
 from stator_node.features.encryption.entries import Entries, Entry
 from stator_node.features.encryption.key_layout import ENCRYPTED, WITHOUT_ANCHORS, anchor_end
 from stator_node.interfaces import (
+    TAKE_BYTES,
     Cursor,
     Family,
     SeekingCursor,
     SeekingStore,
     StorageFailed,
-    is_end,
 )
 from stator_node.memory import WalkCursor
 
@@ -82,7 +82,7 @@ def _opened(
 class _InOrder:
     """An `interfaces.Cursor` over stored keys that begin alike, and so lie as the plain ones do."""
 
-    __slots__ = ("_cursor", "_entries", "_family", "_plain", "_rest_at")
+    __slots__ = ("_cursor", "_entries", "_family", "_plain", "_rest_at", "is_exhausted")
 
     def __init__(
         self, cursor: SeekingCursor, entries: Entries, family: Family, plain: bytes, rest_at: int
@@ -92,9 +92,11 @@ class _InOrder:
         self._family = family
         self._plain = plain
         self._rest_at = rest_at
+        self.is_exhausted = False
 
-    def take(self, count: int, *, until_large: bool = False) -> list[Entry]:
-        found = self._cursor.take(count, until_large=until_large)
+    def take(self, count: int, bytes_max: int = TAKE_BYTES) -> list[Entry]:
+        found = self._cursor.take(count, bytes_max)
+        self.is_exhausted = self._cursor.is_exhausted
         return self._entries.opened(self._family, found, self._plain, self._rest_at)
 
     def __iter__(self) -> Iterator[Entry]:
@@ -121,9 +123,9 @@ class _Groups:
         count = FIRST_ENTRIES
         held: list[Entry] = []  # the beginning of a group
         while True:
-            more = self._cursor.take(count, until_large=True)
+            more = self._cursor.take(count)
             found, held = held + more, []
-            if is_end(more, count):
+            if self._cursor.is_exhausted:
                 yield self._sorted(found)
                 return
             last = found[-1][0]
@@ -134,7 +136,7 @@ class _Groups:
                     first -= 1
                 found, held = found[:first], found[first:]
             yield self._sorted(found)
-            if held and not found:
+            if len(held) > 1 and not found:
                 held = []
                 yield self._large(group)
             count = min(2 * count, ENTRIES_MAX)

@@ -60,7 +60,7 @@ def test_a_few_large_collections_give_no_estimate_and_never_nothing():
 
 
 def test_of_large_items_a_sample_reads_few():
-    assert sample_of(500, payload=bytes(400_000)).seen.entries == 50
+    assert sample_of(500, payload=bytes(400_000)).seen.entries == 21
 
 
 @pytest.mark.parametrize("percent", [90, 100, 110])

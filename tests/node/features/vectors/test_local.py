@@ -89,8 +89,11 @@ async def test_no_cursor_outlives_a_turn_since_it_keeps_a_database_from_reopenin
 
     class Watched:
         def __init__(self, *given, **named):
-            self.take = cursor(*given, **named).take
+            self.cursor = cursor(*given, **named)
             alive.add(self)
+
+        def __getattr__(self, name):
+            return getattr(self.cursor, name)
 
         def __iter__(self):
             while found := self.take(1):

@@ -20,7 +20,7 @@ from typing import Generic, NamedTuple, Protocol, TypeVar
 from stator_core.engine.scheduling import Clients, WorkClass
 from stator_node.engine.disk_reads.background import STEP_BYTES, ReadAhead
 from stator_node.engine.storage.staged_files.staging import MemoryStaging, Staging
-from stator_node.interfaces import Cursor, ItemStore, KeyRange, is_end
+from stator_node.interfaces import Cursor, ItemStore, KeyRange
 from stator_node.scheduler import running_scheduler
 
 T = TypeVar("T")
@@ -134,15 +134,19 @@ def applied_index(store: ItemStore, partition_id: int) -> int:
 
 
 def slices(store: ItemStore, walked: KeyRange, entries: int = SLICE_ENTRIES) -> Iterator[Entries]:
-    """Yield all entries of a range, `entries` at a time. Raises StorageFailed.
+    """Yield all entries of a range, up to `entries` at a time. Raises StorageFailed.
 
     Each slice uses a new cursor. A walk may take minutes, and a cursor held that long would pin old
     versions of everything, and keep the database from closing.
     """
     family, start, end = walked
-    while found := store.cursor(family, start, end).take(entries, until_large=True):
-        yield found
-        if is_end(found, entries):
+    while True:
+        cursor = store.cursor(family, start, end)
+        found, is_last = cursor.take(entries), cursor.is_exhausted
+        del cursor
+        if found:
+            yield found
+        if is_last:
             return
         start = found[-1][0] + b"\0"
 
@@ -150,7 +154,7 @@ def slices(store: ItemStore, walked: KeyRange, entries: int = SLICE_ENTRIES) -> 
 def slices_of(cursors: Iterable[Cursor]) -> Iterator[Entries]:
     """All that the cursors have, in slices. Raises StorageFailed."""
     for cursor in cursors:
-        while found := cursor.take(SLICE_ENTRIES, until_large=True):
+        while found := cursor.take(SLICE_ENTRIES):
             yield found
 
 

@@ -55,7 +55,7 @@ def among_tombstones(
 
 
 def _entries_of(cursor: Cursor) -> Iterator[Entry]:
-    while found := cursor.take(STEP_ENTRIES, until_large=True):
+    while found := cursor.take(STEP_ENTRIES):
         yield from found
 
 

@@ -73,7 +73,7 @@ def first_slice(
     # Each step packs its own entries. Packing all at the end would hold the loop for milliseconds.
     cursor, packed, following = store.cursor("items", start, end), list[bytes](), start
     items = size = held = 0
-    while found := cursor.take(STEP_ENTRIES, until_large=True):
+    while found := cursor.take(STEP_ENTRIES):
         before = held
         for at, (key, stored) in enumerate(found):
             if held >= bytes_max:
