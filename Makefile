@@ -164,7 +164,7 @@ mutate: .venv/installed-mutate ## do the quick tests notice planted mistakes? (A
 		$(addprefix --sample=,$(SAMPLE)) $(addprefix --seed=,$(SEED)) $(if $(ONLY),--only $(ONLY))
 
 # Only `bench` and `bench-pages` change the manual. Every other benchmark prints.
-BENCHMARKS := smoke pages headline overload disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers search vectors cache console fixture start migrate regions capacity metrics encryption access kubernetes
+BENCHMARKS := smoke pages headline overload shapes disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers search vectors cache console fixture start migrate regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: setup $(DYNOXIDE) etcd ## write docs/performance.md and the figures of the README and the sizing page, in 25 minutes; resumes (OPTIONS="--again overload")
@@ -184,6 +184,9 @@ bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter
 
 bench-overload: setup ## answers and refusals at twice the greatest rate, in two minutes
 	$(BIN)/python benchmarks/overload.py
+
+bench-shapes: setup ## aged servers, queues, large items and lopsided keys, each with its aim (OPTIONS="queue --zones 1 --scale 0.1")
+	PYTHONPATH=benchmarks $(BIN)/python -m shapes $(OPTIONS)
 
 bench-disk: setup ## data larger than memory, and background work: hours, 40 GB of disk, a C compiler (ITEMS=4000000; OPTIONS="--large --page")
 	$(BIN)/python benchmarks/disk.py $(if $(ITEMS),--items $(ITEMS)) $(OPTIONS)

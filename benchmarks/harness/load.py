@@ -15,6 +15,7 @@ import hmac
 import http.client
 import select
 import socket
+import ssl
 import time
 from collections import deque
 from collections.abc import Sequence
@@ -105,9 +106,17 @@ class Signer:
         return key
 
 
-def ask(port: int, signer: Signer, operation: str, body: dict[str, Any]) -> dict[str, Any]:
+def ask(
+    port: int,
+    signer: Signer,
+    operation: str,
+    body: dict[str, Any],
+    tls: ssl.SSLContext | None = None,
+) -> dict[str, Any]:
     """One request on a connection of its own. Raises OSError, or RuntimeError for an error."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=30)
+    if tls is not None:
+        connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=30, context=tls)
     try:
         payload = orjson.dumps(body)
         connection.request("POST", "/", payload, signer.headers(operation, payload))

@@ -12,6 +12,7 @@ import os
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import time
@@ -48,6 +49,7 @@ class Server:
     folder: Path | None = None  # below `parent`, once it was started
     port: int = 0
     process: subprocess.Popen[bytes] | None = None
+    tls: ssl.SSLContext | None = None  # for a server that takes only HTTPS
 
     def start(self, parent: Path, data: Path | None = None) -> float:
         """Start it in a new folder below `parent`, empty or with a copy of this data folder.
@@ -61,10 +63,16 @@ class Server:
             (folder / "data").mkdir()
         else:
             shutil.copytree(data, folder / "data", copy_function=link_or_copy)
+        return self.launch()
+
+    def launch(self) -> float:
+        """Start it on the folder that it has. Returns the seconds to its first answer."""
+        folder = self.folder
+        assert folder is not None
         self.port = free_port()
         values = {"PORT": str(self.port), "GRPC_PORT": str(free_port()), "FOLDER": str(folder)}
         words = [fill(word, values) for word in self.words]
-        log = (folder / "log").open("wb")
+        log = (folder / "log").open("ab")
         started = time.perf_counter()
         self.process = subprocess.Popen(
             words, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=folder
@@ -79,7 +87,7 @@ class Server:
             if self.process.poll() is not None:
                 break
             with contextlib.suppress(OSError):
-                ask(self.port, SIGNER, "ListTables", {})
+                ask(self.port, SIGNER, "ListTables", {}, self.tls)
                 return
             time.sleep(0.001)
         tail = (folder / "log").read_text(errors="replace")[-2000:]

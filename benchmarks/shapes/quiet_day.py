@@ -1,21 +1,21 @@
 """The CPU time of a quiet server's minute after days of trims, compared with its first trims.
 
-    python benchmarks/quiet_server.py [--tables 1] [--days 1]
-
-Each table has a stream and gets one write a minute. The engine of `stator local` runs on RocksDB,
+A real process trims at most once a second, so only this shape runs in the benchmark's own process.
+A table has a stream and gets one write a minute. The engine of `stator local` runs on RocksDB,
 with a clock that this program moves. A minute is its writes and trims, with RocksDB's own threads.
 The two servers alternate, because a machine's speed drifts by more than their difference.
 """
 
 from __future__ import annotations
 
-import argparse
 import asyncio
-import tempfile
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from shapes.figures import Figure
+from shapes.subjects import Run
 from stator_node.cli import commands
 from stator_node.engine.local.router import Router
 from stator_node.engine.operations.streams import StreamOperations
@@ -68,23 +68,20 @@ class QuietServer:
         return time.process_time() - began
 
 
-async def compare(folder: Path, tables: int, days: int) -> None:
+async def compare(folder: Path, days: int) -> float:
     young, aged = QuietServer(folder / "young"), QuietServer(folder / "aged")
     for server, trimmed_days in ((young, 0), (aged, days)):
-        for number in range(tables):
-            await server.call("CreateTable", TableName=f"Quiet{number}", **TABLE)
+        await server.call("CreateTable", TableName="Quiet", **TABLE)
         for _ in range((1 + trimmed_days) * DAY_MINUTES):  # A stream keeps its first day.
             await server.minute()
     pairs = [(await young.minute(), await aged.minute()) for _ in range(MEASURED_MINUTES)]
-    first, later = (1000 * sum(each) / len(pairs) for each in zip(*pairs, strict=True))
-    print(f"a minute: {first:.2f} ms at first, {later:.2f} ms on day {days}: {later / first:.2f}")
     young.store.close()
     aged.store.close()
+    return sum(later for _, later in pairs) / sum(first for first, _ in pairs)
 
 
-if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--tables", type=int, default=1)
-    parser.add_argument("--days", type=int, default=1)
-    with tempfile.TemporaryDirectory() as scratch:
-        asyncio.run(compare(Path(scratch), **vars(parser.parse_args())))
+def quiet_day(run: Run) -> Iterator[Figure]:
+    if run.zones == 1 and not (run.commit or run.is_encrypted or run.is_released):
+        days = run.scaled(1)
+        what = f"CPU time of a minute after {days * DAY_MINUTES:,} trims, over a new server's"
+        yield Figure(what, asyncio.run(compare(run.directory, days)), 1.1)
