@@ -25,8 +25,10 @@ class CannotMove(ValueError):
 class MovableClock:
     """An `interfaces.Clock` ahead of another one."""
 
-    def __init__(self, under: Clock) -> None:
+    def __init__(self, under: Clock, skip: Callable[[float], None] = lambda _: None) -> None:
+        """`skip` is given the seconds of each move: see `maintenance.py`."""
         self._under = under
+        self._skip = skip
         self.ahead_seconds = 0.0
         self.monotonic = under.monotonic
         self.on_moved: Callable[[], None] = lambda: None
@@ -41,10 +43,12 @@ class MovableClock:
         if self.now() + seconds > NOW_MAX:
             raise CannotMove("the clock ends before that, in the year 10889")
         self.ahead_seconds += seconds
+        self._skip(seconds)
         self.on_moved()
 
     def follow(self, ahead_seconds: float) -> None:
         """Be as far ahead as another one, which may have been moved several times meanwhile."""
         if ahead_seconds > self.ahead_seconds:
+            self._skip(ahead_seconds - self.ahead_seconds)
             self.ahead_seconds = ahead_seconds
             self.on_moved()

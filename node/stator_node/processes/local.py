@@ -17,6 +17,7 @@ from functools import partial
 from stator_core.engine.scheduling import Clients
 from stator_core.format_level import NEWEST
 from stator_core.model.formats.item_format import Damaged
+from stator_node import maintenance
 from stator_node.clock import SystemClock
 from stator_node.engine.commit import sync_watch
 from stator_node.engine.commit.group_commit import GroupCommit
@@ -126,7 +127,7 @@ def local_control(
 ) -> tuple[ControlRole, LocalData]:
     """The control role, which here also runs the background work on items."""
     loop, clock = asyncio.get_running_loop(), SystemClock()
-    of_tables = MovableClock(clock) if settings.test_clock else clock
+    of_tables = MovableClock(clock, maintenance.skip) if settings.test_clock else clock
     catalog, commit = Catalog(store), GroupCommit(store, loop, of_tables, sync=settings.sync)
     trace_commit(settings.telemetry, commit)
     streams, counter = LocalStreams(catalog, commit, of_tables), TableCounter(store, clock, walker)

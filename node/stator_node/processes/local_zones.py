@@ -21,6 +21,7 @@ from pathlib import Path
 from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
+from stator_node import maintenance
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.cluster_client.clock import ClusterClock
@@ -265,7 +266,9 @@ class _Zones:
     async def _serve_clients(self, leadership: Leadership) -> int:
         """Run the control and gateway roles. Returns the exit code."""
         settings, features, view = self._settings, self._features, self._view
-        clock = MovableClock(self._clock) if settings.test_clock else view.links.clock
+        clock = view.links.clock
+        if settings.test_clock:
+            clock = MovableClock(self._clock, maintenance.skip)
         control = cluster_control(settings, features, leadership, view, _placement(settings), clock)
         role, partition_calls = control.role, control.data.partition_calls
         self._processes.may_replace = partial(is_dispensable, control.data)

@@ -12,12 +12,13 @@ import signal
 import socket
 import sys
 import time
-from collections.abc import Awaitable, Coroutine
+from collections.abc import Awaitable, Coroutine, Iterator
 from typing import Any, Final, TypeVar
 
 import uvloop
 
-from stator_node import dataclass_code, freed_memory, open_files
+from stator_core.exposition import Family, one
+from stator_node import dataclass_code, freed_memory, maintenance, open_files
 from stator_node.health import Health, HealthServer
 from stator_node.problems import Problems
 from stator_node.processor_waits import ProcessorWaits
@@ -110,7 +111,16 @@ def process_name(role: str) -> str:
 def new_health(telemetry: TelemetrySettings | None, problems: Problems | None = None) -> Health:
     """Its metrics have the lag of the running event loop, and what background work takes of it."""
     lag, scheduler = LoopLag(), running_scheduler()
-    return Health(Metrics(telemetry), problems, lambda: (lag.family(), *scheduler.families()))
+    loop = asyncio.get_running_loop()
+
+    def families() -> Iterator[Family]:
+        yield from (lag.family(), *scheduler.families(), maintenance.family())
+        tasks, blocks = len(asyncio.all_tasks(loop)), sys.getallocatedblocks()
+        yield Family("stator_loop_tasks", "gauge", "tasks that have not ended", one(tasks))
+        said = "blocks of memory that Python's objects take"
+        yield Family("stator_python_allocated_blocks", "gauge", said, one(blocks))
+
+    return Health(Metrics(telemetry), problems, families)
 
 
 async def open_health(

@@ -20,6 +20,7 @@ from pathlib import Path
 from stator_core.engine.hanging_disk import LATE_SECONDS
 from stator_core.problems import Cause, Problem
 from stator_core.raft.settings import Settings
+from stator_node import maintenance
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster_client import metrics
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
@@ -154,7 +155,7 @@ async def _serve_folder(
     workers = _Workers(store, queued, budget, encryption)
     try:
         objects, agreed = open_store(settings.store), AgreedClock(SystemClock(), folder.folder_id)
-        clock: Clock = MovableClock(agreed) if settings.test_clock else agreed
+        clock: Clock = MovableClock(agreed, maintenance.skip) if settings.test_clock else agreed
         node = Node(
             store,
             Hello(settings.cluster_id, folder.folder_id, "node", settings.zone),

@@ -7,7 +7,6 @@ is proposed again only when the one before it is applied, or lost with its term.
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Mapping
 from functools import partial
@@ -19,6 +18,7 @@ from stator_core.engine.partitions.state import EXPIRIES, PartitionState
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import Refusal
+from stator_node import maintenance
 from stator_node.engine.feeds.feed_reading import first_stamp
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
@@ -42,7 +42,7 @@ class FeedMaintenance:
     async def run(self) -> None:
         """Check every partition each second, until cancelled."""
         while True:
-            await asyncio.sleep(LOOK_SECONDS)
+            await maintenance.sleep(LOOK_SECONDS)
             for partition_id in tuple(self._partitions):
                 await running_scheduler().give_way(WorkClass.HOUSEKEEPING)
                 if (hosted := self._partitions.get(partition_id)) is None:
@@ -63,10 +63,12 @@ class FeedMaintenance:
         now = int(self._clock.now() * 1000)
         if feed_retention.is_roll_due(state.shards, now):
             self._propose(hosted, EntryKind.ROLL, b"{}")
+            maintenance.count("shard_roll")
         until = feed_retention.trimmable_until(state, now)
         oldest = partial(self._oldest, hosted)
         if feed_retention.is_trim_due(state.shards, state.trimmed, until, oldest):
             self._propose(hosted, EntryKind.TRIM, partition_changes.trim_body(until))
+            maintenance.count("feed_trim")
 
     def _oldest(self, hosted: HostedReplica) -> int | None:
         """Return the oldest record's stamp. An empty feed is read again only after an apply."""

@@ -11,7 +11,6 @@ less than BATCH_SECONDS_MAX behind. Otherwise an old put could follow a swept re
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Mapping
 
@@ -21,6 +20,7 @@ from stator_core.errors import DynamoDBError
 from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import BATCH_SECONDS_MAX, TOMBSTONE_SECONDS
 from stator_core.model.formats.item_format import Damaged
+from stator_node import maintenance
 from stator_node.engine.cluster_client.reports import Members, holds_everywhere
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.commit.group_commit import Group
@@ -38,7 +38,7 @@ SLICE_TOMBSTONES = 200  # from one wait for the disk to the next
 async def run(partitions: Mapping[int, HostedReplica], view: ClusterView, clock: Clock) -> None:
     """Sweep all partitions every ROUND_SECONDS, until cancelled."""
     while True:
-        await asyncio.sleep(ROUND_SECONDS)
+        await maintenance.sleep(ROUND_SECONDS)
         led = [
             it for it in partitions.values() if it.may_write and it.state and it.state.is_of_index
         ]

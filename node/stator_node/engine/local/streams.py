@@ -16,7 +16,6 @@ whose table is gone stays until its last record is trimmed.
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -47,6 +46,7 @@ from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES, iden
 from stator_core.model.tables import table
 from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
+from stator_node import maintenance
 from stator_node.engine.commit.group_commit import STORAGE_FAILED, Commit, Group, GroupCommit
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.storage_errors import DAMAGED, STORAGE_ERRORS, for_client
@@ -278,7 +278,7 @@ class LocalStreams:
             except StorageFailed as error:
                 logger.error("streams wait for storage: %s", error)
                 self._commit.storage_failed(error)
-            await asyncio.sleep(KEEP_SECONDS)
+            await maintenance.sleep(KEEP_SECONDS)
 
     def begin(self) -> None:
         """Finish trims after a crash, and give older streams shards. Raises StorageFailed."""
@@ -318,6 +318,7 @@ class LocalStreams:
         )
         self._store.write(self._stored(rolled), sync=True)
         self._keep(rolled)
+        maintenance.count("shard_roll")
         return rolled
 
     def _trim(self, feed: Feed, horizon: int) -> None:
@@ -329,6 +330,7 @@ class LocalStreams:
         self._store.write(self._stored(trimmed), sync=True)
         self._keep(trimmed)
         self._delete_trimmed(trimmed)
+        maintenance.count("feed_trim")
         if is_over:
             self._store.write([("meta", _key(trimmed), None)], sync=True)
             del self.feeds[trimmed.table.identifier], self._deleted_below[trimmed.table.identifier]

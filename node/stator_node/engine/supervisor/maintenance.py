@@ -13,6 +13,7 @@ import orjson
 
 from stator_core.engine.partitions import merge_steps
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
+from stator_node import maintenance
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.reports import identifiers_of
 from stator_node.engine.cluster_client.view import ClusterView
@@ -46,7 +47,7 @@ class Scrubs:
         for node in self._view.fresh():
             for partition_id, each in node.replicas.items():
                 by_partition.setdefault(partition_id, []).append((node.node_id, each.said))
-        now = self._clock.monotonic()
+        now = maintenance.now(self._clock)
         for partition_id, replicas in by_partition.items():
             different = set(outvoted([replica for _, replica in replicas]))
             for node_id, replica in replicas:
@@ -54,14 +55,23 @@ class Scrubs:
                     await self._rebuild(node_id, partition_id, replica, now)
             # Spread the first scrubs out, or the pool would read all its data at once.
             first = now + SCRUB_SECONDS * (0.5 + partition_id * GOLDEN_RATIO % 1)
-            if now >= self._scrub_at.setdefault(partition_id, first):
+            if now >= (due := self._scrub_at.setdefault(partition_id, first)):
                 is_rebuilding = any(replica.get("rebuilding") for _, replica in replicas)
-                if is_rebuilding and now < self._scrub_at[partition_id] + SCRUB_SECONDS:
+                if is_rebuilding and now < due + SCRUB_SECONDS:
                     continue  # That replica would take no digest.
-                self._scrub_at[partition_id] = now + SCRUB_SECONDS
+                # Counting from when it was due keeps the scrubs spread out.
+                self._scrub_at[partition_id] = now + SCRUB_SECONDS - (now - due) % SCRUB_SECONDS
                 leaders = [node_id for node_id, replica in replicas if replica["leads"]]
                 for node_id in leaders:
                     await self._actions.ask(node_id, partition_id, OperationCode.SCRUB, b"{}")
+                    maintenance.count("scrub")
+        self._forget_before(now - 2 * SCRUB_SECONDS)
+
+    def _forget_before(self, long_ago: float) -> None:
+        """Forget the partitions that are gone: no scrub of another is so long overdue."""
+        if gone := {each for each, due in self._scrub_at.items() if due < long_ago}:
+            self._scrub_at = {each: at for each, at in self._scrub_at.items() if each not in gone}
+            self._rebuilt = {key: it for key, it in self._rebuilt.items() if key[0] not in gone}
 
     async def _rebuild(
         self, node_id: str, partition_id: int, replica: dict[str, Any], now: float

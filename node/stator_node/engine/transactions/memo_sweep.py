@@ -6,7 +6,6 @@ later leader finds the attempt too old (`steps.is_late`), and cannot commit it.
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Mapping
 from functools import partial
@@ -17,6 +16,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.transactions.series import Sweep
 from stator_core.errors import DynamoDBError
 from stator_core.model.formats.transaction_format import MEMO, bounds, read_memo, removal
+from stator_node import maintenance
 from stator_node.engine.commit.group_commit import Commit, Group, GroupCommit
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.sliced_walk import Bounds, Entries, SlicedWalk
@@ -35,14 +35,14 @@ SLICE_MEMOS = 300  # from one wait for the disk to the next
 async def run_alone(commit: GroupCommit, clock: Clock) -> None:
     """Sweep the store of one process, forever."""
     while True:
-        await asyncio.sleep(ROUND_SECONDS)
+        await maintenance.sleep(ROUND_SECONDS)
         await sweep(commit, partial(bounds, MEMO), clock, commit.stamps)
 
 
 async def run(partitions: Mapping[int, HostedReplica], clock: Clock, stamps: HybridClock) -> None:
     """Sweep what a pod leads, forever."""
     while True:
-        await asyncio.sleep(ROUND_SECONDS)
+        await maintenance.sleep(ROUND_SECONDS)
         for hosted in tuple(partitions.values()):
             await sweep(hosted.commit, partial(_held_by, hosted), clock, stamps)
 

@@ -40,6 +40,7 @@ from stator_core.features.access.accounts.entities import (
 )
 from stator_core.features.access.accounts.references import References
 from stator_core.features.access.accounts.rules import refused
+from stator_node import maintenance
 from stator_node.engine.storage.records import Record, Records
 from stator_node.features.access.accounts.account_cache import AccountCache, Use
 from stator_node.interfaces import ApiOperation, Caller, Clock, ItemStore, StorageFailed
@@ -148,7 +149,7 @@ class AccountStore:
 
     async def run(self) -> None:
         while True:
-            await asyncio.sleep(USES_SECONDS)
+            await maintenance.sleep(USES_SECONDS)
             self.save_uses()
 
     def save_uses(self) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Callable, Iterable
 
@@ -20,6 +19,7 @@ from stator_core.model.formats.transaction_format import (
     tombstone_write,
 )
 from stator_core.model.replicas.versions import is_expiry
+from stator_node import maintenance
 from stator_node.engine.commit.group_commit import Group
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
@@ -34,7 +34,7 @@ SLICE_TOMBSTONES = 300  # from one wait for the disk to the next
 
 async def run(led: Callable[[], Iterable[Source]]) -> None:
     while True:
-        await asyncio.sleep(ROUND_SECONDS)
+        await maintenance.sleep(ROUND_SECONDS)
         for source in tuple(led()):
             try:
                 await sweep(source)

@@ -17,7 +17,7 @@ from stator_core.features.monitoring.cloudwatch import metric_operations
 from stator_core.features.monitoring.cloudwatch.computing import Work
 from stator_core.features.monitoring.cloudwatch.members import Members
 from stator_core.services import MONITORING, ServiceError
-from stator_node import periodic
+from stator_node import maintenance, periodic
 from stator_node.engine.storage.records import Records
 from stator_node.engine.usage.deltas import ROUND_SECONDS
 from stator_node.features.monitoring.cloudwatch.alarms import KIND, Alarms
@@ -85,7 +85,7 @@ class Monitoring:
 
     async def _run_rounds(self) -> None:
         while True:
-            await asyncio.sleep(ROUND_SECONDS)
+            await maintenance.sleep(ROUND_SECONDS)
             self.alarms.evaluate_if_due()
 
     def _start(self, read: Reading, body: Members, _: Caller) -> Pending[bytes]:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
+from stator_node import maintenance
 from stator_node.engine.usage.deltas import ROUND_SECONDS, SAMPLES, Sinks, Sources
 from stator_node.features.monitoring.usage.history import History
 from stator_node.interfaces import Caller, Clock
@@ -50,7 +50,7 @@ class Collector:
     async def run(self) -> None:
         while True:
             left = -(self._clock.now() + EARLY_SECONDS) % ROUND_SECONDS
-            await asyncio.sleep(max(left, EARLY_SECONDS))
+            await maintenance.sleep(max(left, EARLY_SECONDS))
             await self.gather()
 
     def close(self) -> None:

@@ -23,6 +23,7 @@ from stator_core.model import samples
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys.key_format import successor
 from stator_core.model.samples import Point, Series
+from stator_node import maintenance
 from stator_node.interfaces import Clock, ItemStore, Operation, StorageDamaged, StorageFailed
 from stator_node.scheduler import running_scheduler
 
@@ -186,6 +187,7 @@ class History:
             points.popitem()
         if not points:
             del self._unstored[minute]
+            maintenance.count("metrics_minute")
         return True
 
     def _append(self, operations: list[Operation], at: int, series: Series, point: Point) -> int:

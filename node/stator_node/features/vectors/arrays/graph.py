@@ -10,6 +10,7 @@ that meets them. The others are its *copies*, and are found with it.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import lru_cache, partial
@@ -26,6 +27,8 @@ from stator_node.features.vectors.arrays.scores import Numbers, Vectors, of_leng
 # Some platforms have no wheel of FAISS. No graph is made there, and every search is exact.
 HAS_FAISS: Final = find_spec("faiss") is not None
 if HAS_FAISS:
+    # Its loader logs each instruction set that it tries, with lines that look like errors.
+    logging.getLogger("faiss").setLevel(logging.WARNING)
     import faiss
 
 BUILD_BREADTH: Final = 100  # HNSW's efConstruction

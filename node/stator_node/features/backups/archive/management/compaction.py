@@ -14,6 +14,7 @@ from typing import NamedTuple
 from stator_core.engine.partitions.archive_coverage import has_all_hashes
 from stator_core.features.backups.archive import bundles, objects, pool_objects
 from stator_core.features.backups.archive.schedule import COMPACTION_SECONDS
+from stator_node import maintenance
 from stator_node.features.backups.archive.management.missing_segments import write_missing_segments
 from stator_node.features.backups.archive.management.timeline_maintenance import (
     TIDY_SECONDS,
@@ -22,7 +23,6 @@ from stator_node.features.backups.archive.management.timeline_maintenance import
 )
 from stator_node.features.backups.archive.partitions import CoversByTimeline
 from stator_node.features.backups.archive.reading.bundle_index import stored_watermark
-from stator_node.pending import rest
 
 LOOK_SECONDS = 30.0
 SOON_SECONDS = 3.0
@@ -49,10 +49,10 @@ class Compaction:
 
     async def run(self) -> None:
         shared = self._shared
-        done_at, was_fed, pause = shared.clock.monotonic(), True, SOON_SECONDS
+        done_at, was_fed, pause = maintenance.now(shared.clock), True, SOON_SECONDS
         while True:
-            await rest(self.news, pause)
-            now, is_fed = shared.clock.monotonic(), any(it.table() for it in self._works.values())
+            await maintenance.rest(self.news, pause)
+            now, is_fed = maintenance.now(shared.clock), bool(self._fed())
             self.has_changes |= was_fed and not is_fed
             # Once no table feeds the archive, nothing is gained by waiting.
             soon, was_fed = COMPACTION_SECONDS if is_fed or was_fed else 0, is_fed
@@ -92,6 +92,7 @@ class Compaction:
             self._begun = Begun(names, set(fed), settled)
         await self._finish(*self._begun)
         self._begun = None
+        maintenance.count("archive_compaction")
         return True
 
     async def _finish(self, names: list[str], fed: set[str], settled: CoversByTimeline) -> None:

@@ -22,7 +22,7 @@ from stator_core.features.backups.archive.timelines import Timeline
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
-from stator_node import periodic
+from stator_node import maintenance, periodic
 from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.object_store.retries import RetriedObjects
 from stator_node.engine.tables.catalog import Catalog
@@ -36,7 +36,6 @@ from stator_node.features.backups.archive.problems import Problems
 from stator_node.features.backups.archive.reading.bundle_index import BundleIndex
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.interfaces import Clock
-from stator_node.pending import rest
 
 logger = logging.getLogger(__name__)
 
@@ -115,9 +114,10 @@ class TimelineMaintenance:
         self._proved = 0  # Its segments must reach here, for a base or a confirmation.
         self._base_due = asyncio.Event()
         self._copied: Timeline | None = None
-        self._aged_at = self._received_at = self._started_at = shared.clock.monotonic()
-        self._clock_watch = unsure_times.ClockWatch(shared.now(), self._aged_at)
-        self._unsure_at = self._aged_at  # when a span without a beginning was last added
+        self._received_at = self._started_at = shared.clock.monotonic()
+        self._aged_at = maintenance.now(shared.clock)
+        self._clock_watch = unsure_times.ClockWatch(shared.now(), self._started_at)
+        self._unsure_at = self._started_at  # when a span without a beginning was last added
         self._has_read_window = False
         self._emptied_at: float | None = None
         self._followed: tuple[Table, TimelineRecord] | None = None
@@ -261,7 +261,7 @@ class TimelineMaintenance:
                 if work in problems.present:
                     await asyncio.sleep(RETRY_SECONDS)
                 elif self.name in self._record.timelines:
-                    await rest(self.news, TIDY_SECONDS)
+                    await maintenance.rest(self.news, TIDY_SECONDS)
         finally:
             bases.cancel()
 
@@ -271,7 +271,7 @@ class TimelineMaintenance:
             await compare_timeline(self._record, shared.archive, self.name)
         if self.kept.is_broken and self.table() is not None:
             return
-        if shared.clock.monotonic() - self._aged_at >= TIDY_SECONDS:
+        if maintenance.now(shared.clock) - self._aged_at >= TIDY_SECONDS:
             self._age()
         await self._copy()
         is_unknown = self.kept.days and not self.is_latest_known
@@ -309,7 +309,7 @@ class TimelineMaintenance:
 
     def _age(self) -> None:
         """Move the window's beginning forward, and close an ended timeline's expired window."""
-        kept, now = self.kept, self._shared.clock.monotonic()
+        kept, now = self.kept, maintenance.now(self._shared.clock)
         passed, self._aged_at = now - self._aged_at, now
         if not kept.days:
             return
@@ -412,3 +412,4 @@ class TimelineMaintenance:
             has_changed=self.moved > base.began,
         )
         self._base, self._weight = None, self._weight - weight
+        maintenance.count("archive_base")
