@@ -24,7 +24,7 @@ from harness.load import Signer, ask
 
 ACCESS_KEY = "AKIASTATORBENCHMARK1"
 SECRET = "not-a-secret/only-for-the-benchmark"
-READY_SECONDS = 60.0
+READY_SECONDS = 180.0
 REST_SECONDS_MAX = 60.0
 REST_TICKS = 5  # in a second
 STOP_SECONDS = 20.0
@@ -89,7 +89,7 @@ class Server:
             with contextlib.suppress(OSError):
                 ask(self.port, SIGNER, "ListTables", {}, self.tls)
                 return
-            time.sleep(0.001)
+            time.sleep(0.001 if time.perf_counter() - started < 3 else 0.05)
         tail = (folder / "log").read_text(errors="replace")[-2000:]
         self.stop()
         raise RuntimeError(f"{self.name} did not answer:\n{tail}")
