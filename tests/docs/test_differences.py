@@ -122,21 +122,20 @@ def test_an_export_that_names_no_kms_key_leaves_encryption_to_the_bucket() -> No
         assert set(harbour.bucket.kms_keys.values()) == {""}
 
 
-def test_a_third_reader_of_a_shard_is_refused(client: Any, streams: Any, create_table: Any) -> None:
+def test_a_shard_has_any_number_of_readers(client: Any, streams: Any, create_table: Any) -> None:
     table = create_table(StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"})
     arn = client.describe_table(TableName=table)["Table"]["LatestStreamArn"]
     (shard,) = streams.describe_stream(StreamArn=arn)["StreamDescription"]["Shards"]
-    one, two, three = (
+    positions = [
         streams.get_shard_iterator(
             StreamArn=arn, ShardId=shard["ShardId"], ShardIteratorType="TRIM_HORIZON"
         )["ShardIterator"]
-        for _ in range(3)
-    )
-    for position in (one, two, one, two):
-        streams.get_records(ShardIterator=position)
+        for _ in range(8)
+    ]
+    client.put_item(TableName=table, Item={"pk": {"S": "a"}})
 
-    with pytest.raises(streams.exceptions.LimitExceededException):
-        streams.get_records(ShardIterator=three)
+    for position in positions * 3:
+        assert len(streams.get_records(ShardIterator=position)["Records"]) == 1
 
 
 def test_a_global_index_has_every_answered_write(client: Any, create_table: Any) -> None:

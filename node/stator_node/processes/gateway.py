@@ -61,7 +61,9 @@ def cluster_router(
     role.add_metrics(partial(_old_read_families, view))
     for feature in features.all:
         feature.cluster_gateway(role, calls)
-    streams = StreamOperations(ClusterStreams(view, calls, known), clock)
+    streams = StreamOperations(
+        ClusterStreams(view, calls, known), clock, is_strict=role.settings.strict
+    )
     return ClusterRouter(view, calls, {**role.operations, **streams.operations()})
 
 

@@ -163,7 +163,9 @@ def _router(
 ) -> Executor:
     for feature in features.all:
         feature.local_gateway(role, data)
-    streams = StreamOperations(data.streams, control.clock, data.executor)
+    streams = StreamOperations(
+        data.streams, control.clock, data.executor, is_strict=role.settings.strict
+    )
     return Router(control.catalog, data.executor, control.life, streams, role.operations)
 
 

@@ -248,7 +248,7 @@ def test_a_limit_of_records(connection, streams, stream, limit, word):
 
 
 def test_a_third_reader_beside_two(streams, stream):
-    """19.8: two readers of a shard."""
+    """19.8: DynamoDB may throttle it. Stator does so only with `--strict`."""
     positions = [
         streams.get_shard_iterator(ShardIteratorType="TRIM_HORIZON", **stream)["ShardIterator"]
         for _ in range(3)
@@ -257,10 +257,7 @@ def test_a_third_reader_beside_two(streams, stream):
         for number in (0, 1):
             page = streams.get_records(ShardIterator=positions[number])
             positions[number] = page["NextShardIterator"]
-    with pytest.raises(streams.exceptions.LimitExceededException) as too_many:
-        streams.get_records(ShardIterator=positions[2])
-    message = too_many.value.response["Error"]["Message"]
-    assert message == "Too many operations for a given subscriber."
+    assert "NextShardIterator" in streams.get_records(ShardIterator=positions[2])
 
 
 @pytest.mark.parametrize(

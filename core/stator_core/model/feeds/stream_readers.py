@@ -1,4 +1,4 @@
-"""Limits a shard to two readers at a time, and throttles a third.
+"""Limits a shard to two readers at a time, and throttles a third. Only `--strict` does that.
 
 In: the shard, the reader and the time of each GetRecords. Out: whether it may read now. Called by
 whoever answers GetRecords, which keeps one `ShardReaders`.

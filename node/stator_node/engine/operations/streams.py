@@ -72,16 +72,25 @@ def records_walk(shard: Shard, position: int, limit: int) -> Walk:
 
 
 class StreamOperations:
-    """The stream operations over one source. `executor` is given if the feeds are local."""
+    """The stream operations over one source. `executor` is given if the feeds are local.
+
+    A reader's position is in its iterator, so nothing is kept for it. Only `is_strict` counts
+    readers, to limit them as DynamoDB does.
+    """
 
     def __init__(
-        self, source: StreamSource, clock: Clock, executor: ItemExecutor | None = None
+        self,
+        source: StreamSource,
+        clock: Clock,
+        executor: ItemExecutor | None = None,
+        *,
+        is_strict: bool = False,
     ) -> None:
         self._executor = executor
         self._source = source
         self._clock = clock
         self._tasks = Tasks()
-        self._readers = ShardReaders()
+        self._readers = ShardReaders() if is_strict else None
         self._numbers = HybridClock()  # numbers each reader by the time at which it began
 
     def operations(self) -> dict[str, ApiOperation]:
@@ -141,7 +150,8 @@ class StreamOperations:
         position = iterator.from_horizon(self._horizon())
         if self._executor is not None and (disk := self._executor.disk_reads).is_checking:
             disk.need(walks=[records_walk(shard, position, request.limit)])
-        self._readers.note(shard.shard_id, iterator.reader, milliseconds_of(iterator.reader), now)
+        if (readers := self._readers) is not None:
+            readers.note(shard.shard_id, iterator.reader, milliseconds_of(iterator.reader), now)
 
         growing = RecordsAnswer(request, found, shard, position)
 

@@ -62,10 +62,10 @@ class Source:
 class World:
     """The operations over that source, at a time that tests move."""
 
-    def __init__(self) -> None:
+    def __init__(self, **rules) -> None:
         self.source = Source()
         self.clock = ManualClock(NOW / 1000)
-        self.operations = StreamOperations(self.source, self.clock).operations()
+        self.operations = StreamOperations(self.source, self.clock, **rules).operations()
         (self.shard,) = self.source.found.shards
 
     def call(self, operation: str, **body: Any) -> dict[str, Any]:
@@ -137,9 +137,17 @@ def test_members_are_compared_before_the_shard_is_looked_up() -> None:
         world.call("GetShardIterator", ShardIteratorType="LATEST", **body)
 
 
-def test_a_third_reader_at_the_same_time_is_throttled() -> None:
-    """19.8"""
+def test_a_shard_serves_hundreds_of_readers_in_turn() -> None:
     world = World()
+    for position in [world.iterator("TRIM_HORIZON") for _ in range(200)] * 3:
+        world.clock.advance(0.001)
+        world.call("GetRecords", ShardIterator=position)
+    assert len(world.source.asked) == 600
+
+
+def test_a_third_reader_at_the_same_time_is_throttled_if_strict() -> None:
+    """19.8"""
+    world = World(is_strict=True)
     positions = [world.iterator("TRIM_HORIZON") for _ in range(3)]
     for _ in range(3):
         world.clock.advance(0.1)

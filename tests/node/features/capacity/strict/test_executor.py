@@ -49,6 +49,26 @@ def test_a_batch_reads_a_megabyte_of_a_partition_key(server):
     check_a_batch_reads_a_megabyte_of_a_partition_key(server)
 
 
+def check_a_third_reader_of_a_shard_is_refused(server):
+    stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+    arn = server.create("followed", StreamSpecification=stream)["LatestStreamArn"]
+    streams = server.client(service="dynamodbstreams")
+    shard = surely(streams.describe_stream, StreamArn=arn)["StreamDescription"]["Shards"][0]
+    start = {"StreamArn": arn, "ShardId": shard["ShardId"], "ShardIteratorType": "TRIM_HORIZON"}
+    positions = [streams.get_shard_iterator(**start)["ShardIterator"] for _ in range(3)]
+
+    def read_in_turns():
+        for position in positions * 20:
+            streams.get_records(ShardIterator=position)
+
+    expected = "LimitExceededException: Too many operations for a given subscriber."
+    assert refusal(read_in_turns) == expected
+
+
+def test_a_third_reader_of_a_shard_is_refused(server):
+    check_a_third_reader_of_a_shard_is_refused(server)
+
+
 def test_units_are_enforced(server):
     units = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1}
     server.create("small", BillingMode="PROVISIONED", ProvisionedThroughput=units)
@@ -130,6 +150,7 @@ def test_two_strict_regions_one_of_them_with_three_zones(tmp_path):
         serving(tmp_path / "away", *linked, "--region", AWAY),
     ):
         check_a_batch_reads_a_megabyte_of_a_partition_key(server)
+        check_a_third_reader_of_a_shard_is_refused(server)
         home, away = server.client(), server.client(AWAY)
         assert f":{AWAY}:" in server.create("wide", AWAY)["TableArn"]
         assert refusal(server.client("ap-south-1").list_tables) == (
