@@ -164,6 +164,7 @@ def shape_of(seed: int) -> Shape:
         tail_bytes_max=chance.choice((0, 1000, 16 << 20)),
         snapshot_files_from_bytes=files.choice((0, 0, 1 << 20)),
         snapshot_file_bytes=files.choice((300, 2_000, 1 << 20)),
+        log_age_max=random.Random(f"age {seed}").choice((1_000, 3_600_000)),
         busy_groups=random.Random(f"busy {seed}").choice((0, 50)),
     )
     return Shape(

@@ -46,6 +46,14 @@ class Settings:
     # snapshot. It compacts the log each time it has applied `compact_every` more.
     log_entries_kept: int = 2_000
     compact_every: int = 1_000
+    # The same in bytes. Whichever limit keeps less applies.
+    log_bytes_kept: int = 16 << 20
+    compact_every_bytes: int = 2 << 20
+    absent_peer_bytes_kept: int = 48 << 20  # by a leader, of entries that an absent peer lacks
+    log_age_max: int = 3_600_000  # of applied entries that every replica has
+    # For all replicas of a pod together: applied entries on disk, and those in memory.
+    pod_log_bytes_max: int = 256 << 20
+    pod_tail_bytes_max: int = 32 << 20
     snapshot_chunk_bytes: int = 512 << 10
     snapshot_files_from_bytes: int = 4 << 20  # A smaller partition is sent item by item.
     snapshot_file_bytes: int = 32 << 20
@@ -68,6 +76,7 @@ class Settings:
         assert self.tail_bytes_max >= 0
         assert self.log_entries_kept >= 0
         assert self.compact_every > 0
+        assert 0 <= self.log_bytes_kept <= self.absent_peer_bytes_kept
         assert self.snapshot_chunk_bytes > 0
         assert self.snapshot_file_bytes > 0
 

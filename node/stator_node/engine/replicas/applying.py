@@ -14,6 +14,7 @@ from typing import Generic
 
 from stator_core.engine.partitions import changes as partition_changes
 from stator_core.engine.partitions.descriptor import Generation
+from stator_core.engine.partitions.log_sizes import LogSizes
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.feeds import expiry
 from stator_core.model.formats.entry_format import (
@@ -56,7 +57,9 @@ class Applying(Generic[Hosted]):
         self.has_only_writes = False  # `committed` holds only writes, left to the turn's end
         self._unfinished: Batch | None = None  # This stays set only if `gather` raises.
         self._durably_frozen_for: Generation | None = None
+        self.sizes = LogSizes(hosted.log.applied)
         self._compacted_at = hosted.log.applied
+        self._grown_bytes = 0  # since `_compacted_at`
         self._kept: dict[int, tuple[int, float]] = {}  # by peer: after which index, and until when
 
     def keep_log(self, replica_id: int, since: int, seconds: float) -> None:
@@ -79,6 +82,7 @@ class Applying(Generic[Hosted]):
     def taken_over(self) -> None:
         """Note that a snapshot has replaced the applied state."""
         self._compacted_at = self._hosted.log.applied
+        self.sizes = LogSizes(self._compacted_at)
         self.settle_freeze()
 
     @property
@@ -143,6 +147,7 @@ class Applying(Generic[Hosted]):
             elif not self._apply_change(kind, stamp, change_body(entry.data), batch):
                 break
             timestamp = stamp
+            self.sizes.total += len(entry.data)
             taken += 1
             if kind is not WRITES and batch.ends_here:
                 break
@@ -220,6 +225,8 @@ class Applying(Generic[Hosted]):
             self._context.on_feed_changed(hosted)
         is_filled = hosted.state.table.is_being_filled
         every = FILLING_ENTRIES_KEPT if is_filled else self._context.settings.compact_every
+        if self.sizes.total >= self.sizes.mark_due_at:
+            self._note_growth(last, is_being_filled=is_filled)
         if last - self._compacted_at >= every:
             self._compact(last, is_being_filled=is_filled)
         if batch.when_stored is not None:
@@ -283,16 +290,31 @@ class Applying(Generic[Hosted]):
         self._kept.clear()
         self._compact(self._hosted.log.applied, is_being_filled=True)
 
+    def _note_growth(self, applied: int, *, is_being_filled: bool) -> None:
+        grown = self.sizes.mark(applied)
+        self._context.on_log_grown(grown)
+        self._grown_bytes += grown
+        if self._grown_bytes >= self._context.settings.compact_every_bytes:
+            self._compact(applied, is_being_filled=is_being_filled)
+
     def _compact(self, applied: int, *, is_being_filled: bool) -> None:
         """Delete old entries that no reachable peer and no snapshot under way needs."""
-        hosted = self._hosted
-        self._compacted_at = applied
-        to = applied - self._context.settings.log_entries_kept
-        if is_being_filled:
-            to = max(to, hosted.raft.applied_and_replicated() - FILLING_ENTRIES_KEPT)
-        to = min(
-            hosted.raft.compaction_limit(), to, hosted.log.first_index() + FORGOTTEN_ENTRIES_MAX
+        raft, settings = self._hosted.raft, self._context.settings
+        self._compacted_at, self._grown_bytes = applied, 0
+        replicated = raft.applied_and_replicated()
+        to = max(
+            applied - settings.log_entries_kept,
+            min(self.sizes.cut_for(settings.log_bytes_kept), replicated),
+            self.sizes.cut_for(settings.absent_peer_bytes_kept),
         )
+        if is_being_filled:
+            to = max(to, replicated - FILLING_ENTRIES_KEPT)
+        self.compact_to(min(to, raft.compaction_limit()))
+
+    def compact_to(self, to: int) -> None:
+        """Delete the applied entries up to `to`, except those that a snapshot under way needs."""
+        hosted = self._hosted
+        to = min(to, hosted.log.first_index() + FORGOTTEN_ENTRIES_MAX)
         if self._kept:
             now, before = self._context.now(), hosted.log.first_index() - 1
             kept = self._kept.items()
@@ -300,4 +322,5 @@ class Applying(Generic[Hosted]):
             to = min([to, *(since for since, _ in self._kept.values())])
         if to >= hosted.log.first_index():
             hosted.raft.compact(to)
+            self.sizes.compacted(to)
             self._context.store.write(hosted.log.compact(to), sync=False)

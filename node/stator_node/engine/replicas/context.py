@@ -101,6 +101,7 @@ class ReplicaContext(Protocol[Hosted]):
     on_changed: Callable[[Hosted], None]  # Its leader, range, members or table have changed.
     on_feed_changed: Callable[[Hosted], None]  # A leader with feed consumers has applied entries.
     on_open: Callable[[Hosted], None]  # A leader has locks or decisions, which recovery must watch.
+    on_log_grown: Callable[[int], None]  # A replica has applied entries of so many bytes.
 
     @property
     def lifecycle(self) -> SplitsAndMerges:

@@ -112,6 +112,7 @@ class ReplicaHost:
         self.on_changed: Callable[[HostedReplica], None] = lambda _: None
         self.on_feed_changed: Callable[[HostedReplica], None] = lambda _: None
         self.on_open: Callable[[HostedReplica], None] = lambda _: None
+        self.on_log_grown: Callable[[int], None] = lambda _: None
         self.on_damage: Callable[[Exception], None] = lambda _: None
         # Called when the disk refuses a replica's write. Memory is then ahead of the disk, so the
         # pod must end, and restart from what is stored.

@@ -45,6 +45,7 @@ from stator_node.engine.storage.staged_files.kept_files import (
 )
 from stator_node.engine.storage.stored_level import StoredLevel
 from stator_node.engine.storage.worker.range_walks import Walker
+from stator_node.engine.storage_node.log_budget import LogBudget
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.storage_node.partition_spaces import PartitionSpaces
 from stator_node.engine.storage_node.peer_health import PeerHealth
@@ -163,7 +164,7 @@ class Node:
         self.server = self._server(contact.contacts, tls)
         level_requests.register(level or StoredLevel(), requests, links, self.server)
         self.peers = self._watch_disks()
-        self.spaces = PartitionSpaces(host, self.peers)
+        self.spaces = self._bound_space()
         self.file_sink = feeder.file_sink = self._take_table_files(folder)
         host.snapshot_resources.room_bytes = self.room_bytes
 
@@ -240,6 +241,12 @@ class Node:
         self.run(cuts.run)
         self.background += renewing(tls, links, server)
         return server
+
+    def _bound_space(self) -> PartitionSpaces:
+        logs = LogBudget(self.host)
+        self.run(logs.bound_sizes)
+        self.run(logs.delete_old_entries)
+        return PartitionSpaces(self.host, self.peers)
 
     def _watch_disks(self) -> PeerHealth:
         """Start watching for disks that hang, are slow or fill, here and at peers."""
