@@ -52,6 +52,10 @@ class FeedMaintenance:
                 except (Refusal, StorageFailed) as error:
                     logger.warning("partition %d keeps its feed: %s", hosted.partition_id, error)
 
+    def forget(self, partition_id: int) -> None:
+        self._proposed.pop(partition_id, None)
+        self._empty_at.pop(partition_id, None)
+
     def look(self, hosted: HostedReplica) -> None:
         """Propose what is due for one partition. Raises Refusal, StorageFailed."""
         state = hosted.state

@@ -25,6 +25,9 @@ class ReadPositions:
         before = self._by_partition.get(partition_id, position)
         self._by_partition[partition_id] = max(before, position)
 
+    def forget(self, partition_id: int) -> None:
+        self._by_partition.pop(partition_id, None)
+
     def report(self, partition_id: int) -> dict[str, Any] | None:
         """Return the furthest position, or None if none was read here. Raises StorageFailed."""
         position = self._by_partition.get(partition_id)

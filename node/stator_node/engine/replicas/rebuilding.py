@@ -126,12 +126,16 @@ class DamagedReplicas:
 class SnapshotRequests:
     """Asks all peers of a rebuilding replica for a snapshot. Those that do not lead refuse."""
 
-    def __init__(self, links: Links, peer_nodes: dict[tuple[int, int], str]) -> None:
+    def __init__(self, links: Links, peer_nodes: dict[int, dict[int, str]]) -> None:
         """`peer_nodes`: who has sent messages, by partition and replica; kept by the caller."""
         self._links = links
         self._peer_nodes = peer_nodes
         self._ask_at: dict[int, int] = {}  # partition: when to ask for its state again
         self._position_at: dict[int, int] = {}  # and for its leader's position
+
+    def forget(self, partition_id: int) -> None:
+        self._ask_at.pop(partition_id, None)
+        self._position_at.pop(partition_id, None)
 
     def ask(self, hosted: HostedReplica, now: int) -> None:
         """Ask the peers if a request is due. `now` is in milliseconds."""
@@ -141,7 +145,7 @@ class SnapshotRequests:
         self._ask_at[partition_id] = now + REQUEST_MILLISECONDS
         # Its state may be missing, or too old to name the leader. So nodes that have sent it
         # messages are asked too.
-        asked = {node for (of, _), node in self._peer_nodes.items() if of == partition_id}
+        asked = set(self._peer_nodes.get(partition_id, {}).values())
         if hosted.state is not None:
             asked |= {member.node_id for member in hosted.state.descriptor.replicas}
         asked.discard(self._links.hello.sender_id)
@@ -154,7 +158,7 @@ class SnapshotRequests:
     def ask_for_position(self, host: Host, hosted: HostedReplica, now: int) -> None:
         """Ask how far a witness's leader has applied, if the witness gets no entries from it."""
         partition_id, leader = hosted.partition_id, hosted.witness.take_stalled_leader()
-        node_id = self._peer_nodes.get((partition_id, leader))
+        node_id = self._peer_nodes.get(partition_id, {}).get(leader)
         if node_id is None or now < self._position_at.get(partition_id, 0):
             return
         self._position_at[partition_id] = now + REQUEST_MILLISECONDS

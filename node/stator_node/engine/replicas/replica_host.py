@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections import defaultdict
 from collections.abc import Callable
 from typing import Protocol, TypeVar, TypeVarTuple
 
@@ -124,8 +125,10 @@ class ReplicaHost:
         self._timed: set[int] = set()
         self._gone_quiet: set[int] = set()  # since `take_active`
         self._scheduled = False
-        self._peer_nodes: dict[tuple[int, int], str] = {}  # (partition, replica): node
+        self._peer_nodes: dict[int, dict[int, str]] = defaultdict(dict)  # by partition, replica
         self._snapshot_requests = SnapshotRequests(links, self._peer_nodes)
+        # Each is called with the id of a partition that has left this pod, to forget it.
+        self.on_dropped: list[Callable[[int], None]] = [self._snapshot_requests.forget]
         self._outbox = Outbox(links, self._message_lost)
         sync.on_synced = self._outbox.flush  # Acknowledgements need no turn of their own.
         self._stopped = False
@@ -269,6 +272,9 @@ class ReplicaHost:
     def drop(self, partition_id: int) -> None:
         del self.partitions[partition_id]
         self._dirty.pop(partition_id, None)
+        self._peer_nodes.pop(partition_id, None)
+        for forget in self.on_dropped:
+            forget(partition_id)
 
     def apply_deferred(self, hosted: HostedReplica) -> None:
         """Apply the writes that a follower has kept back, if any, so that a read sees them."""
@@ -321,7 +327,7 @@ class ReplicaHost:
             self.snapshots.send(partition, message)
             return
         partition_id, receiver = partition.partition_id, message.receiver
-        node_id = partition.node_of(receiver) or self._peer_nodes.get((partition_id, receiver))
+        node_id = partition.node_of(receiver) or self._peer_nodes[partition_id].get(receiver)
         if node_id is None:
             return
         data = raft_message_format.encode(message)
@@ -376,7 +382,6 @@ class ReplicaHost:
 
     def _deliver(self, node_id: str, partition_id: int, decoded: Message) -> None:
         """Give a replica its message. If it is not here yet, create it where that is safe."""
-        self._peer_nodes[partition_id, decoded.sender] = node_id
         hosted = self.partitions.get(partition_id)
         if hosted is None:
             if not isinstance(decoded, FROM_LEADERS | RequestVote):
@@ -384,6 +389,7 @@ class ReplicaHost:
             if not self.lifecycle.may_begin(partition_id, decoded.receiver):
                 return
             hosted = self.lifecycle.begin_empty(partition_id, decoded.receiver)
+        self._peer_nodes[partition_id][decoded.sender] = node_id
         if hosted.replica_id == decoded.receiver:
             self.guard(hosted, hosted.step, decoded)
             if type(decoded) is Quiesce and not self.links.is_up(node_id):

@@ -13,6 +13,7 @@ from typing import Final
 
 from stator_core.engine.partitions.log_sizes import AGE_PERIODS, fair_share
 from stator_core.engine.scheduling import WorkClass
+from stator_node import maintenance
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.scheduler import running_scheduler
@@ -74,7 +75,7 @@ class LogBudget:
     async def delete_old_entries(self) -> None:
         """Delete entries older than `log_age_max`, unless a replica may still lack them."""
         while True:
-            await asyncio.sleep(self._host.settings.log_age_max / 1000 / AGE_PERIODS)
+            await maintenance.sleep(self._host.settings.log_age_max / 1000 / AGE_PERIODS)
             await self._end_period()
 
     async def _end_period(self) -> None:

@@ -158,7 +158,6 @@ class Node:
 
         self.run(loads.run, host.partitions)
         self.run(tombstone_sweep.run, host.partitions, view, clock)
-        self.run(FeedMaintenance(host.partitions, clock).run)
         self.run(expiries.run)
         self.background += transaction_requests.register(host, items, requests, lock_resolver)
         self.server = self._server(contact.contacts, tls)
@@ -243,7 +242,9 @@ class Node:
         return server
 
     def _bound_space(self) -> PartitionSpaces:
-        logs = LogBudget(self.host)
+        logs, feeds = LogBudget(self.host), FeedMaintenance(self.host.partitions, self.host.clock)
+        self.host.on_dropped.append(feeds.forget)
+        self.run(feeds.run)
         self.run(logs.bound_sizes)
         self.run(logs.delete_old_entries)
         return PartitionSpaces(self.host, self.peers)

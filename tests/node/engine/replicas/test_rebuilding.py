@@ -63,7 +63,7 @@ def test_every_other_member_is_asked_and_again_after_a_while() -> None:
 def test_whoever_still_sends_messages_is_asked_where_members_are_not_known() -> None:
     """The leader may have become a voter after the state that is here."""
     links: Any = Links()
-    peers = {(7, 2): "n9", (8, 2): "n3"}
+    peers = {7: {2: "n9"}, 8: {2: "n3"}}
     SnapshotRequests(links, peers).ask(replica(is_known=False), 5_000)
 
     assert [asked[0] for asked in links.asked] == ["n9"]

@@ -138,6 +138,12 @@ class PartitionRequests:
         self._of_items: set[int] = set()
         self._claimed: set[int] = set()
         self._keyless_until: dict[int, int] = {}  # by partition: when it may be handed over again
+        host.on_dropped.append(self._forget)
+
+    def _forget(self, partition_id: int) -> None:
+        self._operations.pop(partition_id, None)
+        self._keyless_until.pop(partition_id, None)
+        self.read_positions.forget(partition_id)
 
     def register(self, kinds: RequestKinds) -> None:
         """Register operations, before the first request. Raises ValueError if a code is taken."""
