@@ -161,6 +161,7 @@ async def serving(
     access_keys: AccessKeys | None = None,
     limits: HttpLimits | None = None,
     cors=None,
+    tls=None,
 ) -> AsyncIterator[Served]:
     clock = ManualClock()
     keys = access_keys or AccessKeys.any_key()
@@ -172,7 +173,7 @@ async def serving(
         limits=limits or HttpLimits(sweep_seconds=NEVER),
         cors=cors,
     )
-    await endpoint.start("127.0.0.1", 0)
+    await endpoint.start("127.0.0.1", 0, tls)
     served = Served(endpoint, clock)
     try:
         yield served

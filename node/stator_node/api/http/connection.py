@@ -25,6 +25,7 @@ from stator_node.api.http.limits import (
     GZIP_IN_THREAD_BYTES,
     PARSE_SLICE_BYTES,
     QUEUED_REQUEST_BYTES,
+    STALLED_SECONDS,
     HttpLimits,
 )
 from stator_node.api.http.parser import Phase, Refused, RequestParser
@@ -104,6 +105,8 @@ class HttpConnection(asyncio.Protocol):
         "_transport",
         "_under_way",
         "_unparsed",
+        "_unread_bytes",
+        "_unsent_bytes",
         "_write_paused",
         "held_bytes",
     )  # fmt: skip
@@ -122,6 +125,8 @@ class HttpConnection(asyncio.Protocol):
         self.held_bytes = 0  # as counted in the server's sum
         self._paused = False
         self._write_paused = False
+        self._unsent_bytes = 0  # of answers, when the client last made progress in reading them
+        self._unread_bytes = 0  # of answers that it has stopped reading; these count as held
         self._closing = False  # no further request; closed when all answers are out
         self._refusal: Answer | None = None  # the last answer, not yet written
         self._drained_bytes = 0
@@ -175,11 +180,12 @@ class HttpConnection(asyncio.Protocol):
     def pause_writing(self) -> None:
         """The client does not read its answers: none of its requests is taken now."""
         self._write_paused = True
+        self._unsent_bytes = self._transport.get_write_buffer_size() if self._transport else 0
         self._since = self._server.tick
         self._govern_reading()
 
     def resume_writing(self) -> None:
-        self._write_paused = False
+        self._write_paused, self._unread_bytes = False, 0
         self._since = self._server.tick
         self._work_soon()
 
@@ -259,7 +265,7 @@ class HttpConnection(asyncio.Protocol):
             self._transport.write(CONTINUE)
 
     def _count_held(self) -> None:
-        held = self._queued_bytes + len(self._unparsed)
+        held = self._queued_bytes + len(self._unparsed) + self._unread_bytes
         if self._parser is not None:
             held += self._parser.received_bytes
         self._server.held_bytes += held - self.held_bytes
@@ -490,12 +496,12 @@ class HttpConnection(asyncio.Protocol):
     def give_way(self) -> None:
         """Called on the connection that holds most, when all hold too much together."""
         self._queue.clear()
-        self._refuse(NO_ROOM)
+        self.abort() if self._unread_bytes else self._refuse(NO_ROOM)
         self._let_go()
 
     def _let_go(self) -> None:
         self._queue.clear()
-        self._queued_bytes = 0
+        self._queued_bytes = self._unread_bytes = 0
         self._unparsed = b""
         if self._parser is not None:
             self._parser.close()
@@ -545,6 +551,8 @@ class HttpConnection(asyncio.Protocol):
         if self._write_paused:
             if waited > limits.unread_answer_seconds_max:
                 transport.abort()
+            elif not transport.is_closing():
+                self._count_unread(transport.get_write_buffer_size(), tick)
         elif self._busy or self._queue:
             return
         elif self._closing:
@@ -558,6 +566,16 @@ class HttpConnection(asyncio.Protocol):
                 self._refuse(TOO_SLOW)
         elif waited > limits.idle_seconds_max:
             self.stop()
+
+    def _count_unread(self, unsent: int, tick: float) -> None:
+        """Count unsent answers as held, unless the client keeps reading them."""
+        server = self._server
+        if self._unsent_bytes - unsent >= server.limits.write_buffer_bytes_max:
+            self._unsent_bytes, self._since = unsent, tick
+        self._unread_bytes = unsent if tick - self._since > STALLED_SECONDS else 0
+        self._count_held()
+        if server.held_bytes > server.limits.held_bytes_max:
+            server.make_room()
 
 
 def _coding_of_answer(headers: Headers) -> bytes | None:

@@ -15,6 +15,7 @@ from typing import Any, Generic, Protocol, TypeVar
 from stator_node import open_files
 from stator_node.api.http.limits import ServerLimits
 from stator_node.api.http.read_batch import ReadBatch
+from stator_node.api.http.tls_stream import TlsStream
 from stator_node.interfaces import Clock
 from stator_node.listening import Listener
 from stator_node.pending import wait_until_set
@@ -52,12 +53,12 @@ class ConnectionServer(ABC, Generic[C]):
 
     async def start(self, host: str, port: int, tls: ssl.SSLContext | None = None) -> None:
         """Listen; port 0 takes any free one. Raises OSError."""
-        serve = partial(
-            asyncio.get_running_loop().create_server,
-            self._connection,
-            ssl=open_files.with_capacity_check(tls),
-            backlog=BACKLOG,
-        )
+        context = open_files.with_capacity_check(tls)
+
+        def accept() -> Any:
+            return self._connection() if context is None else TlsStream(context, self._connection())
+
+        serve = partial(asyncio.get_running_loop().create_server, accept, backlog=BACKLOG)
         self._listener = await Listener.open(serve, host, port)
         self.port = self._listener.port
         self._sweep_again()

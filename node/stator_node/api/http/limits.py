@@ -20,6 +20,9 @@ PARSE_SLICE_BYTES: Final = 16 * 1024
 # What a waiting request costs beside its body: its headers and the objects that hold them.
 QUEUED_REQUEST_BYTES: Final = 2_048
 
+# The answers of a client that has hardly read for this long count toward `held_bytes_max`.
+STALLED_SECONDS: Final = 3.0
+
 # DynamoDB compresses no smaller answer. This and the next two hold for deflate as well.
 GZIP_ANSWER_BYTES_MIN: Final = 4_096
 # From this size on gzip runs in a thread (zlib lets go of the GIL); below, it costs a millisecond.
@@ -40,7 +43,7 @@ class ServerLimits:
     """Those that the DAX port has too."""
 
     connections_max: int = 10_000
-    # Over all connections: partly received requests, waiting requests, bytes not parsed yet.
+    # Over all connections: partly received, unparsed and waiting requests, and unread answers.
     held_bytes_max: int = 256 * 1_048_576
     unread_answer_seconds_max: float = 30.0  # over the write buffer bound
     # A refused client may still be sending; closing at once would reset the answer away.

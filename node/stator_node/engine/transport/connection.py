@@ -31,6 +31,7 @@ from stator_node.engine.transport.tls_files import name_mismatch
 
 QUEUE_BYTES_MAX = 64 * 1024 * 1024
 LINGER_SECONDS = 1.0  # for the last bytes to leave, and a refusal to be read
+TLS_PIECE_BYTES = 128 * 1024
 _PLAIN_KINDS = frozenset(map(int, Kind)) - {Kind.COMPRESSED}
 _HEADER_BYTES = FRAME_HEADER.size
 
@@ -69,7 +70,7 @@ class FrameConnection(asyncio.Protocol):
         self.silence = 0  # the latest result of `silent_for`
         self._heard = True
         self._peer_busy_until = -math.inf
-        self._queue: list[bytes] = []
+        self._queue: list[bytes | memoryview] = []
         self._queue_bytes = 0
         self._flushing = False
         self._paused = False
@@ -270,14 +271,35 @@ class FrameConnection(asyncio.Protocol):
 
     def _flush(self) -> None:
         self._flushing = False
+        if self._queue_bytes > TLS_PIECE_BYTES and self.tls and self._transport is not None:
+            self._write_in_pieces(self._transport)
+        else:
+            self._write_all()
+
+    def _write_all(self) -> None:
         if self._queue and self._transport is not None:
             pieces, self._queue = self._queue, []
             self._queue_bytes = 0
             self._transport.write(b"".join(pieces))
 
+    def _write_in_pieces(self, transport: asyncio.Transport) -> None:
+        """Write until the transport is full, because its TLS buffer grows and never shrinks."""
+        queue = self._queue
+        queue.reverse()
+        while queue and not self._paused and not transport.is_closing():
+            piece = bytearray()
+            while queue and (room := TLS_PIECE_BYTES - len(piece)):
+                part = memoryview(queue.pop())
+                piece += part[:room]
+                if len(part) > room:
+                    queue.append(part[room:])
+            self._queue_bytes -= len(piece)
+            transport.write(piece)
+        queue.reverse()
+
     def _leave(self, reason: str) -> None:
         """Hand what is queued to the transport and send nothing more."""
-        self._flush()
+        self._write_all()
         transport, self._transport = self._transport, None
         if transport is not None:
             self._reason = reason

@@ -56,6 +56,9 @@ class Wire(asyncio.Transport):
         if not self._buffered:
             self._end("closed")
 
+    def is_closing(self) -> bool:
+        return self.ended is not None
+
     def abort(self) -> None:
         self._end("aborted")
 
@@ -302,3 +305,25 @@ def test_a_connection_that_is_given_up_while_it_is_made_is_dropped_when_it_comes
             assert len(ear.reasons) == 1
 
     asyncio.run(run())
+
+
+def test_tls_gets_large_frames_in_pieces_and_only_while_it_has_room():
+    async def story():
+        wire, body = Wire(kernel_bytes=200_000), bytes(range(251)) * 4_000
+        connection = wire.protocol = FrameConnection(Ear())
+        connection.connection_made(wire)
+        connection.tls = object()
+        for each in (body, b"small", body):
+            connection.send(PLAIN_KINDS[0], b"", each)
+            connection.flush()
+            wire.drained(200_000)
+        assert max(map(len, wire.writes)) <= 128 * 1_024
+        assert sum(map(len, wire.writes)) < 1_100_000
+
+        connection.close()
+
+        assert b"".join(wire.writes) == b"".join(
+            frame(PLAIN_KINDS[0], it) for it in (body, b"small", body)
+        )
+
+    virtual_time.run(story())
