@@ -1,14 +1,14 @@
-"""Counts the entries of items that are taken from a store's cursors."""
+"""Counts the entries of one family that are taken from a store's cursors."""
 
 
 class CountedReads:
-    def __init__(self, store):
-        self.entries = 0
+    def __init__(self, store, counted="items"):
+        self.entries = self.cursors = 0
         opened = store.cursor
 
         def cursor(family, *bounds, **options):
             found = opened(family, *bounds, **options)
-            return CountingCursor(found, self) if family == "items" else found
+            return CountingCursor(found, self) if family == counted else found
 
         store.cursor = cursor
 
@@ -16,6 +16,7 @@ class CountedReads:
 class CountingCursor:
     def __init__(self, cursor, reads):
         self._cursor, self._reads = cursor, reads
+        reads.cursors += 1
 
     def take(self, count, *budget):
         found = self._cursor.take(count, *budget)

@@ -7,7 +7,7 @@ How the shell walks it: iterate the column family `family` over each of `ranges`
 start to end (exclusive), or from end down to start if `reverse`, and feed each entry until the page
 is full. Two reads need one thing more:
 - `interleaved`: the scan of a local index. The entries of all local indexes of one partition key
-  lie together, so before feeding an entry ask `seek(key)`; an answer is the key to seek to instead.
+  lie together, so feed only those of the index. `seek(key)` says how to jump over the others.
 - `fetch_base`: the read of a local index that asks for attributes the index does not hold. For each
   entry read the item at `base_key(payload)` and hand both to `PageReader.feed_fetched`.
 """

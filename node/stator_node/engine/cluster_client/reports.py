@@ -47,6 +47,7 @@ class ReportedReplica:
         """The replica as the planner's input."""
         said = self.said
         since, writes = said["range_since"], said.get("writes_per_second", 0.0)
+        extra_reads, extra_writes = said.get("extra_units_per_second", (0.0, 0.0))
         return ReplicaReport(
             node_id=self.node_id,
             replica_id=said["replica_id"],
@@ -56,8 +57,8 @@ class ReportedReplica:
             applied_index=said["applied"],
             last_index=said["last"],
             size_bytes=said["size_bytes"],
-            read_units_per_second=said["operations_per_second"] - writes,
-            write_units_per_second=writes,
+            read_units_per_second=said["operations_per_second"] - writes + extra_reads,
+            write_units_per_second=writes + extra_writes,
             hot_key_share=said["hot_key_share"],
             byte_median=_place(said["byte_median"]),
             traffic_median=_place(said["traffic_median"]),

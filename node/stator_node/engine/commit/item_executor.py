@@ -10,7 +10,7 @@ charges or throttles them. Nothing here knows of Raft: the replica itself is
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Protocol
 
@@ -44,12 +44,12 @@ from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.ranges.page import PageReader, whole_page
 from stator_core.requests.ranges.read import RangeRead
 from stator_node.engine.commit.group_commit import STORAGE_FAILED, Commit, Group
+from stator_node.engine.commit.page_cursors import LocalIndexScan, page_cursor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.disk_reads.waiting import disk_reads_of
 from stator_node.engine.usage.meters import Meters
-from stator_node.interfaces import TAKE_BYTES, Clock, Cursor, ItemStore, Operation
-from stator_node.memory import WalkCursor
+from stator_node.interfaces import TAKE_BYTES, Clock, Cursor, Operation
 from stator_node.pending import Pending, as_pending, failed
 from stator_node.scheduler import scheduler_of
 
@@ -110,6 +110,8 @@ class ItemExecutor:
         self._clock = clock
         self._stamps = stamps
         self.strong_items: StrongTableItems = _NoStrongTables()
+        # Told the key and units of a read that may cost more than one, for the partition's heat.
+        self.on_large_read: Callable[[bytes, float], None] = lambda _key, _units: None
         self.disk_reads = disk_reads_of(commit.store)
         is_one_of_many = partition_id is not None
         self.view = View(
@@ -174,7 +176,7 @@ class ItemExecutor:
         """Return the items that a page of a local index is likely to fetch, from its entries."""
         count = min(read.limit or FETCHED_ITEMS, FETCHED_ITEMS)
         try:
-            payloads, _ = contents_of(_walk(self.store, read).take(count, SLICE_BYTES))
+            payloads, _ = contents_of(page_cursor(self.store, read).take(count, SLICE_BYTES))
         except STORAGE_ERRORS:
             return []  # Reading the page will meet the same error, and report it.
         return [("items", read.base_key(each)) for each in payloads]
@@ -268,6 +270,8 @@ class ItemExecutor:
         try:
             stored = self.store.get(key)
             self.meters.of(table).read(key, stored, request.consistent_read)
+            if stored is not None and len(stored) > READ_UNIT_BYTES:
+                self.on_large_read(key, read_units(size_of(stored), request.consistent_read))
             return answer_get(request, key, stored)
         except STORAGE_ERRORS as error:
             raise for_client(error, (table,)) from None
@@ -340,7 +344,7 @@ class PageInSlices:
         self._charge = charge
         self._reader = PageReader(read)
         self._executor = executor
-        self._walk = walk
+        self._walk: Cursor | LocalIndexScan | None = walk
 
     def syncing_group(self) -> Group | None:
         """Return the group that must be durable before reading goes on, if any."""
@@ -403,7 +407,7 @@ class PageInSlices:
         """Feed the next `count` entries to the page. Return whether it is complete."""
         read, reader = self.read, self._reader
         if self._walk is None:
-            self._walk = _walk(self._executor.store, read)
+            self._walk = page_cursor(self._executor.store, read)
         if read.limit is not None:
             count = min(count, read.limit - reader.scanned_count)
         found = self._walk.take(count, min(TAKE_BYTES, reader.bytes_left))
@@ -439,32 +443,6 @@ def _units_of_whole(read: RangeRead, found: list[tuple[bytes, bytes]], answer: b
     """Return a page's read units. Items are smaller than their JSON, so a short one is cheap."""
     size = 0 if len(answer) <= READ_UNIT_BYTES else sum([size_of(each) for _, each in found])
     return read_units(size, read.consistent_read)
-
-
-def _walk(store: ItemStore, read: RangeRead) -> Cursor:
-    """The stored entries of a read in its order."""
-    if len(read.ranges) == 1 and not read.interleaved:
-        ((start, end),) = read.ranges
-        return store.cursor(read.family, start, end, reverse=read.reverse)
-    return WalkCursor(_interleaved(store, read) if read.interleaved else _in_ranges(store, read))
-
-
-def _in_ranges(store: ItemStore, read: RangeRead) -> Iterator[tuple[bytes, bytes]]:
-    for start, end in read.ranges:
-        yield from store.cursor(read.family, start, end, reverse=read.reverse)
-
-
-def _interleaved(store: ItemStore, read: RangeRead) -> Iterator[tuple[bytes, bytes]]:
-    """The entries of one local index: those of the others are jumped over (`read.seek`)."""
-    for start, end in read.ranges:
-        position: bytes | None = start
-        while position is not None and position < end:
-            cursor, position = store.cursor(read.family, position, end), None
-            for key, value in cursor:
-                position = read.seek(key)
-                if position is not None:
-                    break
-                yield key, value
 
 
 def _prefixes(read: RangeRead) -> list[bytes] | None:

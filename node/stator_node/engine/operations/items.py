@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING, Any
 
 import orjson
 
-from stator_core.capacity import merge_consumed
+from stator_core.capacity import merge_consumed, read_units
 from stator_core.engine.partitions.partition import WriteRequest
 from stator_core.engine.partitions.state import place_key
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.errors import DynamoDBError
-from stator_core.limits import BATCH_GET_PARTITION_BYTES_MAX, PAGE_BYTES_MAX
+from stator_core.limits import BATCH_GET_PARTITION_BYTES_MAX, PAGE_BYTES_MAX, READ_UNIT_BYTES
 from stator_core.model.expressions.translated import PAGE_BYTES, Translated
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
@@ -176,6 +176,8 @@ class ItemOperations:
 
         def charge(units: float, items: int) -> None:
             meter.charge(budget, prefix, units)
+            if units > 1 and prefix:
+                self._executor.on_large_read(prefix, units)
             meters.returned(read.table, operation, items)
 
         return charge
@@ -239,6 +241,8 @@ class ItemOperations:
                     throttled.append(error)
                     answer.leave(table_number, key_number)
                     continue
+                if size > READ_UNIT_BYTES:
+                    self._executor.on_large_read(key, read_units(size, is_consistent))
                 if given is not None:
                     given[key[:PREFIX_BYTES]] += size
                 answer.feed(table_number, key_number, payload, size)

@@ -16,11 +16,12 @@ from typing import Any
 
 import orjson
 
-from stator_core.capacity import write_units
+from stator_core.capacity import read_units, write_units
 from stator_core.clock import HybridClock
 from stator_core.engine.full_disk import FULL
 from stator_core.engine.partitions.partition import NOTHING, evaluate_plain_put, point_reads
 from stator_core.errors import InternalServerError, ResourceNotFoundException, ServiceUnavailable
+from stator_core.limits import READ_UNIT_BYTES
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import identifier_of
 from stator_core.model.tables.table import Table
@@ -77,6 +78,7 @@ class PlainOperations:
         self._writes = executor.writes
         self._usual_put = usual_put
         self._meter_of = executor.meters.of
+        self._on_large_read = executor.on_large_read
         self._disk = executor.disk_reads
 
     def put(self, body: bytes) -> Answer:
@@ -127,6 +129,9 @@ class PlainOperations:
             self._meter_of(table).read(key, stored, not self._guard.is_eventual)
             if stored is None:
                 return NOTHING
+            if len(stored) > READ_UNIT_BYTES:
+                size = item_format.size_of(stored)
+                self._on_large_read(key, read_units(size, not self._guard.is_eventual))
             return b'{"Item":' + item_format.payload_of(key, stored) + b"}"
         except STORAGE_ERRORS as error:
             raise for_client(error, (table,)) from None

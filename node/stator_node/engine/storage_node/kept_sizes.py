@@ -10,12 +10,12 @@ range that it was written for. So a split, merge or removal outdates it, even on
 from __future__ import annotations
 
 import logging
-from collections.abc import Container
+from collections.abc import Container, Mapping
 from typing import Final, NamedTuple
 
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.records import Record, Records
-from stator_node.engine.tables.range_count import RangeSize
+from stator_node.engine.tables.range_count import RangeSize, Walk
 from stator_node.interfaces import ItemStore, StorageFailed
 
 logger = logging.getLogger(__name__)
@@ -34,6 +34,7 @@ class Sizes(NamedTuple):
     byte_median: int | None
     figures: RangeSize
     local: dict[str, list[int]]
+    local_walks: Mapping[str, Walk] = {}  # Records of 0.3.0 have none.
 
 
 class KeptSizes:
@@ -57,6 +58,10 @@ class KeptSizes:
             None if median is None else int(median, 16),
             RangeSize(*record["figures"]),
             record["local"],
+            {
+                name: Walk(RangeSize(*found), then and RangeSize(*then), 0.0)
+                for name, (found, then) in record.get("local_walks", {}).items()
+            },
         )
 
     def keep(self, hosted: HostedReplica, sizes: Sizes | None) -> None:
@@ -78,6 +83,10 @@ def _whose(hosted: HostedReplica) -> Record:
 
 
 def _record(hosted: HostedReplica, sizes: Sizes) -> Record:
+    local_walks = {
+        name: [list(walk.found), walk.estimate and list(walk.estimate)]
+        for name, walk in sizes.local_walks.items()
+    }
     return {
         "of": _whose(hosted),
         "walked_index": sizes.walked_index,
@@ -87,4 +96,5 @@ def _record(hosted: HostedReplica, sizes: Sizes) -> Record:
         "byte_median": None if sizes.byte_median is None else f"{sizes.byte_median:x}",
         "figures": list(sizes.figures),
         "local": sizes.local,
+        **({"local_walks": local_walks} if local_walks else {}),
     }

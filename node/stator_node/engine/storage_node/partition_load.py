@@ -21,22 +21,27 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from stator_core.capacity import write_units
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import WorkClass
+from stator_core.model.formats.item_format import size_of
+from stator_core.model.keys.key_format import hash_of
 from stator_node import periodic
 from stator_node.engine.replicas.hosted_replica import HostedReplica
-from stator_node.engine.storage.worker.range_walks import Walker
+from stator_node.engine.storage.worker.range_walks import RangeJob, Walker
 from stator_node.engine.storage_node.kept_sizes import KeptSizes, Sizes
 from stator_node.engine.tables.quiet_start import QuietStart
 from stator_node.engine.tables.range_count import (
     SAMPLE_ENTRIES,
     SHORT_SAMPLE_ENTRIES,
     CountedRange,
+    LocalCounting,
     RangeSize,
     Sample,
     Walk,
     can_walk_wait,
     carried_on,
+    halving_hash,
     is_walk_due,
 )
 from stator_node.interfaces import Clock, Operation, StorageDamaged, StorageFailed
@@ -46,6 +51,7 @@ logger = logging.getLogger(__name__)
 
 WINDOW_SECONDS = 10.0
 SAMPLES_MAX = 400
+LARGE_WRITE_BYTES = 2_048  # as stored. A smaller write counts as one unit, without a look at it.
 ROUND_SECONDS = 5.0
 SAMPLE_ROUND_SECONDS = 1.0
 FIRST_SAMPLES_SECONDS = (0.01, 0.04, 0.15, 0.3, 0.5)  # pauses, short so that a new pod reports soon
@@ -72,10 +78,18 @@ class Load:
     writes: int = 0  # of items, while this replica leads
     write_rate: float = 0.0  # the part of `rate` that were writes
     hashes: deque[int] = field(default_factory=lambda: deque(maxlen=SAMPLES_MAX))
+    # The capacity units of large reads and writes beyond their first, which `operations` counts.
+    extra_reads: float = 0.0
+    extra_writes: float = 0.0
+    extra_rates: tuple[float, float] = (0.0, 0.0)  # the two, per second of the last whole window
+    extras: deque[tuple[int, float]] = field(default_factory=lambda: deque(maxlen=SAMPLES_MAX))
+    unwalked_writes: int = 0  # of items since the last walk began, while this replica led
     size_bytes: int = 0
     byte_median: int | None = None
     figures: RangeSize | None = None  # None until the first sample
     local: dict[str, list[int]] = field(default_factory=dict)  # the figures of each local index
+    local_samples: dict[str, Sample] = field(default_factory=dict)
+    local_walks: dict[str, Walk] = field(default_factory=dict)
     counted: CountedRange | None = None  # the range that `sample` and `walk` describe
     sample: Sample | None = None
     sampled: tuple[PartitionState, int] | None = None  # the state and log index at the last sample
@@ -92,7 +106,27 @@ class Load:
     keep_at: float = 0.0  # the earliest next write of the record (monotonic)
 
     def count_writes(self, stored: list[Operation]) -> None:
-        self.writes += sum([each[0] == "items" for each in stored])
+        count = 0
+        for family, key, value in stored:
+            if family == "items":
+                count += 1
+                if value is not None and len(value) > LARGE_WRITE_BYTES:
+                    extra = write_units(0, size_of(value)) - 1
+                    self.extra_writes += extra
+                    self.extras.append((hash_of(key), extra))
+        self.writes += count
+        self.unwalked_writes += count
+
+    def update_local(self) -> None:
+        """Compute the figures of the local indexes from their samples and walks."""
+        self.local = {
+            name: list(carried_on(self.local_walks.get(name), sample))
+            for name, sample in self.local_samples.items()
+        }
+
+    def lacks_local_walk(self) -> bool:
+        samples = self.local_samples.items()
+        return any(not each.is_whole and name not in self.local_walks for name, each in samples)
 
 
 class PartitionLoads:
@@ -117,6 +151,12 @@ class PartitionLoads:
         load.operations += 1
         load.hashes.append(place)
 
+    def note_large_read(self, partition_id: int, key: bytes, units: float) -> None:
+        """Add the units of a read that `note` has counted as one."""
+        if units > 1 and (load := self._loads.get(partition_id)) is not None:
+            load.extra_reads += units - 1
+            load.extras.append((hash_of(key), units - 1))
+
     def sign(self, hosted: HostedReplica) -> tuple[Any, ...]:
         """Return a cheap signature that changes when the partition's reported figures do."""
         load = self._present(hosted)
@@ -124,6 +164,7 @@ class PartitionLoads:
             load.operations,
             load.rate,
             load.write_rate,
+            load.extra_rates,
             load.size_bytes,
             load.byte_median,
             load.figures,
@@ -141,7 +182,10 @@ class PartitionLoads:
             load.rate = load.operations / passed
             # Restores and expiry store items too, and are no operations of clients.
             load.write_rate = min(load.writes, load.operations) / passed
+            extra_per_write = load.extra_writes / max(load.writes, 1)
+            load.extra_rates = load.extra_reads / passed, extra_per_write * load.write_rate
             load.operations = load.writes = 0
+            load.extra_reads = load.extra_writes = 0.0
             load.window_start = now
         if hosted.raft.leads:
             hosted.on_stored["load"] = load.count_writes
@@ -152,7 +196,7 @@ class PartitionLoads:
     def of(self, hosted: HostedReplica) -> dict[str, Any]:
         """Return the partition's figures for the report."""
         load = self._present(hosted)
-        median, share = _median_and_hot_share(load.hashes)
+        median, share = _median_and_hot_share(load)
         return {
             "size_bytes": load.size_bytes,
             "item_count": 0 if load.figures is None else load.figures.entries,
@@ -160,6 +204,7 @@ class PartitionLoads:
             "local_indexes": load.local,
             "operations_per_second": load.rate,
             **({"writes_per_second": load.write_rate} if load.write_rate else {}),
+            **({"extra_units_per_second": list(load.extra_rates)} if any(load.extra_rates) else {}),
             "byte_median": None if load.byte_median is None else f"{load.byte_median:017x}",
             "traffic_median": None if median is None else f"{median:017x}",
             "hot_key_share": share,
@@ -247,6 +292,7 @@ class PartitionLoads:
             load.walk = Walk(kept.found, kept.estimate, self._clock.monotonic())
             load.walked_index, load.size_bytes = kept.walked_index, kept.size_bytes
             load.byte_median, load.figures, load.local = kept.byte_median, kept.figures, kept.local
+            load.local_walks = dict(kept.local_walks)
             load.is_spared = not self._quiet.admits(kept.size_bytes)
             return
         sample = counted.sample(self._store, SHORT_SAMPLE_ENTRIES)
@@ -257,7 +303,8 @@ class PartitionLoads:
                 self._quiet.has_read(sample.stored_bytes)
         others = [each.sample(self._store, SHORT_SAMPLE_ENTRIES) for each in local]
         load.size_bytes, load.figures = sample.stored_bytes, carried_on(None, sample)
-        load.local = _local_figures(local, others)
+        load.local_samples = _by_name(local, others)
+        load.update_local()
         if not sample.is_whole:
             load.is_spared = not (sample.tells_size and self._quiet.admits(sample.stored_bytes))
 
@@ -279,7 +326,9 @@ class PartitionLoads:
         is_partial = load.was_being_filled or _is_being_filled(hosted)
         if walk and figures and figures.entries > SHORT_SAMPLE_ENTRIES and not is_partial:
             walked = load.walked_index, walk.found, walk.estimate
-            sizes = Sizes(*walked, load.size_bytes, load.byte_median, figures, load.local)
+            sizes = Sizes(
+                *walked, load.size_bytes, load.byte_median, figures, load.local, load.local_walks
+            )
         self._kept.keep(hosted, sizes)
 
     async def _sample(self, hosted: HostedReplica, load: Load) -> None:
@@ -304,10 +353,12 @@ class PartitionLoads:
             load.sampled = state, applied  # What cannot be read is tried after the next change.
         if counted != load.counted:  # Split, or merged.
             load.counted, load.walk, load.byte_median, load.is_spared = counted, None, None, False
+            load.local_walks = {}
         if load.walk is None and not _is_being_filled(hosted):
             load.size_bytes = sample.stored_bytes if sample.tells_size else load.size_bytes
         load.sample, load.figures = sample, carried_on(load.walk, sample)
-        load.local, load.is_kept = _local_figures(local, others), False
+        load.local_samples, load.is_kept = _by_name(local, others), False
+        load.update_local()
         if not sample.is_whole and not _is_being_filled(hosted):
             rest = min(load.figures.entries * RESAMPLE_SECONDS_PER_ENTRY, RESAMPLE_SECONDS_MAX)
             load.sample_at = self._clock.monotonic() + max(rest, RESAMPLE_SECONDS_MIN)
@@ -347,7 +398,9 @@ class PartitionLoads:
             return
         load.is_spared = False
         load.walk_at = began + UNREADABLE_SECONDS  # This stays if the walk fails.
+        writes, state, local_samples = load.unwalked_writes, load.sampled[0], load.local_samples
         count = await self._walker.recent(counted.job(size_bytes))
+        local_walks = await self._walk_local(state, local_samples, size_bytes)
         load.has_met_damage = False
         ended = self._clock.monotonic()
         rests = FILLING_WALK_RESTS if load.was_being_filled else WALK_RESTS
@@ -358,14 +411,31 @@ class PartitionLoads:
         load.walk, load.walked_index = Walk(count.found, sample.estimate, ended), applied
         load.size_bytes, load.byte_median = count.stored_bytes, count.byte_median
         load.figures = carried_on(load.walk, load.sample or sample)
+        load.local_walks, load.unwalked_writes = local_walks, load.unwalked_writes - writes
+        load.update_local()
         load.is_kept, load.keep_at = False, 0.0
+
+    async def _walk_local(
+        self, state: PartitionState, samples: dict[str, Sample], size_bytes: int
+    ) -> dict[str, Walk]:
+        """Count all local indexes in one walk, unless their samples are exact."""
+        if all(each.is_whole for each in samples.values()):
+            return {}
+        shared = _ranges_of(state)[1].key_range
+        found = await self._walker.recent(RangeJob(LocalCounting, [shared], size_bytes))
+        return {
+            each.name: Walk(found.get(each.identifier, RangeSize()), samples[each.name].estimate, 0)
+            for each in state.table.local_indexes
+        }
 
     def _is_walk_due(self, load: Load, applied: int) -> bool:
         now = self._clock.monotonic()
         if load.sample is None or now < load.walk_at:
             return False
         changes = applied - load.walked_index
-        return is_walk_due(load.walk, load.sample, changes, now, is_busy=load.is_busy)
+        return load.lacks_local_walk() or is_walk_due(
+            load.walk, load.sample, changes, now, is_busy=load.is_busy, writes=load.unwalked_writes
+        )
 
 
 def _is_being_filled(hosted: HostedReplica) -> bool:
@@ -380,16 +450,26 @@ def _ranges_of(state: PartitionState) -> list[CountedRange]:
     return [counted, *(replace(shared, local=index) for index in local)]
 
 
-def _local_figures(local: list[CountedRange], samples: list[Sample]) -> dict[str, list[int]]:
+def _by_name(local: list[CountedRange], samples: list[Sample]) -> dict[str, Sample]:
     return {
-        each.local.name: list(carried_on(None, sample))
+        each.local.name: sample
         for each, sample in zip(local, samples, strict=True)
         if each.local is not None
     }
 
 
-def _median_and_hot_share(hashes: deque[int]) -> tuple[int | None, float]:
-    """The median of sampled hashes, and the share of the most frequent one."""
-    if len(hashes) < SAMPLES_MAX // 4:
+def _median_and_hot_share(load: Load) -> tuple[int | None, float]:
+    """Return the hash that halves the sampled units best, and the busiest hash's share of them."""
+    if len(load.hashes) < SAMPLES_MAX // 4:
         return None, 0.0
-    return sorted(hashes)[len(hashes) // 2], max(Counter(hashes).values()) / len(hashes)
+    weights: dict[int, float] = dict(Counter(load.hashes))
+    if load.rate and any(load.extra_rates):
+        # The two samples cover different times, so each is scaled to its rate.
+        sampled = sum([units for _, units in load.extras]) or 1.0
+        scale = len(load.hashes) * sum(load.extra_rates) / load.rate / sampled
+        for place, units in load.extras:
+            weights[place] = weights.get(place, 0.0) + units * scale
+    places = sorted(weights)
+    sums = list(itertools.accumulate(map(weights.__getitem__, places)))
+    borders = list(zip(sums, places, places[1:], strict=False))
+    return halving_hash(borders, sums[-1]) or places[0], max(weights.values()) / sums[-1]

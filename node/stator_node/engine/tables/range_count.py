@@ -2,8 +2,9 @@
 
 Keys lie in the order of their hashes, so the first thousand entries of a range, and the share of
 the hashes that they cover, tell the size of all of it within some percent. The counts of the last
-walk grow and shrink as that estimate does. Writes pay nothing for it. Used by `statistics.py`
-in one process and by `partition_load.py` in a storage pod.
+walk grow and shrink as that estimate does. Writes pay nothing for it. A sample does not see a
+large item collection further on, so many writes bring the next walk forward whatever it shows.
+Used by `statistics.py` in one process and by `partition_load.py` in a storage pod.
 
 Invariants: a range that fits one sample is exact; so is one that has not changed since its walk;
 counts are never below what the sample has seen.
@@ -11,6 +12,9 @@ counts are never below what the sample has seen.
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
+from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import NamedTuple
@@ -18,7 +22,7 @@ from typing import NamedTuple
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
-from stator_core.model.keys.key_format import IDENTIFIER_BYTES, PREFIX_BYTES
+from stator_core.model.keys.key_format import PREFIX_BYTES, hash_of, local_index_of
 from stator_core.model.tables.table import Index
 from stator_node.engine.disk_reads import misses
 from stator_node.engine.storage.worker.range_walks import Entries, LoadedSlices, RangeJob, slices
@@ -37,6 +41,9 @@ REST_SECONDS_PER_ENTRY = 0.001
 BUSY_REST_SECONDS_PER_ENTRY = 0.1
 REST_SECONDS_MAX = 6 * 3_600.0
 DRIFT_MAX = 0.25  # counts that have moved by this share are walked anew
+DOUBT_SHARE = 0.05  # Counts that may have moved by this share are walked after a shorter rest.
+DOUBT_REST_SECONDS_PER_ENTRY = 0.000_2
+WALK_BYTES_PER_ENTRY = 4_096  # Walking this many bytes takes about as long as another entry.
 
 
 class RangeSize(NamedTuple):
@@ -63,7 +70,7 @@ class Sample(NamedTuple):
 
 
 class Count(NamedTuple):
-    """All of a range: its size, the bytes of its keys and values, and the hash in their middle."""
+    """All of a range: its size, the bytes of its keys and values, and the hash that halves them."""
 
     found: RangeSize
     stored_bytes: int
@@ -175,18 +182,57 @@ class Counting:
         self._counted = counted
         self._found = RangeSize()
         self._stored_bytes = 0
-        self._marks: list[tuple[int, int]] = []  # (bytes so far, hash)
+        # Some of the places where the hash changes: the bytes before, and the two hashes.
+        self._borders: list[tuple[int, int, int]] = []
+        self._last_hash: int | None = None
 
     def add(self, entries: Entries) -> None:
         self._found = self._found.plus(self._counted.figures(entries))
+        before, first, last = self._stored_bytes, hash_of(entries[0][0]), hash_of(entries[-1][0])
         self._stored_bytes += _stored_bytes(entries)
-        place = int.from_bytes(entries[-1][0][IDENTIFIER_BYTES:PREFIX_BYTES], "big")
-        self._marks.append((self._stored_bytes, place))
+        if self._last_hash is not None and self._last_hash != first:
+            self._borders.append((before, self._last_hash, first))
+        self._last_hash = last
+        if first != last:
+            # A large collection can only end at a slice's first border, or begin at its last.
+            at = bisect_right(entries, first, key=_hash_of_entry)
+            size = before + _stored_bytes(entries[:at])
+            self._borders.append((size, first, _hash_of_entry(entries[at])))
+            at = bisect_left(entries, last, key=_hash_of_entry)
+            size = self._stored_bytes - _stored_bytes(entries[at:])
+            self._borders.append((size, _hash_of_entry(entries[at - 1]), last))
 
     def result(self) -> Count:
         size = self._stored_bytes
-        median = next((place for at, place in self._marks if at * 2 >= size), None)
-        return Count(self._found, size, median)
+        return Count(self._found, size, halving_hash(self._borders, size))
+
+
+class LocalCounting:
+    """The `range_walks.Fold` that counts all local indexes in a range, by their identifiers."""
+
+    def __init__(self) -> None:
+        self._entries, self._sizes = Counter[int](), Counter[int]()
+
+    def add(self, entries: Entries) -> None:
+        for key, stored in entries:
+            self._entries[index := local_index_of(key)] += 1
+            self._sizes[index] += item_format.size_of(stored)
+
+    def result(self) -> dict[int, RangeSize]:
+        return {each: RangeSize(count, self._sizes[each]) for each, count in self._entries.items()}
+
+
+def halving_hash(borders: Sequence[tuple[float, int, int]], total: float) -> int | None:
+    """Return the hash at which a split gives the most even halves, or None if there is no border.
+
+    Each border has the weight before it, and the hashes on its two sides. The cut lies right beside
+    the heavier side, so two splits leave a huge item collection alone in its partition.
+    """
+    middle = bisect_left(borders, total / 2, key=lambda border: border[0])
+    if not (nearest := borders[max(middle - 1, 0) : middle + 1]):
+        return None
+    before, left, right = min(nearest, key=lambda border: abs(2 * border[0] - total))
+    return left + 1 if 2 * before > total else right
 
 
 def carried_on(walk: Walk | None, sample: Sample) -> RangeSize:
@@ -196,20 +242,32 @@ def carried_on(walk: Walk | None, sample: Sample) -> RangeSize:
     best = sample.estimate or sample.seen
     if walk is not None and walk.estimate and sample.estimate:
         each = zip(walk.found, sample.estimate, walk.estimate, strict=True)
-        best = RangeSize(
-            *(found * now // then if then else found + now for found, now, then in each)
-        )
+        best = RangeSize(*(_moved(*figures) for figures in each))
     elif walk is not None:
         best = max(best, walk.found)
     return max(best, sample.seen)
 
 
+def _moved(found: int, now: int, then: int) -> int:
+    """Move a walk's figure as the estimate has moved since then."""
+    if not then or then < (1 - DRIFT_MAX) * found:
+        return found + now - then  # The rest is in large collections that no sample sees.
+    return found * now // then
+
+
 def is_walk_due(
-    walk: Walk | None, sample: Sample, changes: int, now: float, *, is_busy: bool = False
+    walk: Walk | None,
+    sample: Sample,
+    changes: int,
+    now: float,
+    *,
+    is_busy: bool = False,
+    writes: int = 0,
 ) -> bool:
     """Return whether to walk a range that has had this many `changes` since its last walk.
 
-    `is_busy` says that writes go on, so an exact count would be outdated at once.
+    `is_busy` says that writes go on, so an exact count would be outdated at once. `writes` is the
+    number of items that the changes are known to have written.
     """
     if walk is None:
         return True
@@ -221,6 +279,12 @@ def is_walk_due(
         return True
     each = BUSY_REST_SECONDS_PER_ENTRY if is_busy else REST_SECONDS_PER_ENTRY
     rest = min(walk.found.entries * each, REST_SECONDS_MAX)
+    if writes > DOUBT_SHARE * walk.found.entries or (
+        writes and _has_drifted(walk, sample, DOUBT_SHARE)
+    ):
+        can_follow = is_busy and sample.estimate is not None and _is_even(walk)
+        each = REST_SECONDS_PER_ENTRY if can_follow else DOUBT_REST_SECONDS_PER_ENTRY
+        rest = min(rest, (walk.found.entries + walk.found.size / WALK_BYTES_PER_ENTRY) * each)
     return abs(now - walk.ended) >= rest  # The clock may have been set back.
 
 
@@ -231,13 +295,23 @@ def can_walk_wait(walk: Walk | None, sample: Sample) -> bool:
     return not sample.is_whole and not _has_drifted(walk, sample)
 
 
-def _has_drifted(walk: Walk, sample: Sample) -> bool:
+def _is_even(walk: Walk) -> bool:
+    """Return whether the sample at the time of a walk foretold what that found."""
+    pairs = zip(walk.estimate or RangeSize(), walk.found, strict=True)
+    return all(abs(estimate - found) <= DRIFT_MAX * found for estimate, found in pairs)
+
+
+def _has_drifted(walk: Walk, sample: Sample, share: float = DRIFT_MAX) -> bool:
     moved = zip(carried_on(walk, sample), walk.found, strict=True)
-    return any(abs(present - found) > DRIFT_MAX * found for present, found in moved)
+    return any(abs(present - found) > share * found for present, found in moved)
 
 
 def _stored_bytes(entries: Entries) -> int:
     return sum(len(key) + len(value) for key, value in entries)
+
+
+def _hash_of_entry(entry: tuple[bytes, bytes]) -> int:
+    return hash_of(entry[0])
 
 
 def _place(key: bytes) -> int:

@@ -130,7 +130,8 @@ class TableCounter:
             walk, writes = counted.walks.get(identifier), self.writes.get(table.identifier, 0)
             # Writes between a stored walk and the start are unknown, so assume one.
             changes = writes - counted.walked_writes.get(identifier, -1)
-            if not is_walk_due(walk, sample, changes, self._clock.now(), is_busy=is_busy):
+            now = self._clock.now()
+            if not is_walk_due(walk, sample, changes, now, is_busy=is_busy, writes=changes):
                 continue
             size_bytes = max(sample.stored_bytes, carried_on(walk, sample).size)
             can_wait = identifier in self._inherited and can_walk_wait(walk, sample)

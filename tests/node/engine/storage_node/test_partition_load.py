@@ -15,6 +15,7 @@ from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Fill, Index, IndexProjection
 from stator_node.engine.storage.worker.range_walks import SLICE_ENTRIES, Walker
+from stator_node.engine.storage_node.kept_sizes import KeptSizes
 from stator_node.engine.storage_node.partition_load import (
     FREE_BYTES_UNKNOWN,
     RESAMPLE_SECONDS_MIN,
@@ -324,3 +325,59 @@ def test_writes_between_a_sample_and_its_walk_leave_the_count_exact(measured, mo
     run(main())
 
     assert measured.report["item_count"] == 3_000
+
+
+def apply(measured, keys, family="items", size=7):
+    """Store these keys as one entry of the log."""
+    stored = [(family, key, item_format.encode(key, bytes(size), size, 0)) for key in keys]
+    measured.store.write(stored, sync=True)
+    measured.held.on_stored["load"](stored)
+    measured.held.log.applied += 1
+
+
+def collection(place, numbers, index=b""):
+    return [place_key(1, place) + index + b"%06d" % number for number in numbers]
+
+
+@pytest.mark.parametrize("small_keys", [0, 1_500])
+def test_a_growing_collection_that_no_sample_sees_is_counted_amid_writes(measured, small_keys):
+    apply(measured, [place_key(1, each * HASH_SPACE // small_keys) for each in range(small_keys)])
+    for count in (2_000, 3_000, 4_000):
+        apply(measured, collection(HASH_SPACE - 1, range(count)))
+        measured.clock.advance(ROUND_SECONDS)
+        measured.measure(measured.held)
+        assert measured.report["item_count"] == small_keys + count
+
+
+def test_a_local_index_of_one_collection_is_counted_and_its_count_is_stored(measured):
+    state = measured.held.state
+    local = Index("local", "LOCAL", 1, state.table.key_schema, IndexProjection("ALL"))
+    measured.held.state = replace(state, table=state.table.changed(local_indexes=(local,)))
+    apply(measured, collection(5, range(3_000)))
+    apply(measured, collection(5, range(3_000), b"\0\0\0\1"), "indexes")
+
+    measured.measure(measured.held)
+
+    assert measured.report["local_indexes"] == {"local": [3_000, 21_000]}
+    assert KeptSizes(measured.store).of(measured.held).local_walks["local"].found == (3_000, 21_000)
+
+
+@pytest.mark.parametrize("others, cut", [([90], 51), ([10], 50), ([10, 80, 90], 51), ([], None)])
+def test_a_split_cuts_right_beside_a_huge_collection_and_leaves_no_half_empty(
+    measured, others, cut
+):
+    apply(measured, collection(50, range(450)) + [place_key(1, each) for each in others])
+
+    measured.measure(measured.held)
+
+    assert measured.report["byte_median"] == (cut and f"{cut:017x}")
+
+
+def test_heat_and_the_hot_key_count_the_units_of_large_items(measured):
+    measured.operate(*range(100, 298), 7, 7)
+    apply(measured, [place_key(1, 7)], size=301 * 1_024)
+    measured.loads.note_large_read(1, place_key(1, 7), 101)
+    measured.clock.advance(WINDOW_SECONDS)
+
+    assert measured.report["extra_units_per_second"] == pytest.approx([10, 30])
+    assert measured.report["hot_key_share"] == pytest.approx(402 / 600)

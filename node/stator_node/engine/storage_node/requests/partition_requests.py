@@ -402,6 +402,7 @@ class PartitionRequests:
             hosted.partition_id,
             host.meters,
         )
+        executor.on_large_read = partial(self._loads.note_large_read, hosted.partition_id)
         guard = KeyGuard(_range_of(hosted), partial(self._loads.note, hosted.partition_id))
         operations: dict[int, OfBytes] = {}
         for kinds in self._registered:
