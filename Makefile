@@ -165,7 +165,7 @@ mutate: .venv/installed-mutate ## do the quick tests notice planted mistakes? (A
 
 # Only `bench` and `bench-pages` change the manual. Every other benchmark prints.
 BENCHMARKS := smoke pages headline overload shapes disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers search vectors cache console fixture start migrate regions capacity metrics encryption access kubernetes
-.PHONY: $(addprefix bench-,$(BENCHMARKS))
+.PHONY: soak $(addprefix bench-,$(BENCHMARKS))
 
 bench: setup $(DYNOXIDE) etcd ## write docs/performance.md and the figures of the README and the sizing page, in 25 minutes; resumes (OPTIONS="--again overload")
 	$(BIN)/python benchmarks/page_run.py $(OPTIONS)
@@ -181,6 +181,9 @@ bench-headline: setup $(DYNOXIDE) etcd ## many partitions, every feature on, pee
 
 bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter
 	$(BIN)/python benchmarks/headline.py --quick
+
+soak: setup ## 30 days of use in under 30 minutes; fails if a cost grows (ZONES=3 VARIANT=quiet OPTIONS="--real-hours 2")
+	PYTHONPATH=benchmarks $(BIN)/python -m soak $(addprefix --zones=,$(ZONES)) $(addprefix --variant=,$(VARIANT)) $(OPTIONS)
 
 bench-overload: setup ## answers and refusals at twice the greatest rate, in two minutes
 	$(BIN)/python benchmarks/overload.py
