@@ -16,10 +16,11 @@ from typing import Any
 
 from shapes.figures import Figure
 from shapes.subjects import Run
+from stator_core.engine.housekeeping import Mode
 from stator_node.cli import commands
 from stator_node.engine.local.router import Router
 from stator_node.engine.operations.streams import StreamOperations
-from stator_node.engine.storage.housekeeping import flush_if_logs_pile_up
+from stator_node.engine.storage.housekeeping.housekeeper import Housekeeper
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.movable_clock import MovableClock
 from stator_node.pending import answer_to
@@ -50,6 +51,7 @@ class QuietServer:
         streams = StreamOperations(data.streams, role.clock, data.executor)
         self._router = Router(role.catalog, data.executor, role.life, streams, role.operations)
         self._minutes = 0
+        self._housekeeper = Housekeeper(self.store)
 
     async def call(self, operation: str, **body: Any) -> None:
         await answer_to(self._router.execute(operation, body, self._role.caller))
@@ -64,7 +66,7 @@ class QuietServer:
         for name in self._role.catalog.tables:
             await self.call("PutItem", TableName=name, Item=item)
         self._data.streams.keep()
-        flush_if_logs_pile_up(self.store)
+        await self._housekeeper.round(Mode.CALM if self._minutes % 60 else Mode.HOURLY)
         return time.process_time() - began
 
 

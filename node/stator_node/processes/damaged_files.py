@@ -102,6 +102,7 @@ class DamageWatch:
     def __init__(
         self, problems: Problems, folder: Path, advice: str, is_mended: Callable[[], bool]
     ) -> None:
+        self.files: set[str] = set()  # the names of the database's files that were found damaged
         self._problems = problems
         self._folder = folder
         self._advice = advice
@@ -111,6 +112,7 @@ class DamageWatch:
 
     def met(self, damage: Exception) -> None:
         """Any thread may call it."""
+        self.files.update(_OF_DATABASE.findall(str(damage)))
         detail = explained(damage, self._folder, self._advice).detail
         with contextlib.suppress(RuntimeError):  # The process is ending, and its loop is closed.
             self._loop.call_soon_threadsafe(self._set, detail)

@@ -29,8 +29,9 @@ from stator_node.engine.local.router import Router
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.local.table_work import LocalTableWork
 from stator_node.engine.operations.streams import StreamOperations
-from stator_node.engine.storage import housekeeping
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.engine.storage.housekeeping import metrics as store_metrics
+from stator_node.engine.storage.housekeeping.housekeeper import Housekeeper
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
 from stator_node.engine.storage.rocks_misses import RocksMisses
 from stator_node.engine.storage.rocksdb import RocksItemStore
@@ -92,15 +93,17 @@ async def _serve(settings: LocalSettings) -> int:
             control, data = local_control(settings, features, store, walker, level)
         except (Damaged, ValueError, StorageFailed) as error:
             raise CannotStart(f"the catalog of tables cannot be read: {error}{verify}") from error
-        below.failures.on_damage = damaged_files.DamageWatch(
+        damage = damaged_files.DamageWatch(
             control.problems, folder.path, damaged_files.OF_ONE_PROCESS, is_mended=lambda: False
-        ).met
+        )
+        below.failures.on_damage, housekeeper = damage.met, Housekeeper(below, damage.files)
+        control.add_metrics(partial(store_metrics.families, housekeeper))
         control.add_metrics(disk_reads.families)
         tell = partial(setattr, data.commit, "space")
-        watch = SpaceWatch(data.volume, below, control.problems, tell)
+        watch = SpaceWatch(data.volume, housekeeper, control.problems, tell)
         watch.look()
         control.run(watch.run)
-        control.run(partial(housekeeping.run, below))
+        control.run(housekeeper.run)
         gateway = gateway_beside(
             settings, control, control.operations, control.internal, SystemClock()
         )

@@ -21,7 +21,7 @@ from pathlib import Path
 from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
-from stator_node import maintenance
+from stator_node import maintenance, periodic
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.cluster_client.clock import ClusterClock
@@ -31,6 +31,7 @@ from stator_node.engine.routing.own_tables import waiting_for_store
 from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused, make_private
+from stator_node.engine.storage.housekeeping.housekeeper import Housekeeper
 from stator_node.engine.storage.memory_budget import allowance
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.storage.stored_level import StoredLevel
@@ -90,6 +91,7 @@ async def _serve(settings: LocalSettings) -> int:
             raise CannotStart(damaged_files.of_control_store(error, folder)) from error
         except (FolderRefused, StorageFailed) as error:
             raise CannotStart(str(error)) from error
+        housekeeping = periodic.start(Housekeeper(below).run)
         try:
             return await _Zones(settings, features, folder, clock).run(store)
         except (TlsRefused, PoolKeyRefused, RecordRefused) as error:
@@ -97,6 +99,7 @@ async def _serve(settings: LocalSettings) -> int:
         except (Damaged, LogDamaged, StorageDamaged, ValueError) as error:
             raise CannotStart(damaged_files.of_control_store(error, folder)) from error
         finally:
+            housekeeping.cancel()
             store.close()
 
 

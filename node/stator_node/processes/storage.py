@@ -18,6 +18,7 @@ from functools import partial
 from pathlib import Path
 
 from stator_core.engine.hanging_disk import LATE_SECONDS
+from stator_core.engine.housekeeping import seconds_until_slot
 from stator_core.problems import Cause, Problem
 from stator_core.raft.settings import Settings
 from stator_node import maintenance
@@ -29,8 +30,10 @@ from stator_node.engine.cluster_client.view import RESOURCES
 from stator_node.engine.disk_reads.waiting import ThreadedReads
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.store import open_store
-from stator_node.engine.storage import housekeeping, node_identity
+from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.engine.storage.housekeeping import metrics as store_metrics
+from stator_node.engine.storage.housekeeping.housekeeper import Housekeeper
 from stator_node.engine.storage.memory_budget import MemoryBudget, node_budget
 from stator_node.engine.storage.node_identity import NodeIdentity
 from stator_node.engine.storage.queued_store import QueuedStore
@@ -174,10 +177,10 @@ async def _serve_folder(
         node.host.snapshot_resources.limit.bytes_per_second = settings.move_bytes_per_second
         keep_time(node, agreed)
         node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report
-        rocks.failures.on_damage = node.host.on_damage = _damage_watch(node, folder.path).met
-        _watch_space(node, Volume(folder.path, settings.disk_reserve), queued.database)
+        housekeeper = _keep_house(node, rocks, agreed, settings)
         role = storage_role(features, node, objects, settings.regions, folder.path)
         role.add_metrics(disk_reads.families)
+        role.add_metrics(partial(store_metrics.families, housekeeper))
         node.run(_sync_leftovers, queued, node)
         node.run(_probe_idle_disk, node)
         await _serve_until(settings, role, health, stopped, fence)
@@ -284,11 +287,28 @@ async def _serve_until(
     await role.stop()
 
 
-def _watch_space(node: Node, volume: Volume, database: RocksItemStore) -> None:
+def _keep_house(
+    node: Node, database: RocksItemStore, clock: Clock, settings: NodeSettings
+) -> Housekeeper:
+    """Watch the database for damage, garbage and a full disk."""
+    folder = database.path.parent
+    damage = _damage_watch(node, folder)
+    database.failures.on_damage = node.host.on_damage = damage.met
+    database.pace.seconds_until_slot = lambda: seconds_until_slot(
+        clock.now(), settings.zone, [each.zone for each in node.view.nodes.values()]
+    )
+    housekeeper = Housekeeper(database, damage.files)
+    node.run(housekeeper.run)
+    _watch_space(node, Volume(folder, settings.disk_reserve), housekeeper)
+    return housekeeper
+
+
+def _watch_space(node: Node, volume: Volume, housekeeper: Housekeeper) -> None:
     spaces = node.spaces
-    watch = SpaceWatch(volume, database, node.host.problems, spaces.measured, spaces.shorten_logs)
+    watch = SpaceWatch(
+        volume, housekeeper, node.host.problems, spaces.measured, spaces.shorten_logs
+    )
     node.reserve_bytes = node.requests.reported["reserve_bytes"] = lambda: watch.reserve_bytes
-    node.run(housekeeping.run, database)
     node.run(watch.run)
 
 

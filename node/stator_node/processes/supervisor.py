@@ -28,6 +28,7 @@ from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.engine.storage.housekeeping.housekeeper import Housekeeper
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.supervisor.disk_watch import DiskWatch, FileProbe
 from stator_node.engine.supervisor.election import Election, Surroundings
@@ -78,7 +79,11 @@ async def _serve(settings: SupervisorSettings) -> int:
         with contextlib.closing(encryption.over(below)) as store:
             supervising = _Supervising(settings, features, folder, store, health)
             below.failures.on_damage = supervising.met_damage
-            await supervising.run()
+            housekeeping = periodic.start(Housekeeper(below).run)
+            try:
+                await supervising.run()
+            finally:
+                housekeeping.cancel()
             store.flush()
             return 0
     except (Damaged, LogDamaged, StorageFailed, ValueError) as error:

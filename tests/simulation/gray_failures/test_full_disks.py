@@ -24,7 +24,9 @@ pytestmark = pytest.mark.long
 VOLUME_BYTES = 400_000
 ITEM_BYTES = 8_000
 # A simulated disk frees what is deleted at once, so there is nothing to compact.
-DATABASE = SimpleNamespace(path=Path("/data/rocksdb"), deletions={})
+HOUSEKEEPER = SimpleNamespace(
+    database=SimpleNamespace(path=Path("/data/rocksdb")), reclaim=lambda: asyncio.sleep(0)
+)
 
 
 class SmallVolume:
@@ -84,7 +86,7 @@ async def fill_read_and_make_room(cluster):
 def all_disks_fill():
     cluster = ClusterWorld(0, Shape(supervised=True, wild=False), (SPREAD,))
     cluster.on_storage = lambda node, product: node.loop.call_soon(
-        _watch_space, product, SmallVolume(node), DATABASE
+        _watch_space, product, SmallVolume(node), HOUSEKEEPER
     )
 
     def failures():

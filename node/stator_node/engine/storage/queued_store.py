@@ -22,7 +22,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
 from stator_node.engine.commit.sync_pace import stall_pauses
-from stator_node.engine.storage.rocksdb import RocksCursor, RocksItemStore
+from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.interfaces import FAMILIES, Family, Operation, SeekingCursor, StorageFailed
 from stator_node.memory import MemoryCursor, WalkCursor
 
@@ -195,7 +195,7 @@ class MergedCursor(WalkCursor):
     """An `interfaces.SeekingCursor` over stored entries, with newer puts and deletes applied."""
 
     def __init__(
-        self, stored: list[RocksCursor], newer: dict[bytes, bytes | None], *, reverse: bool
+        self, stored: list[SeekingCursor], newer: dict[bytes, bytes | None], *, reverse: bool
     ) -> None:
         self._stored = stored
         self._newer = newer

@@ -17,8 +17,11 @@ import logging
 import os
 import re
 import shutil
-from collections.abc import Callable, Iterator, Sequence
+import threading
+from collections.abc import Callable, Sequence
 from enum import Enum, auto
+from functools import partial
+from operator import itemgetter
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -32,21 +35,27 @@ from rocksdict import (
     IngestExternalFileOptions,
     Options,
     Rdict,
-    RdictIter,
-    ReadOptions,
     WriteBatch,
     WriteBufferManager,
     WriteOptions,
 )
 
 from stator_node.engine.storage import log_files, log_holes
+from stator_node.engine.storage.housekeeping.backlog import Backlog
+from stator_node.engine.storage.housekeeping.pace import Pace
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
+from stator_node.engine.storage.rocks_cursor import (
+    ColumnReader,
+    ReadFailures,
+    ReverseCursor,
+    RocksCursor,
+)
 from stator_node.engine.storage.write_throttle import WriteThrottle
 from stator_node.interfaces import (
     FAMILIES,
-    TAKE_BYTES,
     Family,
     Operation,
+    SeekingCursor,
     StorageDamaged,
     StorageFailed,
 )
@@ -69,7 +78,8 @@ LOG_BUFFER_BYTES = 8 * 1024 * 1024  # Beyond this, a buffered log is written out
 TABLE_OPTIONS = Path(__file__).with_name("table_options")
 BACKGROUND_JOBS_MAX = 2
 OPENING_THREADS_MAX = 16  # RocksDB's default
-WALK_ENTRIES = 100  # how many entries `RocksCursor.__iter__` fetches at a time
+# MANIFEST is written again when it has grown to this, plus so much for each table file.
+MANIFEST_BYTES, MANIFEST_BYTES_PER_FILE = 32 * 1024, 1024
 # Opening writes what the logs hold into table files, and a new log, before it deletes the old ones.
 REOPEN_BYTES_FREE_MIN = 8 * 1024 * 1024
 OVERLAPS = "External file requires flush"  # in its refusal to flush for an ingestion
@@ -87,6 +97,9 @@ class LiveFile(NamedTuple):
     level: int
     first_key: bytes
     last_key: bytes
+    size: int
+    entries: int
+    deletions: int  # among the entries, of keys and of ranges
 
 
 class Ingestion(Enum):
@@ -120,6 +133,8 @@ def database_options(
     options.set_max_total_wal_size(WAL_FILES * file_bytes)
     options.set_max_log_file_size(file_bytes // INFO_LOGS_IN_A_FILE)
     options.set_keep_log_file_num(INFO_LOGS_MAX)
+    options.set_stats_dump_period_sec(0)
+    options.set_stats_persist_period_sec(0)
     options.set_bytes_per_sync(1024 * 1024)
     # A log record cut short at the very end was never acknowledged; any other damage in the log is
     # refused at opening instead of silently dropping the acknowledged writes behind it.
@@ -146,109 +161,6 @@ def family_options(
     options.set_max_write_buffer_number(WRITE_BUFFERS_MAX)
     options.set_level_compaction_dynamic_level_bytes(True)
     return options
-
-
-class ReadFailures:
-    """Turns read errors into StorageFailed. Damage also goes to `on_damage`, in any thread."""
-
-    def __init__(self) -> None:
-        self.on_damage: Callable[[StorageDamaged], None] = lambda _: None
-
-    def __call__(self, error: Exception) -> StorageFailed:
-        """Classify an error by RocksDB's text, which begins with the kind of failure."""
-        text = str(error)
-        if not text.startswith("Corruption"):
-            return StorageFailed(text)
-        self.on_damage(damage := StorageDamaged(text))
-        return damage
-
-
-class RocksCursor:
-    """The `interfaces.Cursor` over a RocksDB iterator.
-
-    It shows the moment at which it was made, but reads nothing until an entry is asked for. An
-    iterator that meets a damaged block just ends, and only `status` tells that from the real end.
-    The iterator reads its upper bound at every step from memory that `options` owns. So the cursor
-    keeps `options` alive, or a walk would end at a random place.
-    """
-
-    __slots__ = (
-        "_end",
-        "_failure",
-        "_is_placed",
-        "_iterator",
-        "_must_step",
-        "_options",
-        "_reverse",
-        "_start",
-        "is_exhausted",
-    )
-
-    def __init__(
-        self,
-        iterator: RdictIter,
-        options: ReadOptions,
-        start: bytes,
-        end: bytes,
-        failure: ReadFailures,
-        *,
-        reverse: bool,
-    ) -> None:
-        self._failure = failure
-        self._iterator = iterator
-        self._options = options
-        self._start = start
-        self._end = end
-        self._reverse = reverse
-        self._is_placed = self.is_exhausted = False
-        # The iterator stays on the last entry taken, because a step reads the next entry's block.
-        self._must_step = False
-
-    def take(self, count: int, bytes_max: int = TAKE_BYTES) -> list[tuple[bytes, bytes]]:
-        """As `interfaces.Cursor` says. Raises StorageFailed."""
-        iterator = self._iterator
-        key, value = iterator.key, iterator.value
-        found: list[tuple[bytes, bytes]] = []
-        try:
-            if not self._is_placed:
-                self._is_placed = True
-                iterator.seek_to_last() if self._reverse else iterator.seek(self._start)
-            # rocksdict takes a lower bound and then ignores it, so it is kept here.
-            start, step = (self._start, iterator.prev) if self._reverse else (None, iterator.next)
-            must_step, self.is_exhausted = self._must_step, False
-            for _ in range(count):
-                if must_step:
-                    step()
-                if (at := key()) is None or (start is not None and at < start):  # past the end
-                    self._must_step = False
-                    iterator.status()
-                    self.is_exhausted = True
-                    return found
-                found.append((at, stored := value()))
-                must_step = True
-                bytes_max -= len(stored)
-                if bytes_max <= 0:
-                    break
-            self._must_step = must_step
-        except Exception as error:
-            raise self._failure(error) from error
-        return found
-
-    def seek(self, key: bytes) -> None:
-        """As `interfaces.SeekingCursor` says. What fails here is raised by the next `take`."""
-        iterator, self._is_placed, self._must_step = self._iterator, True, False
-        if not self._reverse:
-            iterator.seek(max(key, self._start))
-        elif key >= self._end:
-            iterator.seek_to_last()
-        else:
-            iterator.seek_for_prev(key)
-            if iterator.valid() and iterator.key() == key:
-                iterator.prev()
-
-    def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
-        while found := self.take(WALK_ENTRIES):
-            yield from found
 
 
 class RocksItemStore:
@@ -286,7 +198,11 @@ class RocksItemStore:
         self._buffers = WriteBufferManager(self._budget.write_buffers_bytes * 2 // 3, False)
         self._waiting = _write_options(no_slowdown=False)
         self._at_once = _write_options(no_slowdown=True)
-        self.deletions = dict.fromkeys(FAMILIES, 0)  # of keys and ranges, since the process began
+        self.backlog, self.pace = Backlog(), Pace()
+        self.kept_open = threading.Lock()  # `close` waits for the thread that holds it
+        self.statistics: Callable[[], Any] = str  # RocksDB's counters as text, since it was opened
+        self._writing = threading.Lock()  # `empty_ranges.py` says why
+        self._readers: dict[Family, ColumnReader] = {}
         self.read_ahead_bytes = 0  # for a store whose cursors all walk far, and only once
         self._database: Any = None  # None: closed
         self._handles: dict[Family, Any] = {}
@@ -325,11 +241,12 @@ class RocksItemStore:
                 file_bytes=file_bytes,
             )
             options.set_write_buffer_manager(self._buffers)
-            if self._forgetful:
-                options.set_max_manifest_file_size(1)
+            options.enable_statistics()
             # RocksDB starts these threads anew for each column, even for one without files.
             files = sum(1 for _ in self.path.glob("*.sst"))
             options.set_max_file_opening_threads(min(max(files, 1), OPENING_THREADS_MAX))
+            manifest_bytes = MANIFEST_BYTES + files * MANIFEST_BYTES_PER_FILE
+            options.set_max_manifest_file_size(1 if self._forgetful else manifest_bytes)
             of_family = family_options(cache, self._budget, file_bytes)
             database = Rdict(
                 str(self.path),
@@ -349,6 +266,13 @@ class RocksItemStore:
         }
         self._families = {name: database.get_column_family(of) for name, of in COLUMN_OF.items()}
         self.get = _get_of(self._families["items"].get, self.failures)
+        self.statistics = options.get_statistics
+        readers = {name: self._reader(name) for name in COLUMNS}
+        self._readers = {name: readers[of] for name, of in COLUMN_OF.items()}
+
+    def _reader(self, column: Family) -> ColumnReader:
+        on_slow = None if self._read_only else partial(self.backlog.note_slow_read, column)
+        return ColumnReader(self._families[column], self.failures, self._writing, on_slow)
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:
         """The value of a key of any family, or None. Raises StorageFailed."""
@@ -370,42 +294,46 @@ class RocksItemStore:
 
     def cursor(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
-    ) -> RocksCursor:
+    ) -> SeekingCursor:
         """A walk over the entries with start <= key < end, as of now. Raises StorageFailed."""
         if self._database is None:
             raise StorageFailed(CLOSED)
-        options = ReadOptions()
-        options.set_iterate_upper_bound(end)
-        if self.read_ahead_bytes:
-            options.set_readahead_size(self.read_ahead_bytes)
-            options.fill_cache(False)  # type: ignore[call-arg]  # Its stub is wrong.
+        kind = ReverseCursor if reverse else RocksCursor
         try:
-            iterator = self._families[family].iter(options)
+            return kind(self._readers[family], start, end, self.read_ahead_bytes)
         except Exception as error:
             raise self.failures(error) from error
-        return RocksCursor(iterator, options, start, end, self.failures, reverse=reverse)
+
+    def forget_empty_ranges(self) -> None:
+        """Spare puts the look at ranges that may no longer be read."""
+        with self._writing:
+            for each in self._readers.values():
+                each.empty.clear()
 
     def write(self, operations: Sequence[Operation], *, sync: bool) -> None:
         """Apply a batch atomically; durable on return if `sync`. Raises StorageFailed."""
-        self._write(self._batch(operations), self._waiting[sync])
+        with self._writing:
+            self._write(self._batch(operations), self._waiting[sync])
 
     def offer(self, operations: Sequence[Operation], *, sync: bool) -> bool:
         """Like `write`, but return False instead of waiting for flushes or compactions."""
         if self._buffers.get_usage() > self._budget.write_buffers_bytes and self._is_flushing():
+            self.throttle.note_stall()
             return False
         if not self.throttle.admits(self._database):
             return False
-        return self._write(self._batch(operations), self._at_once[sync])
+        with self._writing:
+            return self._write(self._batch(operations), self._at_once[sync])
 
     def delete_range(self, family: Family, start: bytes, end: bytes) -> None:
         """Delete every key in [start, end), durably. Raises StorageFailed."""
-        self._write(self._deletion(family, start, end), self._waiting[True])
+        self._delete(family, start, end, self._waiting[True])
 
     def offer_deletion(self, family: Family, start: bytes, end: bytes) -> bool:
         """Like `delete_range`, but without a sync, and returning False instead of waiting."""
         if not self.throttle.admits(self._database):
             return False
-        return self._write(self._deletion(family, start, end), self._at_once[False])
+        return self._delete(family, start, end, self._at_once[False])
 
     def ingest(self, family: Family, path: Path) -> Ingestion:
         """Move a table file into the database, durably. Raises StorageFailed."""
@@ -416,7 +344,9 @@ class RocksItemStore:
         options.set_move_files(True)
         options.set_allow_blocking_flush(False)
         try:
-            self._families[family].ingest_external_file([str(path)], options)
+            with self._writing:
+                self._readers[family].empty.clear()
+                self._families[family].ingest_external_file([str(path)], options)
         except Exception as error:
             if OVERLAPS in str(error):
                 return Ingestion.NEEDS_FLUSH
@@ -429,6 +359,12 @@ class RocksItemStore:
             raise StorageFailed(CLOSED)
         return int(self._families[family].property_value("rocksdb.num-files-at-level0"))
 
+    def figure(self, column: Family, name: str) -> int:
+        """Return one of RocksDB's numeric properties. Raises StorageFailed."""
+        if self._database is None:
+            raise StorageFailed(CLOSED)
+        return int(self._families[column].property_int_value(f"rocksdb.{name}"))
+
     def _is_flushing(self) -> bool:
         if self._database is None:
             return False
@@ -438,22 +374,31 @@ class RocksItemStore:
         if self._database is None:
             raise StorageFailed(CLOSED)
         batch = WriteBatch(raw_mode=True)
-        handles = self._handles
+        handles, readers = self._handles, self._readers
+        deleted: dict[Family, list[bytes]] = {}
         for family, key, value in operations:
             if value is None:
                 batch.delete(key, handles[family])
-                self.deletions[family] += 1
+                deleted.setdefault(family, []).append(key)
             else:
                 batch.put(key, value, handles[family])
+                if readers[family].empty.starts:
+                    readers[family].empty.note_put(key)
+        for family, keys in deleted.items():
+            self.backlog.note_keys(COLUMN_OF[family], len(keys), keys[-1])
         return batch
 
-    def _deletion(self, family: Family, start: bytes, end: bytes) -> WriteBatch:
+    def _delete(self, family: Family, start: bytes, end: bytes, options: WriteOptions) -> bool:
         batch = self._batch(())
         batch.delete_range(start, end, self._handles[family])
-        self.deletions[family] += 1
-        return batch
+        with self._writing:
+            is_written = self._write(batch, options)
+        if is_written:
+            self.backlog.note_range(COLUMN_OF[family], start, end)
+        return is_written
 
     def _write(self, batch: WriteBatch, options: WriteOptions) -> bool:
+        self.backlog.written_bytes += batch.size_in_bytes()
         return self.throttle.write(self._database, batch, options)
 
     def sync(self) -> None:
@@ -502,10 +447,19 @@ class RocksItemStore:
         """The table files of all column families. Raises StorageFailed."""
         if self._database is None:
             raise StorageFailed(CLOSED)
+        members = itemgetter(
+            "level", "start_key", "end_key", "size", "num_entries", "num_deletions"
+        )
         return [
-            LiveFile(each["name"].lstrip("/"), each["level"], each["start_key"], each["end_key"])
-            for each in self._database.live_files()
+            LiveFile(it["name"].lstrip("/"), *members(it)) for it in self._database.live_files()
         ]
+
+    def files_by_column(self) -> dict[Family, list[LiveFile]]:
+        """Return the table files of each column family. Raises StorageFailed."""
+        # Asked before and after, so that a file that comes or goes is not taken for one of items.
+        columns, files = self.columns_of_files(), self.live_files()
+        columns |= self.columns_of_files()
+        return {of: [it for it in files if columns.get(it.name, "items") == of] for of in COLUMNS}
 
     def columns_of_files(self) -> dict[str, Family]:
         """Return the column of each table file that holds no items. Raises StorageFailed.
@@ -558,6 +512,7 @@ class RocksItemStore:
         try:
             for name, family in tuple(self._families.items()):
                 if name in columns:
+                    self.backlog.note_flush(name)
                     family.flush(True)
         except Exception as error:
             raise StorageFailed(str(error)) from error
@@ -567,10 +522,13 @@ class RocksItemStore:
 
         RocksDB lets go of the folder when the last cursor has gone too.
         """
-        database, self._database = self._database, None
+        with self.kept_open:
+            database, self._database = self._database, None
         self.get = _get_of_nothing
         self._families.clear()  # In place: a frame of an error on its way out may hold them.
         self._handles.clear()
+        self._readers.clear()
+        self.statistics = str
         if database is None:
             return
         try:

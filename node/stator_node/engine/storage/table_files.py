@@ -3,6 +3,7 @@
 `damage_of` is for `verify.py`, which reads the data blocks through RocksDB itself. A flipped byte
 in a filter or in the properties is not met that way, since RocksDB does without them where it must.
 `read_index` is for `rocks_misses.py`, which needs to know where in a file a range of keys lies.
+Housekeeping needs that too, and the `deleted_ranges` of a file.
 
 The layout (RocksDB: table/format.h; format version 6, checksum XXH3), integers little-endian:
 
@@ -13,6 +14,7 @@ The layout (RocksDB: table/format.h; format version 6, checksum XXH3), integers 
     metaindex  entries (shared, unshared and value length as varints, key, value = offset and size
                of a block as varints), then the restart points; never compressed
     properties as the metaindex, with names and their values
+    deletions  as the metaindex, with the start of each range and 8 more bytes, and its end
     index      entries (0, key length, key, offset and size of a block, all but the key as varints),
                then the offset of each entry and their number as u32. No key of the block is above
                its entry's key. The top of the index lists its partitions, which list data blocks.
@@ -28,6 +30,8 @@ import struct
 from bisect import bisect_left
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from functools import partial
+from itertools import islice
 from pathlib import Path
 from struct import Struct
 from typing import NamedTuple
@@ -43,9 +47,11 @@ TRAILER_BYTES = 5
 FOOTER_CHECKSUM_AT = 5
 INDEX = "rocksdb.index"
 PROPERTIES = "rocksdb.properties"
+RANGE_DELETIONS = "rocksdb.range_del"
 FILTER_TOP = "partitionedfilter.rocksdb.BuiltinBloomFilter"
 TAIL_BYTES = 16 * 1024  # hold the footer, the metaindex and the properties, and mostly the index
 NEAR_ENTRIES = 5
+DELETED_RANGES_MAX = 10_000  # that are read of one file
 _OFFSET = Struct("<I")
 _LAST_BYTE_FACTOR = 0x6B9083D9
 _U32 = 0xFFFFFFFF
@@ -133,6 +139,15 @@ class TableIndex:
             raise ValueError("the index is damaged")
         return Extent(low, high + TRAILER_BYTES - low)
 
+    def share_below(self, path: str, key: bytes) -> float | None:
+        """Return the fraction of the data that precedes a key's block, or None if it is unknown."""
+        try:
+            with open(path, "rb", buffering=0) as file:
+                partition = self._partition(self.top.place_of(key), partial(_read, file.fileno()))
+            return min(1.0, partition.block(partition.place_of(key)).offset / self.data_bytes)
+        except (OSError, ValueError, LookupError, ZeroDivisionError, struct.error):
+            return None
+
     def _partition(self, place: int, read: Callable[[Extent], bytes]) -> IndexBlock:
         """Read an index partition. The top's checksum is unverified, so check its bounds."""
         block = self.top.block(place)
@@ -165,6 +180,25 @@ def read_index(path: str) -> TableIndex | None:
             return TableIndex(top, data_bytes, file_bytes)
     except (OSError, ValueError, LookupError, struct.error):
         return None
+
+
+def deleted_ranges(path: str) -> list[tuple[bytes, bytes]]:
+    """Read a file's range deletions, which may block. Return none if it is gone or damaged."""
+    try:
+        with open(path, "rb", buffering=0) as file:
+            read, footer_at = partial(_read, file.fileno()), file.seek(-FOOTER.size, os.SEEK_END)
+            size = FOOTER.unpack(read(Extent(footer_at, FOOTER.size)))[4]
+            blocks = _blocks(read(Extent(footer_at - TRAILER_BYTES - size, size)))
+            entries = islice(_raw_entries(read(blocks[RANGE_DELETIONS])), DELETED_RANGES_MAX)
+            return [(start[:-8], end) for start, end in entries]
+    except (OSError, ValueError, LookupError, struct.error):
+        return []
+
+
+def _read(descriptor: int, block: Extent) -> bytes:
+    if block.offset < 0 or sum(block) > os.fstat(descriptor).st_size:
+        raise ValueError("the block is not within the file")
+    return os.pread(descriptor, block.size, block.offset)
 
 
 def damage_of(path: Path) -> str | None:
@@ -204,6 +238,10 @@ def _blocks(metaindex: bytes) -> dict[str, Extent]:
 
 def _entries(block: bytes) -> Iterator[tuple[str, bytes]]:
     """The names and values of the metaindex or of the properties."""
+    return ((name.decode("ascii", "replace"), value) for name, value in _raw_entries(block))
+
+
+def _raw_entries(block: bytes) -> Iterator[tuple[bytes, bytes]]:
     restarts = int.from_bytes(block[-4:], "little")
     end = len(block) - 4 - 4 * restarts
     position = 0
@@ -214,7 +252,7 @@ def _entries(block: bytes) -> Iterator[tuple[str, bytes]]:
         value_size, position = _varint(block, position)
         name = name[:shared] + block[position : position + unshared]
         position += unshared + value_size
-        yield name.decode("ascii", "replace"), block[position - value_size : position]
+        yield name, block[position - value_size : position]
 
 
 def _extent(content: bytes, position: int) -> Extent:

@@ -32,6 +32,8 @@ class WriteThrottle:
 
     def __init__(self) -> None:
         self.refusals = 0  # how many offers the slowdown has refused. A full stop does not count.
+        self.stalls = 0  # how often writes began to be refused, for any cause
+        self._is_stalled = False
         self._rate = 0  # in bytes a second, or 0 without a slowdown
         self._probe_at = self._warn_at = -math.inf
         self._probing = WriteOptions()
@@ -56,9 +58,16 @@ class WriteThrottle:
                 raise StorageFailed(str(error)) from error
             self._note_refusal(database)
             return False
+        if self._is_stalled and options is not self._probing:
+            self._is_stalled = False
         return True
 
+    def note_stall(self) -> None:
+        self.stalls += not self._is_stalled
+        self._is_stalled = True
+
     def _note_refusal(self, database: Any) -> None:
+        self.note_stall()
         now, self._rate = time.monotonic(), _delayed_rate(database)
         if not self._rate:
             return

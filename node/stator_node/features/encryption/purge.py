@@ -10,6 +10,7 @@ import asyncio
 import os
 
 from stator_node.engine.storage import log_holes
+from stator_node.engine.storage.housekeeping import steps
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.features.encryption.key_layout import ENCRYPTED
 from stator_node.features.encryption.store import EncryptedStore
@@ -29,7 +30,7 @@ async def purge(database: RocksItemStore, store: ItemStore, encrypted: Encrypted
         for start, end in plain:
             # A file at a time, so that a process that is told to stop need not wait for all.
             if (start, end) in database.key_ranges().values():
-                await asyncio.to_thread(database.compact, start, min(end, ENCRYPTED))
+                await steps.rewrite(database, start, min(end, ENCRYPTED))
         await _flush(database, store)
         await asyncio.sleep(PAUSE_SECONDS)
     # A replaced file stays while a cursor reads it. The present MANIFEST lists the last one.
@@ -45,4 +46,4 @@ async def purge(database: RocksItemStore, store: ItemStore, encrypted: Encrypted
 async def _flush(database: RocksItemStore, store: ItemStore) -> None:
     """With something to flush, so that a new log and a new MANIFEST begin."""
     store.offer([("meta", ENCRYPTED, None)], sync=False)
-    await asyncio.to_thread(database.flush)
+    await steps.flush(database)

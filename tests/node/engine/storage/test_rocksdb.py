@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from stator_node.engine.storage.rocks_cursor import WALK_ENTRIES
 from stator_node.engine.storage.rocksdb import (
     INFO_LOGS_IN_A_FILE,
-    WALK_ENTRIES,
     RocksItemStore,
     table_file_bytes,
 )

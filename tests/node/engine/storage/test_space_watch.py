@@ -10,6 +10,7 @@ import pytest
 
 from stator_core.engine.full_disk import Space
 from stator_core.problems import Cause
+from stator_node.engine.storage.housekeeping.housekeeper import Housekeeper
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.space_watch import SpaceWatch
 from stator_node.engine.storage.volume import Volume
@@ -39,7 +40,9 @@ def delete_range(store):
 def test_deleting_half_of_a_full_database_makes_room(tmp_path, delete):
     async def run(store):
         problems, seen = Problems(), []
-        watch = SpaceWatch(SmallVolume(tmp_path, 600 * KIB), store, problems, seen.append)
+        watch = SpaceWatch(
+            SmallVolume(tmp_path, 600 * KIB), Housekeeper(store), problems, seen.append
+        )
         watching = asyncio.create_task(watch.run())
         await asyncio.sleep(3)
         assert (seen[-1], Cause.DISK_FULL in problems) == (Space.FULL, True)
@@ -60,7 +63,9 @@ def test_deleting_half_of_a_full_database_makes_room(tmp_path, delete):
 def test_a_shortened_log_is_compacted_and_the_items_are_left_alone(tmp_path):
     async def run(store):
         volume = SmallVolume(tmp_path, 400 * KIB)
-        watching = asyncio.create_task(SpaceWatch(volume, store, Problems(), [].append).run())
+        watching = asyncio.create_task(
+            SpaceWatch(volume, Housekeeper(store), Problems(), [].append).run()
+        )
         await asyncio.sleep(2)
         free = volume.free_bytes()
 
@@ -80,21 +85,22 @@ def test_a_shortened_log_is_compacted_and_the_items_are_left_alone(tmp_path):
 
 @pytest.mark.parametrize("reserve, rounds", [(1_200 * KIB, 2), (1_600 * KIB, 8)])
 def test_long_rounds_are_followed_by_longer_rests_unless_the_disk_is_full(
-    tmp_path, monkeypatch, reserve, rounds
+    tmp_path, reserve, rounds
 ):
     begun = []
 
-    async def slow_round(_):
+    async def slow_round():
         begun.append(True)
         await asyncio.sleep(3)
 
     async def run(store):
-        watch = SpaceWatch(SmallVolume(tmp_path, reserve), store, Problems(), [].append)
+        housekeeper = Housekeeper(store)
+        housekeeper.reclaim = slow_round
+        watch = SpaceWatch(SmallVolume(tmp_path, reserve), housekeeper, Problems(), [].append)
         watching = asyncio.create_task(watch.run())
         await asyncio.sleep(29)
         watching.cancel()
 
-    monkeypatch.setattr(SpaceWatch, "_reclaim", slow_round)
     with closing(RocksItemStore(tmp_path)) as store:
         virtual_hosts.run(run(store))
     assert len(begun) == rounds

@@ -15,12 +15,12 @@ import shutil
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
-from functools import partial
 from pathlib import Path
 from typing import IO, Final, Protocol
 
 from rocksdict import Cache, DBCompressionType, SstFileWriter
 
+from stator_node.engine.storage.housekeeping import steps
 from stator_node.engine.storage.memory_budget import DEFAULT_BYTES, MemoryBudget
 from stator_node.engine.storage.queued_store import QueuedStore
 from stator_node.engine.storage.rocksdb import (
@@ -238,7 +238,7 @@ class FolderStaging:
                     each.give_up_within(file.family, file.first_key, file.last_key + b"\0")
                 return True
             if outcome is Ingestion.NEEDS_FLUSH:
-                await asyncio.to_thread(partial(self._database.flush, [COLUMN_OF[file.family]]))
+                await steps.flush(self._database, [COLUMN_OF[file.family]])
             else:
                 await asyncio.sleep(RETRY_SECONDS)
         return False

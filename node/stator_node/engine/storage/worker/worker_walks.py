@@ -330,11 +330,12 @@ class WorkerWalker(Walker):
         self._views += 1  # Count it first: the wait covers only the writes made before it.
         if self.written is not None:
             await self.written()
-        files_before, worker = database.table_files().keys(), self._start()
-        order = Order(os.getpid(), database.path, self._scratch, self.read_ahead_bytes)
-        opened: Opened = await self._in_thread(worker.ask, order)
-        if opened.table_files not in (files_before, database.table_files().keys()):
-            raise WorkerFailed("its view has other table files than the database")
+        async with database.pace.lock:  # Housekeeping would change the files under the view.
+            files_before, worker = database.table_files().keys(), self._start()
+            order = Order(os.getpid(), database.path, self._scratch, self.read_ahead_bytes)
+            opened: Opened = await self._in_thread(worker.ask, order)
+            if opened.table_files not in (files_before, database.table_files().keys()):
+                raise WorkerFailed("its view has other table files than the database")
         worker.view, worker.decrypting = self._views, self._decrypting()
         await self._in_thread(worker.tell, Keys(worker.decrypting))
         return worker
