@@ -44,6 +44,7 @@ from stator_node.engine.tables.range_count import (
     halving_hash,
     is_walk_due,
 )
+from stator_node.engine.tables.recount_budget import RecountBudget
 from stator_node.interfaces import Clock, Operation, StorageDamaged, StorageFailed
 from stator_node.scheduler import running_scheduler
 
@@ -94,6 +95,8 @@ class Load:
     sample: Sample | None = None
     sampled: tuple[PartitionState, int] | None = None  # the state and log index at the last sample
     sample_at: float = 0.0  # the earliest next sample (monotonic), unless the state changes
+    budget: RecountBudget = field(default_factory=RecountBudget)
+    all_writes: int = 0  # of items, while this replica led
     walk: Walk | None = None
     walked_index: int = 0
     walk_at: float = 0.0  # the earliest next walk (monotonic)
@@ -116,6 +119,7 @@ class Load:
                     self.extras.append((hash_of(key), extra))
         self.writes += count
         self.unwalked_writes += count
+        self.all_writes += count
 
     def update_local(self) -> None:
         """Compute the figures of the local indexes from their samples and walks."""
@@ -345,12 +349,15 @@ class PartitionLoads:
         if self._clock.monotonic() < load.sample_at and load.sampled and load.sampled[0] == state:
             return
         is_routine = load.sampled is not None and load.sampled[0].descriptor == state.descriptor
+        if self._is_over_budget(hosted, load):
+            return
         applied, ranges = hosted.log.applied, _ranges_of(state)
         counted, *local = ranges
         try:
             sample, *others = [await each.sample_in_turns(self._store) for each in ranges]
         finally:
             load.sampled = state, applied  # What cannot be read is tried after the next change.
+        load.budget.charge([sample, *others])
         if counted != load.counted:  # Split, or merged.
             load.counted, load.walk, load.byte_median, load.is_spared = counted, None, None, False
             load.local_walks = {}
@@ -427,6 +434,15 @@ class PartitionLoads:
             each.name: Walk(found.get(each.identifier, RangeSize()), samples[each.name].estimate, 0)
             for each in state.table.local_indexes
         }
+
+    def _is_over_budget(self, hosted: HostedReplica, load: Load) -> bool:
+        """Return whether a new sample must wait. One after a split or a fill never does."""
+        if hosted.state is None or load.sampled is None or load.was_being_filled:
+            return False
+        before, state = load.sampled[0], hosted.state
+        if (before.descriptor, before.table) != (state.descriptor, state.table):
+            return False
+        return not load.budget.allows(self._clock.monotonic(), load.all_writes)
 
     def _is_walk_due(self, load: Load, applied: int) -> bool:
         now = self._clock.monotonic()

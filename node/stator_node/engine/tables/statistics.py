@@ -32,6 +32,7 @@ from stator_node.engine.tables.range_count import (
     carried_on,
     is_walk_due,
 )
+from stator_node.engine.tables.recount_budget import RecountBudget
 from stator_node.interfaces import Clock, ItemStore, StorageFailed, StorageLocked
 
 logger = logging.getLogger(__name__)
@@ -53,6 +54,7 @@ class _Counted:
     looked: Moment | None = None  # by the last round
     unreadable: Moment | None = None
     shown: TableStatistics = NOTHING_COUNTED
+    budget: RecountBudget = field(default_factory=RecountBudget)
 
 
 class TableCounter:
@@ -114,11 +116,15 @@ class TableCounter:
         moment = self._moment(table)
         is_busy = counted.looked not in (None, moment)
         if counted.looked != moment:
+            is_routine = counted.looked is not None and counted.looked[0] is table
+            if is_routine and not counted.budget.allows(self._clock.monotonic(), moment[1]):
+                return
             samples: dict[int, Sample] = {}
             for index in (None, *table.indexes):
                 sampled = _range_of(table, index)
                 samples[(index or table).identifier] = await sampled.sample_in_turns(self._store)
             self._show(table, counted, samples)
+            counted.budget.charge(samples.values())
             counted.looked = counted.sampled = moment
         if table.is_being_filled:
             return  # A restore or import would outdate a walk at once.

@@ -27,6 +27,7 @@ from stator_node.engine.storage_node.partition_load import (
 )
 from stator_node.memory import ManualClock, MemoryItemStore
 from support.engine.scripted_links import music, partition
+from support.storage.counted_reads import CountedReads
 from support.virtual_time import run
 
 HALF = HASH_SPACE // 2
@@ -381,3 +382,24 @@ def test_heat_and_the_hot_key_count_the_units_of_large_items(measured):
 
     assert measured.report["extra_units_per_second"] == pytest.approx([10, 30])
     assert measured.report["hot_key_share"] == pytest.approx(402 / 600)
+
+
+def test_one_write_a_second_reads_few_entries_and_is_counted_within_half_a_minute(measured):
+    for place in range(500):
+        measured.put(place, 100)
+    reads = CountedReads(measured.store)
+
+    async def story():
+        measuring = asyncio.create_task(measured.loads.run({1: measured.held}))
+        for second in range(232):
+            if second < 200:
+                measured.put(500 + second, 100)
+                measured.held.log.applied += 1
+            measured.clock.advance(1)
+            await asyncio.sleep(1)
+        measuring.cancel()
+
+    run(story())
+
+    assert reads.entries < 30_000
+    assert measured.report["item_count"] == 700
