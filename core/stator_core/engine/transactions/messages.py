@@ -40,6 +40,7 @@ class Verdict:
     stamp: int
     answers: Sequence[dict[str, Any]] = ()
     reasons: Sequence[Reason | None] = ()
+    is_contended: bool = False  # Others may wait for these locks. Releases do not send this.
 
 
 class Votes(NamedTuple):
@@ -82,9 +83,15 @@ def read_step(body: bytes) -> tuple[Attempt, list[Write], Votes]:
     return Attempt(*map(bytes.fromhex, members["attempt"])), writes, votes
 
 
+def attempt_of(body: bytes) -> Attempt:
+    """Return the attempt of a `step_body`."""
+    return Attempt(*map(bytes.fromhex, orjson.loads(body)["attempt"]))
+
+
 def read_verdict(body: bytes) -> Verdict:
     told = orjson.loads(body)
-    return Verdict(Outcome(told["outcome"]), told["stamp"], told["answers"], told["reasons"])
+    outcome, is_contended = Outcome(told["outcome"]), told.get("is_contended", False)
+    return Verdict(outcome, told["stamp"], told["answers"], told["reasons"], is_contended)
 
 
 def finish_body(finishes: Sequence[Finish]) -> bytes:

@@ -125,6 +125,8 @@ class Coordinator:
             if verdict.outcome is Outcome.DONE:
                 # The client need not wait, because a request that meets a lock asks the primary.
                 self._finish_later(run.finishes(verdict.stamp), clock.monotonic() - started)
+                if run.is_contended:
+                    self._finish()
                 return Written(verdict.answers)
             await run.finish(ABORTED)
             if verdict.outcome is Outcome.REPLAYED:
@@ -174,6 +176,7 @@ class AttemptRun:
         self._is_too_slow = False
         self._old_items_bytes = 0
         self.is_slow = attempt.lock_seconds > QUICK_LOCK_SECONDS
+        self.is_contended = False  # Other requests may be waiting for its locks.
         self.reasons: list[Reason | None] = [None] * len(actions)
         self.anchors: dict[bytes, None] = {}
 
@@ -243,6 +246,7 @@ class AttemptRun:
         if isinstance(answer, bytes):
             verdict = read_verdict(answer)
             self._stamp = max(self._stamp, verdict.stamp)
+            self.is_contended |= verdict.is_contended
             if verdict.outcome is Outcome.WAIT:
                 return part
             if verdict.outcome is Outcome.TOO_SLOW:

@@ -33,6 +33,7 @@ from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.transactions.deduplication import Repeatable
+from stator_node.engine.transactions.lock_queues import LockQueues
 from stator_node.engine.transactions.step_runner import (
     charge_reads,
     need_reads,
@@ -57,6 +58,7 @@ class Participant:
         stamps: HybridClock,
         serving: Callable[[], Table],
         throttled: Callable[[], DynamoDBError | None],
+        queues: LockQueues,
     ) -> None:
         """`serving` returns the table, or raises ResourceNotFoundException if it is not served."""
         self._hosted = hosted
@@ -66,6 +68,7 @@ class Participant:
         self._stamps = stamps
         self._serving = serving
         self._throttled = throttled
+        self._queues = queues
         self._last_full_step: Pending[bytes] | None = None  # of `finish`
         self._unsendable: dict[bytes, int] = {}  # by item key: the entry size that `finish` needs
 
@@ -79,6 +82,7 @@ class Participant:
             locks, verdict = steps.prepare(attempt, actions, write_view)
             for lock in locks:  # They need not share an entry.
                 self._executor.stage((lock,))
+            verdict.is_contended = self._queues.is_contended(each.key for each in actions)
             return _told(verdict)
 
         return self._run(step)
@@ -106,6 +110,12 @@ class Participant:
         Locks of large items take several steps. Each but the last fails with NotLeading once it is
         applied, so that the sender asks again.
         """
+        try:
+            return self._finish(body)
+        finally:
+            self._queues.wake()
+
+    def _finish(self, body: bytes) -> Pending[bytes]:
         resolutions = {
             (anchor, of): resolution for anchor, of, resolution in messages.read_finishes(body)
         }
@@ -158,6 +168,7 @@ class Participant:
                 self._unsendable[key] = size_of(writes)
                 raise
             self._executor.stage(writes)
+            self._queues.unlocked(self._commit, key)
         return resolution
 
     def _check_entry(self, writes: Sequence[StoredWrite]) -> None:

@@ -22,6 +22,7 @@ from stator_core.model.formats.transaction_format import LOCK, Attempt, Effect, 
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.requests.partition_requests import PartitionRequests
 from stator_node.engine.transactions import participant
+from stator_node.engine.transactions.lock_queues import LockQueues
 from stator_node.engine.transactions.participant import Participant
 from stator_node.engine.transactions.recovery import Recovery
 from stator_node.engine.transport.frame_format import Status
@@ -283,7 +284,13 @@ class Replica(HeldExecutor):
         self.state = SimpleNamespace(table=table)
         guard = SimpleNamespace(check_held=lambda _: None, check_all=self.guarded.extend)
         self.steps = Participant(
-            self, self, guard, self.stamps, lambda: table, lambda: self.refusal
+            self,
+            self,
+            guard,
+            self.stamps,
+            lambda: table,
+            lambda: self.refusal,
+            LockQueues(None, None),
         )
         action = put_action(table, "a")
         self.key, self.attempt = action.key, Attempt(steps.attempt_id(1, 7), action.key[:12])

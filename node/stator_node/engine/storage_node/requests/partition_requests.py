@@ -58,6 +58,7 @@ from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.registration import check_free
 from stator_node.engine.replicas.replica_host import Keys, ReplicaHost
 from stator_node.engine.storage_node.partition_load import PartitionLoads
+from stator_node.engine.transactions.lock_queues import LockQueues
 from stator_node.engine.transactions.lock_resolver import LockResolver
 from stator_node.engine.transport.frame_format import CAUGHT_UP, CURRENT, EVENTUAL, RESULT, Status
 from stator_node.engine.transport.server import Request
@@ -127,6 +128,7 @@ class PartitionRequests:
         self._host = host
         self._feeder = feeder
         self._lock_resolver = lock_resolver
+        self.lock_queues = LockQueues(host.loop, self.handle)
         self._loads = loads
         self._operations: dict[int, Served] = {}
         self.writes: dict[int, int] = {}  # by table identifier, for statistics
@@ -285,7 +287,7 @@ class PartitionRequests:
         except ItemsLocked as met:
             if asked:
                 self._refuse(hosted, request, TransactionConflictException(ONGOING))
-            else:
+            elif request.operation in self._reads or not self.lock_queues.add(request, met.locks):
                 self._lock_resolver.settle(met.locks).listen(partial(self._heard, request))
             return
         except NotInMemory as missing:

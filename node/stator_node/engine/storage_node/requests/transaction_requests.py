@@ -42,8 +42,8 @@ def register(
     """Register the requests, and return the background tasks."""
 
     def of(hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard) -> dict[int, OfBytes]:
-        throttled = partial(items.throttled, hosted)
-        it = Participant(hosted, executor, guard, host.stamps, served_table(hosted), throttled)
+        table, throttled = served_table(hosted), partial(items.throttled, hosted)
+        it = Participant(hosted, executor, guard, host.stamps, table, throttled, items.lock_queues)
         return {
             OperationCode.PREPARE: it.prepare,
             OperationCode.DECIDE: it.decide,
