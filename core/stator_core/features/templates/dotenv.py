@@ -60,6 +60,7 @@ class Dotenv:
             names = defined.keys() & set(settings["include"].texts())
         else:
             names = defined.keys() - set(settings["exclude"].texts())
+        names = {name for name in sorted(names) if self._reading.uses(name, defined[name].place)}
         if settings["variableExpansion"].otherwise("true").boolean():
             return {name: self._expanded(name, defined) for name in sorted(names)}
         return {name: defined[name].text for name in sorted(names)}
@@ -80,6 +81,8 @@ class Dotenv:
         version = int(written[0]) if written else None
         paths, why_not = self._paths(usual, version)
         if name in (defined := self._merged(paths)):
+            if not self._reading.uses(name, defined[name].place):
+                return None
             self._reading.note(place, f"${{env:{name}}} is read from {defined[name].place}")
             # Version 4's loader expands nothing, but its manual promises to. `${` shows the intent.
             is_literal = (version or 0) >= 4 and "${" not in defined[name].text

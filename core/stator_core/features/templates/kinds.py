@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import nullcontext
+from dataclasses import replace
 from typing import Final
 
 from stator_core.features.templates import (
@@ -15,7 +16,7 @@ from stator_core.features.templates import (
     serverless,
     workbench,
 )
-from stator_core.features.templates.stacks import FUNCTIONS, LAYERS, TABLES, Stack
+from stator_core.features.templates.stacks import FUNCTIONS, LAYERS, TABLES, Stack, has_tables
 from stator_core.features.templates.template import (
     Deployment,
     Given,
@@ -33,19 +34,49 @@ KINDS: Final = (
     "the JSON of create-table or describe-table, or Table objects"
 )
 _CAUSES_MAX: Final = 3
+_SUSPECTS_MAX: Final = 16  # Each costs a reading of all files.
 
 
-def template_of(files: Iterable[str], given: Given) -> Template:
+def template_of(files: Collection[str], given: Given) -> Template:
     """Raises FileRefused."""
     reading = Reading(given)
     try:
         _read(files, reading)
-    except Unresolved as unresolved:
-        # The value may be in a file that was not used, and only a warning says why it was not.
-        causes = list(dict.fromkeys(reading.template.warnings))[-_CAUSES_MAX:]
-        unresolved.args = (". Warning: ".join([str(unresolved), *causes]),)
+    except FileRefused as refused:
+        if (template := _without_broken_parts(files, reading, refused)) is not None:
+            return template
+        if isinstance(refused, Unresolved):
+            # The value may be in a file that was not used, and only a warning says why it was not.
+            causes = list(dict.fromkeys(reading.template.warnings))[-_CAUSES_MAX:]
+            refused.args = (". Warning: ".join([str(refused), *causes]),)
         raise
     return reading.template
+
+
+def _without_broken_parts(
+    files: Collection[str], failed: Reading, refused: FileRefused
+) -> Template | None:
+    """Read the files again without the optional part that is at fault, or else without any.
+
+    Release 0.3.0 ignored these parts, and whatever it loaded must still load. A mistake in one can
+    surface anywhere, such as in a table's name, so only another reading shows which part it is.
+    Returns None if the files are refused without them too.
+    """
+
+    def read_without(omits: Callable[[str], bool]) -> Template | None:
+        reading = Reading(failed.given, omits)
+        try:
+            _read(files, reading)
+        except FileRefused:
+            return None
+        omitted = "; ".join(filter(omits, reading.optional_parts))
+        reading.template.warnings.append(f"{refused} (loaded without {omitted})")
+        return reading.template
+
+    if not failed.optional_parts or (bare := read_without(lambda _: True)) is None:
+        return None
+    suspects = list(reversed(failed.optional_parts))[:_SUSPECTS_MAX]
+    return next(filter(None, (read_without(each.__eq__) for each in suspects)), bare)
 
 
 def _read(files: Iterable[str], reading: Reading) -> None:
@@ -115,7 +146,10 @@ def _plain_tables(document: Value, reading: Reading) -> list[WantedTable]:
 
 def _deployment(place: Place, reading: Reading) -> Deployment:
     with reading.tolerating("its settings are not used"):
-        return reading.given.deployment_of(place.file)
+        deployment = reading.given.deployment_of(place.file)
+        if deployment.tags and not reading.uses("the manifest's tags for the stack", place):
+            return replace(deployment, tags={})
+        return deployment
     return Deployment()
 
 
@@ -135,8 +169,8 @@ def _check_transforms(stack: Stack, reading: Reading) -> None:
     """Report the macros, loops and includes that were not expanded. A loop of tables is refused."""
     members = (*stack.root.members().items(), *stack.resources.items())
     for name, transform in (each for each in members if is_transform(each[0])):
-        has_tables = any(each in repr(transform.written) for each in TABLES)
-        with nullcontext() if has_tables else reading.tolerating(f"{name} is passed over"):
+        is_needed = has_tables(transform.written)
+        with nullcontext() if is_needed else reading.tolerating(f"{name} is passed over"):
             _ = transform.data
     declared = stack.root["Transform"]
     for macro in declared.written if isinstance(declared.written, list) else [declared.written]:

@@ -76,6 +76,8 @@ def _additional_stacks(main: Stack, variables: Variables, region: Value) -> list
     place, reading = main.root.place, main.reading
     with reading.tolerating("not all of additionalStacks are read"):
         for key, part in variables.root["custom"]["additionalStacks"].members().items():
+            if not reading.uses(f"stack {key}", part.place):
+                continue
             name = part["StackName"].otherwise(f"{main.deployment.name}-{key}").text()
             template, deployment = _sections(part, variables), replace(main.deployment, name=name)
             known = Value({"AWS::Region": region}, place)

@@ -40,6 +40,10 @@ _DYNAMIC: Final = re.compile(r"\{\{resolve:([^{}]+)\}\}")
 _SUBSTITUTED: Final = re.compile(r"\$\{([^${}]*)\}")
 
 
+def has_tables(written: Any) -> bool:
+    return any(map(repr(written).__contains__, TABLES))
+
+
 class Stack:
     """`root` is the template, whose values resolve in this stack. Methods raise FileRefused.
 
@@ -66,7 +70,7 @@ class Stack:
         self.renamed: dict[str, str] = {}  # the names of resources, by their logical ids
         self.function_aliases: dict[str, str] = {}  # the same for functions, by their old names
         self._known, self._expand = known or Value(None, place), expand
-        self._transforms = Transforms(reading, self.resolve, expand)
+        self._transforms = Transforms(reading, self.resolve, expand, has_tables)
         self._types: dict[str, str] = {}
         self._conditions: dict[str, bool] = {}
         self._nested: dict[str, Stack | None] = {}
@@ -141,7 +145,7 @@ class Stack:
             self._nested[name] = None
             if isinstance(path.written, str) and "://" not in path.written:
                 self._nest(name, beside(path.place.file, path.text()), path, self.is_optional)
-            elif (file := self.asset(path)) is not None:
+            elif (file := self.asset(path)) and self.reading.uses(f"stack {name}", path.place):
                 with self.reading.tolerating(f"the nested stack {name} is passed over"):
                     self._nest(name, file, path, is_optional=True)
         return self._nested.get(name)
@@ -154,6 +158,8 @@ class Stack:
         # The CDK's logical id for a nested stack X is XNestedStackXNestedStackResource and a hash.
         short = re.sub(r"NestedStack\w{0,255}NestedStackResource", "", name)
         deployment = replace(self.deployment, name="", parameters={})
+        if deployment.tags and not self.reading.uses(f"the tags for stack {name}", path.place):
+            deployment = replace(deployment, tags={})
         nested = self._nested[name] = Stack(document, Place(file), self.reading, deployment, known)
         nested.label, nested.depth = f"{self.label}-{short}", self.depth + 1
         nested.is_optional = is_optional
@@ -371,6 +377,9 @@ class Stack:
         raise Unresolved(argument.place, f"none of the templates exports {name}", name)
 
     def _may_be_made(self, output: Value) -> bool:
+        condition = output["Condition"]
+        if condition.written is None or not self.reading.uses("the Condition", condition.place):
+            return True
         try:
             return self.is_made(output)
         except Unresolved:

@@ -152,8 +152,9 @@ class Given:
 class Reading:
     """One reading of all the files: what it has found so far, and how much work it has been."""
 
-    def __init__(self, given: Given) -> None:
-        self.given = given
+    def __init__(self, given: Given, omits: Callable[[str], bool] = lambda _: False) -> None:
+        self.given, self._omits = given, omits
+        self.optional_parts: dict[str, None] = {}  # in the order in which they were met
         self.template = Template()
         self.passed_over: Counter[str] = Counter()  # resources, by their types
         self.asked: set[str] = set()  # the parameters that were looked for
@@ -163,6 +164,12 @@ class Reading:
     def parameter(self, name: str) -> str | None:
         self.asked.add(name)
         return self.given.parameters.get(name)
+
+    def uses(self, part: str, place: Place) -> bool:
+        """Return whether to read an optional part. `kinds.template_of` omits a broken one."""
+        name = f"{part} in {place}"
+        self.optional_parts[name] = None
+        return not self._omits(name)
 
     def note(self, place: Place, text: str) -> None:
         self.template.notes.append(f"{place}: {text}")

@@ -6,7 +6,7 @@ AWS: CloudFormation Template Reference, "Fn::ForEach" and "AWS::Include transfor
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any, Final, NoReturn
 
@@ -19,9 +19,15 @@ TRANSFORM: Final = "Fn::Transform"
 
 
 class Transforms:
-    """`resolve` evaluates a stack's functions, and `expand` only the variables of Serverless."""
+    """`resolve` evaluates a stack's functions, and `expand` only the variables of Serverless.
 
-    def __init__(self, reading: Reading, resolve: Resolve, expand: Resolve) -> None:
+    `is_needed` says whether a loop is written with tables, and so is never omitted.
+    """
+
+    def __init__(
+        self, reading: Reading, resolve: Resolve, expand: Resolve, is_needed: Callable[[Any], bool]
+    ) -> None:
+        self._is_needed = is_needed
         self._reading, self._resolve, self._expand = reading, resolve, expand
         # Results by the id of their mapping. The mapping is kept so that its id is not reused.
         self._results: dict[int, tuple[Any, Any]] = {}
@@ -47,6 +53,9 @@ class Transforms:
                 result.put(name, member.written, member.place)
         for name in filter(is_transform, members):
             written, place = members[name].written, members[name].place
+            if not (self._is_needed(written) or self._reading.uses(name, place)):
+                result.put(name, written, place)
+                continue
             try:
                 if name == TRANSFORM and len(members) == 1:  # The file may hold a list.
                     return self._resolve(self._included(members[name]), place)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection
+from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -29,9 +30,10 @@ def template_of(
     assemblies = Assemblies(paths, notes, warnings)
     # A template that is named twice, alone and by its directory, is still one stack.
     files = {os.path.abspath(it): it for path in paths for it in _files_of(path, assemblies)}
+    content = cache(read_bytes)  # The files may be read again, and one of them may be a pipe.
 
     def read(file: str) -> list[Any]:
-        return documents(read_bytes(file), file, is_template=True, warnings=warnings)
+        return documents(content(file), file, is_template=True, warnings=warnings)
 
     def deployment_of(file: str) -> Deployment:
         return assemblies.deployment(file) or samconfig.deployment_of(file, files.values())
