@@ -833,6 +833,12 @@ spec:
                         maximum: 1
                     required:
                     - otlpEndpoint
+                  slowRequestSeconds:
+                    type: number
+                    description: Pods log each request that takes this long; 0 logs none. Without it,
+                      0.5.
+                    minimum: 0
+                    maximum: 3600
                   audit:
                     type: object
                     description: Gateways put management acts on record, by default on their standard

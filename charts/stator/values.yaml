@@ -107,6 +107,7 @@ pool:
     # telemetry:
     #   otlpEndpoint: http://collector.monitoring:4318
     #   traceSampleRatio: 0.001
+    # slowRequestSeconds: 0.5
     # What mappings of Lambda's API and alarms' actions may call. Trigger objects need none.
     # functions:
     #   - {name: mail, url: "http://mail.shop.svc:8080"}

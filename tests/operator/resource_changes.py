@@ -82,6 +82,7 @@ def full_pool() -> Object:
             "region": REGION,
             "audit": {"table": "audit", "data": ["reads"], "dataTables": ["abc"], "values": "keys"},
             "telemetry": {"otlpEndpoint": "https://otel.example:65535/in", "traceSampleRatio": 0.5},
+            "slowRequestSeconds": 0.25,
             "functions": [{"name": "mail", "url": "https://mail.example:8443/send"}],
             "kinesis": {"endpoint": "https://kinesis.example", "credentialsSecretName": "kinesis"},
             "pricesConfigMapName": "prices",

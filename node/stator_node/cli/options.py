@@ -19,6 +19,8 @@ from stator_node.roles import topics
 from stator_node.roles.flag_values import port_of, seconds_of, seeds_of, size_of
 from stator_node.roles.topics import add_port, group
 from stator_node.telemetry.settings import (
+    SLOW_REQUEST_SECONDS,
+    SLOW_REQUEST_VARIABLE,
     TRACE_SAMPLE_RATIO,
     TelemetrySettings,
     attributes_of,
@@ -28,7 +30,7 @@ from stator_node.telemetry.settings import (
 # The flags that have no field of their own: a function below makes one setting of several.
 COMBINED: Final = (
     *("https_certificate", "https_key", "otlp_endpoint", "trace_sample_ratio"),
-    *("tls_certificate", "tls_key", "tls_authority", "tls_peer_name"),
+    *("tls_certificate", "tls_key", "tls_authority", "tls_peer_name", "slow_request_seconds"),
 )
 
 
@@ -155,13 +157,25 @@ def add_telemetry(parser: argparse.ArgumentParser) -> None:
         metavar="RATIO",
         help=f"the share of requests that are traced, from 0 to 1 ({TRACE_SAMPLE_RATIO})",
     )
+    telemetry.add_argument(
+        "--slow-request-seconds",
+        metavar="SECONDS",
+        help="log each request that takes this long, and where its time went; 0 logs none "
+        f"({SLOW_REQUEST_VARIABLE}, or {SLOW_REQUEST_SECONDS})",
+    )
 
 
 def telemetry_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> TelemetrySettings:
     given = vars(parsed)
     attributes = attributes_of(parsed.command, given.get("cluster_id", ""), given.get("zone", ""))
     try:
-        return settings_of(parsed.otlp_endpoint, parsed.trace_sample_ratio, attributes, os.environ)
+        return settings_of(
+            parsed.otlp_endpoint,
+            parsed.trace_sample_ratio,
+            attributes,
+            os.environ,
+            parsed.slow_request_seconds,
+        )
     except ValueError as error:
         parser.error(str(error))
 

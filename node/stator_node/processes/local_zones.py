@@ -205,6 +205,7 @@ def node_flags(settings: LocalSettings, features: Features) -> tuple[str, ...]:
 def telemetry_flags(telemetry: TelemetrySettings) -> list[str]:
     """The flags that give a storage process these settings. It inherits the environment."""
     flags = [f"--otlp-endpoint={telemetry.endpoint}"] if telemetry.endpoint else []
+    flags.append(f"--slow-request-seconds={telemetry.slow_request_seconds}")
     return [*flags, f"--trace-sample-ratio={telemetry.trace_sample_ratio}"]
 
 

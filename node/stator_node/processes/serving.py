@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 from stator_node.api.http.clock_endpoint import extra_endpoints
 from stator_node.api.http.request import ExtraEndpoint
+from stator_node.engine.operations.request_tables import named_by
 from stator_node.health import Health, HealthServer
 from stator_node.interfaces import ApiOperation, Clock, Executor, ItemStore
 from stator_node.printing import host_and_port
@@ -26,6 +27,7 @@ from stator_node.roles.control import ControlRole
 from stator_node.roles.gateway import ControlLink, GatewayRole
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 if TYPE_CHECKING:
     from stator_node.engine.cluster_client.view import ClusterView
@@ -47,6 +49,10 @@ async def serving(
     async with AsyncExitStack() as stack:
         stack.push_async_callback(role.stop)
         role.assemble(router(role))
+        SLOW_REQUESTS.configure(
+            role.settings.telemetry.slow_request_seconds,
+            lambda operation, body: named_by(operation, body, role.known.tables),
+        )
         await role.start()
         keys, directory = features.access.keys, features.access.directory
         paths = {**role.endpoints, **(more or {})}

@@ -66,6 +66,7 @@ from stator_node.processes.tracing import Tracing
 from stator_node.roles.role import CannotStart, cannot_start
 from stator_node.roles.settings import NodeSettings, RegionSettings
 from stator_node.roles.storage import StorageRole
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 logger = logging.getLogger(__name__)
 
@@ -257,6 +258,8 @@ async def _serve_until(
     """Serve until the process is stopped or fenced, or the disk refuses."""
     node, tracing = role.node, Tracing(settings.telemetry)
     tracing.serve(node)
+    SLOW_REQUESTS.configure(settings.telemetry.slow_request_seconds)
+    node.server.on_slow = node.requests.log_slow
     await node.server.start(settings.host, settings.port)
     node.host.start()
     await role.start()

@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from opentelemetry.sdk.resources import Resource
 
 TRACE_SAMPLE_RATIO: Final = 0.001
+SLOW_REQUEST_SECONDS: Final = 0.5
+SLOW_REQUEST_VARIABLE: Final = "STATOR_SLOW_REQUEST_SECONDS"
 PUSH_SECONDS: Final = 60.0
 HTTP, GRPC = "http/protobuf", "grpc"
 
@@ -39,6 +41,7 @@ class TelemetrySettings:
     push_seconds: float = PUSH_SECONDS  # between two pushes of metrics
     endpoint: str | None = None  # of the flag, for the processes that this one starts
     attributes: Mapping[str, str] = field(default_factory=dict)  # of its Resource
+    slow_request_seconds: float = SLOW_REQUEST_SECONDS  # 0: none is logged
 
     def resource(self) -> Resource:
         """Imports the SDK. OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES take precedence."""
@@ -63,8 +66,9 @@ def settings_of(
     ratio: str | None,
     attributes: Mapping[str, str],
     environment: Mapping[str, str],
+    slow_seconds: str | None = None,
 ) -> TelemetrySettings:
-    """From the two flags and the environment. Raises ValueError, which names what to change."""
+    """From the flags and the environment. Raises ValueError, which names what to change."""
     if endpoint is not None:
         _check_url("--otlp-endpoint", endpoint)
     metrics, traces = (_collector(each, endpoint, environment) for each in ("METRICS", "TRACES"))
@@ -75,6 +79,7 @@ def settings_of(
         _push_seconds(environment if metrics else {}),
         endpoint,
         attributes,
+        _slow_seconds(slow_seconds, environment),
     )
 
 
@@ -118,6 +123,16 @@ def _ratio(flag: str | None, environment: Mapping[str, str]) -> float:
     if not 0 <= (ratio := _number(text)) <= 1:
         raise ValueError(f"{name} is a number from 0 to 1, not {text}")
     return ratio
+
+
+def _slow_seconds(flag: str | None, environment: Mapping[str, str]) -> float:
+    name, text = "--slow-request-seconds", flag
+    if text is None:
+        name = SLOW_REQUEST_VARIABLE
+        text = environment.get(name) or str(SLOW_REQUEST_SECONDS)
+    if not 0 <= (seconds := _number(text)) <= 3_600:
+        raise ValueError(f"{name} is a number of seconds from 0 (off) to 3600, not {text}")
+    return seconds
 
 
 def _push_seconds(environment: Mapping[str, str]) -> float:

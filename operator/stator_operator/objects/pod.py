@@ -172,6 +172,8 @@ def _variables(pool: Pool) -> list[Object]:
         *_telemetry_variables(pool),
         *({"name": name, "value": value} for name, value in trust.items()),
     ]
+    if pool.slow_request_seconds is not None:  # An older image would refuse the flag.
+        own.append({"name": "STATOR_SLOW_REQUEST_SECONDS", "value": str(pool.slow_request_seconds)})
     given = {each["name"] for each in pool.variables}
     return [*(each for each in own if each["name"] not in given), *map(dict, pool.variables)]
 

@@ -185,6 +185,7 @@ class Pool:
     encryption: Encryption | None = None
     region: Region | None = None
     telemetry: Telemetry | None = None
+    slow_request_seconds: float | None = None
     audit: Audit | None = None
     functions: tuple[Function, ...] = ()
     kinesis: Kinesis | None = None
@@ -272,6 +273,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         archive=spec.get("archive"),
         encryption=spec.get("encryption"),
         telemetry=spec.get("telemetry"),
+        slow_request_seconds=spec.get("slowRequestSeconds"),
         audit=spec.get("audit"),
         region=spec.get("region"),
         functions=tuple(spec.get("functions", ())),

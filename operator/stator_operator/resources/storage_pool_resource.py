@@ -492,6 +492,9 @@ SPEC = Structure(
         "encryption": ENCRYPTION,
         "region": REGION,
         "telemetry": TELEMETRY,
+        "slowRequestSeconds": Number(
+            "Pods log each request that takes this long; 0 logs none. Without it, 0.5.", 0, 3_600
+        ),
         "audit": AUDIT,
         "functions": FUNCTIONS,
         "allowedTargets": ALLOWED_TARGETS,

@@ -68,7 +68,9 @@ def test_a_bad_variable_is_named(name, text):
         settings_of(None, None, {}, BASE | {name: text})
 
 
-@pytest.mark.parametrize("flag", ["--otlp-endpoint=ftp://c", "--trace-sample-ratio=1.5"])
+@pytest.mark.parametrize(
+    "flag", ["--otlp-endpoint=ftp://c", "--trace-sample-ratio=1.5", "--slow-request-seconds=nan"]
+)
 def test_a_bad_flag_ends_in_the_usage(flag, capsys):
     with pytest.raises(SystemExit, match="2"):
         parse(["local", flag])

@@ -305,6 +305,14 @@ def test_deduplicating_retries_is_one_argument_of_the_gateways_and_nothing_else(
     assert switched_on == made() == made(deduplicateRetries=False)
 
 
+@pytest.mark.parametrize("seconds", [0, 0.1])
+def test_every_pod_gets_the_threshold_of_slow_requests(seconds) -> None:
+    for workload in workloads(a_pool(slowRequestSeconds=seconds)):
+        (container,) = workload["spec"]["template"]["spec"]["containers"]
+        variables = {each["name"]: each.get("value") for each in container["env"]}
+        assert settings_of(None, None, {}, variables).slow_request_seconds == seconds
+
+
 @pytest.mark.parametrize("given, ratio", [({}, 0.001), ({"traceSampleRatio": 0}, 0)])
 def test_telemetry_is_the_environment_of_every_pod_and_nothing_else(given, ratio) -> None:
     pushing = workloads(a_pool(telemetry={"otlpEndpoint": "http://otel:4318", **given}))

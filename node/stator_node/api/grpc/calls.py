@@ -13,6 +13,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import os
+import sys
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any, NoReturn, Protocol
@@ -43,13 +45,24 @@ from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.api.grpc.values import TooManyValues
 from stator_node.api.invocations import INVOCATION_ID, with_invocation
 from stator_node.api.origins import USER_AGENT, grpc_origin
+from stator_node.api.request_ids import RequestIds
 from stator_node.api.trace_context import TRACEPARENT, Sample, with_trace
 from stator_node.api.unauthenticated_limit import NOBODY
-from stator_node.interfaces import Caller, Clock, Executor, Origin, RefusalCallback, ignore_refusal
+from stator_node.interfaces import (
+    Caller,
+    Clock,
+    Executor,
+    Origin,
+    Receipt,
+    RefusalCallback,
+    ignore_refusal,
+)
 from stator_node.pending import Pending, wait, wait_until_set
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 ANONYMOUS = "anonymous"  # the access key of unsigned calls, where any key is accepted
 AUTHORIZATION = "authorization"
+REQUEST_ID = "x-amzn-requestid"  # trailing metadata of a call that is logged or audited
 ROLE = "x-stator-role"  # that a bearer token is to be a session of
 
 TOO_MANY_VALUES = "The request holds too many attribute values."
@@ -122,6 +135,7 @@ class GrpcCalls:
         self._sample = sample
         self._bearers = bearers
         self._turned_away = turned_away
+        self._request_id = RequestIds(os.urandom).next
         self._reload_at = 0.0  # monotonic seconds
         self.is_stopping = False
         self._idle = asyncio.Event()
@@ -158,22 +172,25 @@ class GrpcCalls:
     async def _serve(
         self, operation: Operation, request: bytes, context: grpc.aio.ServicerContext
     ) -> bytes:
-        metadata = dict(context.invocation_metadata())
+        metadata, receipt = dict(context.invocation_metadata()), Receipt()
         self.requests_under_way += 1
         self._idle.clear()
         try:
-            seconds = context.time_remaining()
-            return await self.answer(operation, request, metadata, seconds, context.peer())
+            seconds, peer = context.time_remaining(), context.peer()
+            answer = await self.answer(operation, request, metadata, seconds, peer, receipt)
+            if receipt.request_id:
+                context.set_trailing_metadata(_id_metadata(receipt))
+            return answer
         except DeadlinePassed as passed:
             await context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, str(passed))
             raise AssertionError("abort raises") from passed
         except DynamoDBError as error:
-            await _refuse(context, operation, metadata, error)
+            await _refuse(context, operation, metadata, error, receipt)
         except Exception:
             # The client learns nothing of our insides; the log learns all.
             log.exception("%s failed", operation.name)
             failed = InternalServerError("Internal server error")
-            await _refuse(context, operation, metadata, failed)
+            await _refuse(context, operation, metadata, failed, receipt)
         finally:
             self.requests_under_way -= 1
             if self.requests_under_way == 0:
@@ -186,6 +203,7 @@ class GrpcCalls:
         metadata: Metadata,
         remaining_seconds: float | None,
         peer: str = "",
+        receipt: Receipt | None = None,
     ) -> bytes:
         """Authenticate, execute, and give the serialized answer.
 
@@ -197,26 +215,37 @@ class GrpcCalls:
             raise DeadlinePassed("The deadline had passed before the request was begun")
         if self.is_stopping:
             raise ServiceUnavailable("This server is stopping; nothing was done")
+        began = SLOW_REQUESTS.begin()
         try:
-            body, caller = self._read(operation, request, metadata, peer)
+            body, caller = self._read(operation, request, metadata, peer, receipt)
         except DynamoDBError as error:
             self._turned_away(operation.name, {}, error)
             raise
-        result = self._executor.execute(operation.name, body, caller)
-        if isinstance(result, Pending):
-            result = await _wait_until(result, self._wait_seconds(remaining_seconds))
-        response = operation.response()
-        JSON.into_message(response, orjson.loads(result) if result else {})
-        serialized: bytes = response.SerializeToString()
+        waiting_since = None
+        try:
+            result = self._executor.execute(operation.name, body, caller)
+            if isinstance(result, Pending):
+                waiting_since = SLOW_REQUESTS.now()
+                result = await _wait_until(result, self._wait_seconds(remaining_seconds))
+            response = operation.response()
+            JSON.into_message(response, orjson.loads(result) if result else {})
+            serialized: bytes = response.SerializeToString()
+        finally:  # A call that its client has cancelled is logged too.
+            begun = operation.name, body, 0.0, began, waiting_since
+            SLOW_REQUESTS.end("grpc", begun, sys.exception(), receipt, self._request_id)
         return serialized
 
     def _read(
-        self, operation: Operation, request: bytes, metadata: Metadata, peer: str
+        self,
+        operation: Operation,
+        request: bytes,
+        metadata: Metadata,
+        peer: str,
+        receipt: Receipt | None,
     ) -> tuple[dict[str, Any], Caller]:
         origin = grpc_origin(peer, self._is_tls, metadata.get(USER_AGENT, ""))
-        caller = self._bearer(metadata, origin)
-        if caller is None:
-            caller = replace(self._authenticate(operation, request, metadata), origin=origin)
+        signer = self._bearer(metadata, origin) or self._authenticate(operation, request, metadata)
+        caller = replace(signer, origin=origin, receipt=receipt)
         if self._deduplicate_retries:
             caller = with_invocation(caller, metadata.get(INVOCATION_ID, ""))
         if self._sample is not None:
@@ -283,12 +312,17 @@ async def _refuse(
     operation: Operation,
     metadata: Metadata,
     error: DynamoDBError,
+    receipt: Receipt,
 ) -> NoReturn:
     bytes_max = _detail_bytes_max(metadata)
     code, text, details = grpc_errors.pack(error, operation.name, bytes_max)
-    trailing = ((grpc_errors.STATUS_DETAILS, details),)
+    trailing = ((grpc_errors.STATUS_DETAILS, details), *_id_metadata(receipt))
     await context.abort(code, text, trailing)
     raise AssertionError("abort raises")
+
+
+def _id_metadata(receipt: Receipt) -> tuple[tuple[str, str], ...]:
+    return ((REQUEST_ID, receipt.request_id.decode()),) if receipt.request_id else ()
 
 
 def _detail_bytes_max(metadata: Metadata) -> int:

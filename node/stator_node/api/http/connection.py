@@ -50,10 +50,12 @@ from stator_node.api.origins import Peer
 from stator_node.api.sigv4_claim import Body, Headers
 from stator_node.interfaces import CachePort, Executor, RefusalCallback
 from stator_node.pending import Pending
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS, Begun
 
 TOO_SLOW = Answer(408, content_type=b"")
 NO_ROOM = Answer(503, error_body(ServiceUnavailable()))
 SKIMMED_HEADERS: Headers = {b"content-type": JSON_TYPE}
+NO_REQUEST: Begun = ("", {}, 0.0, 0.0, None)
 
 log = logging.getLogger(__name__)
 
@@ -93,13 +95,13 @@ class HttpConnection(asyncio.Protocol):
         "_continue_due",
         "_drained_bytes",
         "_headers",
-        "_operation",
         "_parser",
         "_paused",
         "_peer",
         "_queue",
         "_queued_bytes",
         "_refusal",
+        "_request",
         "_server",
         "_since",
         "_transport",
@@ -119,7 +121,7 @@ class HttpConnection(asyncio.Protocol):
         self._queued_bytes = 0
         self._busy = False  # a request waits for admission, or is with the executor
         self._headers: Headers = {}  # of the request that is being answered
-        self._operation = ""  # the same
+        self._request = NO_REQUEST  # while the executor has it
         self._continue_due = False
         self._unparsed = b""  # what came while the queue was full, or waits for its `ReadBatch`
         self.held_bytes = 0  # as counted in the server's sum
@@ -308,7 +310,7 @@ class HttpConnection(asyncio.Protocol):
             self._begin(method, url, body, set())
         else:
             self._busy = True
-            begin = partial(self._admitted, method, url, body)
+            begin = partial(self._admitted, method, url, body, SLOW_REQUESTS.now())
             server.admission.enqueue(operation, body, begin, self._not_admitted)
 
     def _not_admitted(self) -> None:
@@ -320,27 +322,29 @@ class HttpConnection(asyncio.Protocol):
             self._transport.write(self._server.answers.overloaded(asked_in))
         self._work_soon()
 
-    def _admitted(self, method: bytes, url: bytes, body: Body, under_way: UnderWay) -> None:
+    def _admitted(self, method: bytes, url: bytes, body: Body, at: float, into: UnderWay) -> None:
         self._busy = False
         if self._transport is not None:
-            self._begin(method, url, body, under_way)
+            self._begin(method, url, body, into, SLOW_REQUESTS.now() - at)
             if not self._busy:
                 self._work_soon()
 
-    def _begin(self, method: bytes, url: bytes, body: Body, under_way: UnderWay) -> None:
-        server, headers = self._server, self._headers
-        operation = ""
+    def _begin(
+        self, method: bytes, url: bytes, body: Body, under_way: UnderWay, queued: float = 0.0
+    ) -> None:
+        server, headers, slow = self._server, self._headers, SLOW_REQUESTS
+        operation, began = "", slow.begin()
         try:
             operation, document, caller = server.reader.read(method, url, headers, body, self._peer)
             result = server.executor.execute(operation, document, caller)
             if not isinstance(result, Pending):
+                if slow.now() - began + queued >= slow.seconds:
+                    self._log_slow((operation, document, queued, began, None), None)
                 self._succeed(result)
                 server.batch.open()
-            elif result.done:
-                self._succeed(result.result())
             else:
                 self._busy = True
-                self._operation = operation
+                self._request = operation, document, queued, began, slow.now()
                 self._under_way = under_way
                 under_way.add(result)
                 result.listen(self._settle)
@@ -352,19 +356,29 @@ class HttpConnection(asyncio.Protocol):
         except Exception as error:  # noqa: BLE001  # _fail logs it
             if not operation:
                 server.turned_away(server.reader.operation_in(headers), {}, error)
+            elif slow.now() - began + queued >= slow.seconds:
+                self._log_slow((operation, document, queued, began, None), error)
             self._fail(error, operation)
 
     def _settle(self, pending: Pending[bytes]) -> None:
         """The executor has finished the request that it was given."""
         self._busy = False
         self._under_way.discard(pending)
+        request, self._request = self._request, NO_REQUEST
+        operation, _, queued, began, _ = request
+        if SLOW_REQUESTS.now() - began + queued >= SLOW_REQUESTS.seconds:
+            self._log_slow(request, pending.error)
         if self._transport is None:
             return
         try:
             self._succeed(pending.result())
         except Exception as error:  # noqa: BLE001  # _fail logs it
-            self._fail(error, self._operation)
+            self._fail(error, operation)
         self._work_soon()
+
+    def _log_slow(self, request: Begun, error: BaseException | None) -> None:
+        new_id = self._server.answers.new_request_id
+        SLOW_REQUESTS.end("http", request, error, self._peer.receipt, new_id)
 
     def _settle_other(self, pending: Pending[Answer]) -> None:
         self._busy = False

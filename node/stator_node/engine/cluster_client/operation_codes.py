@@ -116,3 +116,12 @@ NAMES: dict[int, str] = {
     OperationCode.BATCH_GET_ITEM: "BatchGetItem",
     OperationCode.BATCH_WRITE_ITEM: "BatchWriteItem",
 }
+_NAMES: dict[int, str] = {
+    **{code: code.name.title().replace("_", "") for code in OperationCode},
+    OperationCode.PLAIN_PUT: NAMES[OperationCode.PUT_ITEM],
+    OperationCode.PLAIN_GET: NAMES[OperationCode.GET_ITEM],
+}
+
+
+def name_of(operation: int) -> str:
+    return _NAMES.get(operation, str(operation))

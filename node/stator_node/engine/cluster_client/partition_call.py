@@ -39,6 +39,7 @@ from stator_node.engine.transport.frame_format import CAUGHT_UP, CURRENT, EVENTU
 from stator_node.engine.transport.links import Answered
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 if TYPE_CHECKING:
     from stator_node.engine.cluster_client.view import ClusterView
@@ -78,10 +79,12 @@ class PartitionCall(Pending[bytes]):
 
     __slots__ = (
         "_ages",
+        "_began",
         "_body",
         "_calls",
         "_deadline",
         "_eventual",
+        "_first_node_id",
         "_flags",
         "_hedged",
         "_hedges",
@@ -95,6 +98,7 @@ class PartitionCall(Pending[bytes]):
         "_refusers",
         "_route",
         "_routed_at",
+        "_tried_at",
         "_tries",
     )  # fmt: skip
 
@@ -133,11 +137,14 @@ class PartitionCall(Pending[bytes]):
         self._is_write = is_write
         self._deadline = deadline
         self._tries = 0
+        self._began: float | None = None
         self._hedged = False  # two replicas have been asked, and neither has answered yet
 
     def attempt(self, now: float) -> None:
         """Send the next try to the node that the view suggests."""
         view, places = self._calls.view, self._places
+        if self._began is None:
+            self._began = now
         partition = view.partition_of(self._identifier, places[0])
         if partition is None:
             self._again()
@@ -159,7 +166,10 @@ class PartitionCall(Pending[bytes]):
             nodes = view.nearest_first(partition)
             nodes = [each for each in nodes if view.links.is_up(each)] or nodes
             node_id = nodes[self._tries % len(nodes)]
+        if not self._tries:
+            self._first_node_id = node_id
         self._tries += 1
+        self._tried_at = now
         self._partition = partition
         self._node_id = node_id
         self._ask(node_id, now, self._answered)
@@ -249,6 +259,7 @@ class PartitionCall(Pending[bytes]):
         if recent is not None and (not self._eventual or self._route or second or self._tries > 1):
             self._remember(recent, status, is_hedge=second is not None)
         if status is RESULT:
+            self._note_if_long(second)
             self.resolve(body)
         elif self._hedged:
             self._hedged = False  # The other replica has yet to answer, and its answer decides.
@@ -256,6 +267,25 @@ class PartitionCall(Pending[bytes]):
             self.fail(refused_error(body))
         else:
             self._missed(second or self._node_id, status, body)
+
+    def fail(self, error: BaseException) -> None:
+        self._note_if_long(None)
+        super().fail(error)
+
+    def _note_if_long(self, second: str | None) -> None:
+        """Keep what the log of slow requests says about this call, which ends now."""
+        assert self._began is not None
+        seconds = self._calls.clock.monotonic() - self._began
+        if seconds < SLOW_REQUESTS.noted_seconds:
+            return
+        fields: dict[str, object] = {"storage": seconds, "tries": self._tries + bool(second)}
+        if self._tries:
+            node_id = second or self._node_id
+            fields["retries"] = self._tried_at - self._began
+            fields |= {"partition": self._partition.partition_id, "node": node_id}
+            if self._first_node_id != node_id:
+                fields["first_node"] = self._first_node_id
+        SLOW_REQUESTS.note_call(self._identifier, fields)
 
     def _remember(self, recent: RecentKeys, status: Status, *, is_hedge: bool) -> None:
         """Note what a client learns from this answer, and reroute a read that was not served."""

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from opentelemetry.trace import SpanKind
 
-from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode, name_of
 from stator_node.engine.cluster_client.partition_call import PartitionCall, refused_error
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answered
@@ -22,11 +22,6 @@ from stator_node.telemetry.spans import Step
 # The body of TRACE: trace id, span id, and the partition and operation of the request to come.
 # A later release may append to it.
 ANNOUNCEMENT: Final = Struct(">16sQQB")
-_NAMES: Final[dict[int, str]] = {
-    **{code: code.name.title().replace("_", "") for code in OperationCode},
-    OperationCode.PLAIN_PUT: NAMES[OperationCode.PUT_ITEM],
-    OperationCode.PLAIN_GET: NAMES[OperationCode.GET_ITEM],
-}
 
 
 def call_of(*arguments: Any) -> PartitionCall:
@@ -69,10 +64,6 @@ class TracedCall(PartitionCall):
         body = ANNOUNCEMENT.pack(trace_id.to_bytes(16), span_id, partition_id, self._operation)
         view.links.ask(node_id, 0, OperationCode.TRACE, 0, body, 0.0, lambda _status, _body: None)
         return attempt
-
-
-def name_of(operation: int) -> str:
-    return _NAMES.get(operation, str(operation))
 
 
 def end_by(step: Step, status: Status, body: bytes) -> None:

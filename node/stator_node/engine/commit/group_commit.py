@@ -27,6 +27,7 @@ from stator_node.engine.commit.sync_thread import SyncThread
 from stator_node.engine.commit.sync_times import SyncTimes
 from stator_node.interfaces import Clock, Family, ItemStore, Operation, StorageFailed, StorageLocked
 from stator_node.pending import Pending, wait
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 logger = logging.getLogger(__name__)
 
@@ -41,7 +42,16 @@ STORAGE_FAILED = "The request processing has failed because the storage refuses 
 class Group:
     """Writes that become durable together."""
 
-    __slots__ = ("after", "index_values", "operations", "prefixes", "records", "values", "waiters")
+    __slots__ = (
+        "after",
+        "index_values",
+        "operations",
+        "prefixes",
+        "records",
+        "values",
+        "waiters",
+        "waits_since",
+    )
 
     def __init__(self) -> None:
         self.operations: list[Operation] = []
@@ -52,6 +62,7 @@ class Group:
         self.prefixes: set[bytes] = set()  # table and hash of every key written
         self.waiters: list[tuple[Pending[bytes], bytes | DynamoDBError]] = []
         self.after: list[Callable[[], None]] = []  # reads that wait for this group
+        self.waits_since = 0.0  # when it was proposed, or in one process first met a write stall
 
     def writes(self, family: Family, key: bytes) -> bool:
         """Return whether the group writes this item, index entry or transaction record."""
@@ -306,6 +317,8 @@ class GroupCommit:
             group.operations.append(mark)
         is_lone = len(group.waiters) <= INLINE_WRITES_MAX and self._pace.is_quick
         inline = not self._sync or (is_lone and not self.is_shared())
+        if pauses is not None:
+            SLOW_REQUESTS.note_wait("write_stall", SLOW_REQUESTS.now() - group.waits_since)
         self._pace.begin()
         try:
             taken = self.store.offer(group.operations, sync=inline and self._sync)
@@ -318,7 +331,8 @@ class GroupCommit:
             if mark is not None:  # It may be too low by the time the store takes the group.
                 group.operations.pop()
                 self._mark.doubt()
-            pauses = pauses or stall_pauses()
+            if pauses is None:
+                group.waits_since, pauses = SLOW_REQUESTS.now(), stall_pauses()
             self._loop.call_later(next(pauses), self._commit, pauses)
             return
         for tell in self.on_written:

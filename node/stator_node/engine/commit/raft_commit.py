@@ -31,6 +31,7 @@ from stator_node.engine.commit.group_commit import Group, WaitObserver
 from stator_node.engine.commit.open_records import OpenRecords
 from stator_node.interfaces import Family, ItemStore, Operation
 from stator_node.pending import Pending
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 # A group beyond this many bytes is closed: followers should not wait for one huge entry.
 GROUP_BYTES_MAX = BATCH_FILL_BYTES_MAX // 4
@@ -281,6 +282,7 @@ class RaftCommit:
         """Record the group's place in the log."""
         assert not self._proposed or self._proposed[-1][0] < index
         self._proposed.append((index, term, group))
+        group.waits_since = SLOW_REQUESTS.now()
         if self.watch is not None:
             self.watch.proposed(group)
 
@@ -320,6 +322,7 @@ class RaftCommit:
         if self._lacks_room:
             self._lacks_room = False
             self._propose_soon()
+        _note_replication(group)
         group.answer()
 
     def refuse(self, group: Group, error: DynamoDBError | None = None) -> None:
@@ -347,6 +350,7 @@ class RaftCommit:
         proposed, self._proposed = self._proposed, deque()
         not_begun = self._not_proposed()
         for index, own_term, group in proposed:
+            _note_replication(group)
             if own_term < term:
                 self._uncertain[index, own_term] = group
             else:
@@ -398,6 +402,10 @@ class RaftCommit:
         groups.append(self.collecting)
         groups.reverse()
         return groups
+
+
+def _note_replication(group: Group) -> None:
+    SLOW_REQUESTS.note_wait("replication", SLOW_REQUESTS.now() - group.waits_since)
 
 
 def size_of(operations: Sequence[Operation]) -> int:

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 
 from stator_node.interfaces import Clock
 from stator_node.pending import doubling_pauses
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 QUICK_SECONDS = 0.002  # on average. Above it, waking the thread (0.1 ms) hardly counts.
 WEIGHT = 0.1  # of the newest sync in the average: forty quick ones offset a second
@@ -43,4 +44,5 @@ class SyncPace:
 
     def end(self) -> None:
         took = self._clock.monotonic() - self._began
+        SLOW_REQUESTS.note_wait("sync", took)
         self._average += (took - self._average) * WEIGHT

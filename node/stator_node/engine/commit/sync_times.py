@@ -11,6 +11,7 @@ from collections import deque
 from collections.abc import Callable
 
 from stator_core.engine.hanging_disk import OVERDUE_SECONDS
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 LOOK_SECONDS = 0.25
 REMEMBERED_LOOKS = 20  # five seconds
@@ -51,7 +52,9 @@ class SyncTimes:
     def end(self) -> None:
         self.is_syncing = False
         self._ended += 1
-        self._sum_seconds += self._now() - self._began_at
+        seconds = self._now() - self._began_at
+        self._sum_seconds += seconds
+        SLOW_REQUESTS.note_wait("sync", seconds)
 
     def take_mean_seconds(self) -> float | None:
         """Return the mean time, by the clock, of the syncs that have ended since the last call.

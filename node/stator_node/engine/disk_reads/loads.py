@@ -18,6 +18,7 @@ from stator_node import periodic
 from stator_node.engine.disk_reads.misses import Miss
 from stator_node.engine.disk_reads.reader_threads import ReaderThreads
 from stator_node.pending import Pending, failed
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 logger = logging.getLogger(__name__)
 
@@ -143,6 +144,7 @@ class Loads:
         if waiter.size is not None:
             self.count -= 1
             self._bytes -= waiter.size
+            SLOW_REQUESTS.note_wait("disk_read", self._loop.time() - waiter.since)
         try:
             waiter.loaded.fail(error) if error else waiter.loaded.resolve(None)
         except Exception:

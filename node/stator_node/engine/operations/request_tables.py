@@ -1,9 +1,9 @@
-"""Finds the tables that a request names, for metrics. The body may be invalid."""
+"""Finds the tables that a request names, for metrics and logs. The body may be invalid."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import lru_cache
 from itertools import islice
 from typing import Any, Final
@@ -15,7 +15,9 @@ from stator_core.limits import (
     TRANSACTION_ACTIONS_MAX,
 )
 from stator_core.model.feeds.stream import read_iterator
+from stator_core.model.tables.table import Table
 from stator_core.requests.references.members import OF_ONE_TABLE
+from stator_node.telemetry.slow_requests import Named
 
 Body = dict[str, Any]
 
@@ -30,6 +32,7 @@ _TABLE_OF_STATEMENT = re.compile(
     \w++(?>(?:[\s(]++|{_COMMENT})*)(?:"([^"]*+)"|([\w$]++))""",
     re.VERBOSE | re.DOTALL | re.ASCII | re.IGNORECASE,
 )
+_INDEX_OF_STATEMENT = re.compile(r'\s*\.\s*"?([\w.-]+)')
 
 
 def tables_of(operation: str, body: Body) -> list[str]:
@@ -39,6 +42,28 @@ def tables_of(operation: str, body: Body) -> list[str]:
     """
     find = _FINDERS.get(operation)
     return [each if isinstance(each, str) else "" for each in find(body)] if find else []
+
+
+def named_by(operation: str, body: Body, known: Mapping[str, Table]) -> Named:
+    """Return only the tables and the index that exist, because any other name could be a value."""
+    sent = [*tables_of(operation, body), body.get("TableName")]
+    names = {each.rpartition("/")[2] for each in sent if isinstance(each, str)}
+    tables = [known[name] for name in names if name in known]
+    indexes = [index for table in tables for index in table.indexes]
+    wanted = body.get("IndexName") or _index_of_statement(body.get("Statement"))
+    return Named(
+        [table.name for table in tables],
+        next((index.name for index in indexes if index.name == wanted), ""),
+        {table.identifier for table in tables} | {index.identifier for index in indexes},
+    )
+
+
+def _index_of_statement(text: object) -> str:
+    if not isinstance(text, str):
+        return ""
+    table = _TABLE_OF_STATEMENT.match(text, 0, STATEMENT_CHARACTERS_MAX)
+    index = table and _INDEX_OF_STATEMENT.match(text, table.end(), STATEMENT_CHARACTERS_MAX)
+    return index[1] if index else ""
 
 
 def stream_of(body: Body) -> tuple[str, str]:

@@ -50,6 +50,7 @@ from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
 from stator_node.engine.transport.relay import Relay
 from stator_node.listening import Listener, Serve
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 logger = logging.getLogger(__name__)
 
@@ -58,13 +59,25 @@ SWEEP_SECONDS = 0.5
 SILENT_SWEEPS_MAX = 20  # peers send a PING at least every second; then a connection is dropped
 SILENT_SWEEPS_ALIVE = 2  # after a longer silence, another process may take over the node id
 
+OnSlow = Callable[["Request", Status, float], None]  # with the moment at which it was received
+
 
 class Request:
     """One request that a peer or a gateway sent. Answer it once, now or later."""
 
-    __slots__ = ("_connection", "_number", "body", "flags", "operation", "partition_id")
+    __slots__ = (
+        "_began",
+        "_connection",
+        "_number",
+        "_on_slow",
+        "body",
+        "flags",
+        "operation",
+        "partition_id",
+    )
 
-    def __init__(self, connection: FrameConnection, payload: bytes) -> None:
+    def __init__(self, connection: FrameConnection, payload: bytes, on_slow: OnSlow) -> None:
+        self._began, self._on_slow = SLOW_REQUESTS.begin(), on_slow
         number, partition_id, flags, operation = read_request_header(payload)
         self._connection = connection
         self._number = number
@@ -80,6 +93,8 @@ class Request:
 
     def answer(self, status: Status, body: bytes) -> None:
         """Send the answer; nothing happens if the asker has gone."""
+        if SLOW_REQUESTS.now() - self._began >= SLOW_REQUESTS.seconds:
+            self._on_slow(self, status, self._began)
         header = answer_header(self._number, status)
         try:
             is_sent = self._connection.send(ANSWER, header, body)
@@ -153,6 +168,7 @@ class FrameServer:
         # Called with a sender's HELLO when its connection is accepted, and when it ends.
         self.on_greeted: Callable[[Hello], None] = lambda _: None
         self.on_left: Callable[[Hello], None] = lambda _: None
+        self.on_slow: OnSlow = lambda *_: None
         self.tell_time: Callable[[], bytes] = bytes
         if tls is not None:
             log_failed_handshakes(tls, self.complaints)
@@ -356,7 +372,7 @@ class _InboundOwner:
                     "a Raft message for partition %d could not be handled", partition_id
                 )
         elif sender is not None and kind == REQUEST:
-            request = Request(connection, payload)
+            request = Request(connection, payload, self._server.on_slow)
             try:
                 self._server.inbound.request_received(sender, request)
             except Exception:

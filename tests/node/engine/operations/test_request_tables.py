@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from stator_core.requests.partiql.statement import read_statement
-from stator_node.engine.operations.request_tables import tables_of
+from stator_node.engine.operations.request_tables import named_by, tables_of
+from stator_node.telemetry.slow_requests import Named
 
 MEMBERS = ("TableName", "RequestItems", "TransactItems", "Put", "Statements", "Statement")
 BODIES = st.recursive(
@@ -53,3 +56,19 @@ def test_any_body_gives_names(body):
         *("ExecuteStatement", "BatchExecuteStatement", "GetRecords"),
     ):
         assert all(isinstance(each, str) for each in tables_of(operation, body))
+
+
+@pytest.mark.parametrize(
+    "operation, body, index",
+    [
+        ("Query", {"TableName": "arn:aws:dynamodb:r:1:table/Music", "IndexName": "By.a"}, "By.a"),
+        ("Query", {"TableName": "Music", "IndexName": ["made up"]}, ""),
+        ("ExecuteStatement", {"Statement": 'SELECT * FROM "Music"."By.a" WHERE a = 1'}, "By.a"),
+        ("BatchGetItem", {"RequestItems": {"Music": {}, "made up": {}}, "TableName": 5}, ""),
+    ],
+)
+def test_a_log_gets_only_the_names_that_exist(operation, body, index):
+    indexes = [SimpleNamespace(name="By.a", identifier=2)]
+    known = {"Music": SimpleNamespace(name="Music", identifier=1, indexes=indexes)}
+
+    assert named_by(operation, body, known) == Named(["Music"], index, {1, 2})

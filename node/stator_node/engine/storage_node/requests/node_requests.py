@@ -20,7 +20,7 @@ import orjson
 from stator_core import problems
 from stator_core.raft.refusals import NotLeader, Refusal
 from stator_node.engine.cluster_client.members import ClusterMembers
-from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode, name_of
 from stator_node.engine.cluster_client.problem_notes import NOTE, NOTES, ProblemNotes
 from stator_node.engine.cluster_client.view import SUPERVISORS
 from stator_node.engine.replicas.replica_host import ReplicaHost
@@ -30,13 +30,19 @@ from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.storage_node.replica_reports import ReplicaReports, known_version
 from stator_node.engine.storage_node.requests.control_requests import OK, Handler
 from stator_node.engine.storage_node.requests.epoch_requests import EpochRequests
-from stator_node.engine.storage_node.requests.partition_requests import PartitionRequests, redirect
+from stator_node.engine.storage_node.requests.partition_requests import (
+    OF_BACKGROUND,
+    OF_CLIENTS,
+    PartitionRequests,
+    redirect,
+)
 from stator_node.engine.system_partition.epochs import COMMANDS
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Answer
 from stator_node.engine.transport.server import OwnRequest, Request
 from stator_node.movable_clock import MovableClock
 from stator_node.pending import Pending
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 logger = logging.getLogger(__name__)
 
@@ -94,6 +100,25 @@ class NodeRequests:
             self._handle(request)
         else:
             self._items.handle(request)
+
+    def log_slow(self, request: Request, status: Status, began: float) -> None:
+        """Log a slow request on behalf of a client. Many others are meant to take long."""
+        if request.operation not in OF_CLIENTS - OF_BACKGROUND:
+            return
+        hosted = self._host.partitions.get(request.partition_id)
+        if hosted is None or hosted.state is None or not SLOW_REQUESTS.admits_line():
+            return
+        fields = {
+            "operation": name_of(request.operation),
+            "table": hosted.state.table.name,
+            "index": hosted.state.index.name if hosted.state.index else "",
+            "partition": request.partition_id,
+            "node": self._host.links.hello.sender_id,
+            "role": "leader" if hosted.raft.leads else "follower",
+            "outcome": status.name.lower(),
+            "total": SLOW_REQUESTS.now() - began,
+        }
+        SLOW_REQUESTS.write("slow storage request", fields, began)
 
     def _with_epoch(self, request: Request) -> None:
         if (command := self._epochs.unwrapped(request)) is not None:

@@ -10,8 +10,8 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.traced_call import ANNOUNCEMENT, call_of, end_by, name_of
+from stator_node.engine.cluster_client.operation_codes import OperationCode, name_of
+from stator_node.engine.cluster_client.traced_call import ANNOUNCEMENT, call_of, end_by
 from stator_node.engine.commit.traced_waits import TracedWaits
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.node import Node

@@ -35,8 +35,9 @@ from stator_node.features.cache.dax.addresses import Addresses
 from stator_node.features.cache.dax.limits import DaxLimits
 from stator_node.features.cache.dax.schemas import Schemas
 from stator_node.interfaces import Caller
-from stator_node.pending import Pending, Tasks, answer_to, begun, pass_on
+from stator_node.pending import Pending, Tasks, answer_to, as_pending, begun, failed, pass_on
 from stator_node.roles.gateway import GatewayRole
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS, Begun
 
 logger = logging.getLogger(__name__)
 
@@ -127,7 +128,7 @@ class Methods:
                 return None
         except DynamoDBError:
             return None  # `answer` meets it too, and reports it.
-        answer = self._role.front.execute(operation, body, client.caller)
+        answer = self._timed(operation, body, client.caller)
         keeps = memo is None or memo.keeps
         if type(answer) is Entry and keeps and answer.encoded is not None:
             return answer.encoded
@@ -185,10 +186,28 @@ class Methods:
 
     def _execute(self, call: Call, client: Client, keeps: bool) -> Answer:
         try:
-            answer = self._role.front.execute(call.operation, call.body, client.caller)
+            answer = self._timed(call.operation, call.body, client.caller)
         except Exception as error:  # noqa: BLE001  # `_for_clients` logs it.
             return self._failed(call, client, error)
         return self._answered(call, client, answer, keeps)
+
+    def _timed(self, operation: str, body: dict[str, Any], caller: Caller) -> Answer:
+        """Execute an operation, and log it if it is slow."""
+        began = SLOW_REQUESTS.begin()
+        try:
+            answer = self._role.front.execute(operation, body, caller)
+        except Exception as error:
+            self._ended((operation, body, 0.0, began, None), caller, failed(error))
+            raise
+        if type(answer) is Entry and answer.encoded is not None:  # a cache hit
+            return answer
+        waiting_since = SLOW_REQUESTS.now() if isinstance(answer, Pending) else None
+        request = operation, body, 0.0, began, waiting_since
+        as_pending(answer).listen(partial(self._ended, request, caller))
+        return answer
+
+    def _ended(self, request: Begun, caller: Caller, done: Pending[bytes]) -> None:
+        SLOW_REQUESTS.end("dax", request, done.error, caller.receipt, self._request_id)
 
     def _answered(self, call: Call, client: Client, answer: Answer, keeps: bool) -> Answer:
         if not isinstance(answer, Pending):
@@ -221,7 +240,7 @@ class Methods:
     async def _encoded_later(
         self, call: Call, client: Client, members: Any, lookup: Lookup, entry: Entry | None
     ) -> bytes:
-        execute = partial(self._role.front.execute, call.operation, caller=client.caller)
+        execute = partial(self._timed, call.operation, caller=client.caller)
         try:
             seconds = self._limits.batch_seconds_max
             members = await batch_writes.finished(call.body, members, execute, seconds)
