@@ -32,6 +32,7 @@ SHAPES: dict[str, Callable[[Run], Iterator[Figure]]] = {
     "unchanged-indexes": indexes.unchanged_indexes,
     "local-index-scan": indexes.local_index_scan,
     "few-keys": indexes.few_keys,
+    "large-writes": large_items.large_writes,
     "many-tables": crowds.many_tables,
     "shared-item": crowds.shared_item,
     "restart": large_items.restart,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import signal
 import statistics
 import time
 import urllib.request
@@ -12,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness.calls import send
+from harness.clusters import ZONES, storage_pid
 from harness.servers import SIGNER, free_port
 from shapes.client import WAIT_SECONDS_MAX, Client, increment, item, table
 from shapes.figures import Figure
@@ -65,6 +67,21 @@ def many_tables(run: Run) -> Iterator[Figure]:
     )
     what = f"most CPU time that a GetItem waits for while {2 * burst:,} tables' metrics are scraped"
     yield Figure(what, 1000 * held, 50, "ms")
+    if run.zones > 1:
+        longest = _longest_read(subject, lambda: _freeze_in_turn(subject), time.monotonic, 0.2)
+        yield Figure(
+            "longest wait for a GetItem while each node is frozen for 4 s", longest, 15, "s"
+        )
+
+
+def _freeze_in_turn(subject: Subject) -> None:
+    for zone in range(1, ZONES + 1):
+        process = storage_pid(subject.data, f"zone-{zone}")
+        assert process in subject.processes(), f"the node of zone {zone} has ended"
+        os.kill(process, signal.SIGSTOP)
+        time.sleep(4)
+        os.kill(process, signal.SIGCONT)
+        time.sleep(4)
 
 
 def _pin_to_one_core(subject: Subject) -> None:

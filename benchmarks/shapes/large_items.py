@@ -19,6 +19,7 @@ from stator_node.engine.storage.folder import DATABASE
 from stator_node.engine.storage.rocksdb import RocksItemStore
 
 COUNTER_ITEM_BYTES = 300_000
+HOT_SECONDS = 100  # The supervisor leaves a new partition alone for a minute.
 LOADED_ITEM_BYTES = 4_000
 
 
@@ -90,6 +91,23 @@ def large_counter(run: Run) -> Iterator[Figure]:
 def _log_bytes(database: Path) -> int:
     with contextlib.closing(RocksItemStore(database, read_only=True)) as store:
         return sum(len(value) for _, value in store.cursor("log", b"", b"\xff" * 9))
+
+
+def large_writes(run: Run) -> Iterator[Figure]:
+    """The writes are a tenth of the threshold by their number, and far above it by their bytes."""
+    if run.zones == 1:
+        return
+    subject = run.start("--split-operations=60")
+    subject.client.create(table(TABLE))
+    subject.upgrade()
+    zones, partitions = Zones(subject.server), 1
+    for number in range(2 * HOT_SECONDS):
+        subject.client.call("PutItem", TableName=TABLE, Item=item(number, text=filler(300_000)))
+        time.sleep(0.5)
+        if number % 10 == 9 and (partitions := len(zones.partitions())) > 1:
+            break
+    what = "partitions of a table that is hot only by the bytes of its writes"
+    yield Figure(what, partitions, 2, is_more_better=True)
 
 
 def restart(run: Run) -> Iterator[Figure]:
