@@ -75,10 +75,11 @@ def _why_not_calm(replicas: list[tuple[Node, HostedReplica]]) -> str:
         if hosted.state is None or hosted.log.applied != leader.raft.last_index:
             applied = hosted.log.applied
             return f"{node.name} has applied {applied} of {leader.raft.last_index}"
-    return _who_is_behind(leader)
+    node = next(node for node, hosted in replicas if hosted is leader)
+    return _who_is_behind(leader, node.product.feeder)
 
 
-def _who_is_behind(leader: HostedReplica) -> str:
+def _who_is_behind(leader: HostedReplica, feeder) -> str:
     """Which consumer of the feed has not had all of it."""
     assert leader.state is not None
     bounds = change_format.feed_bounds(leader.partition_id)
@@ -86,7 +87,8 @@ def _who_is_behind(leader: HostedReplica) -> str:
     newest = change_format.stamp_of(last[0][0]) if last else 0
     for cursor in leader.state.cursors:
         reads_feed = cursor.name != EXPIRIES
-        if (reads_feed and cursor.delivered < newest) or cursor.filled is not None:
+        delivered = feeder.reached(leader.partition_id, cursor).delivered
+        if (reads_feed and delivered < newest) or cursor.filled is not None:
             return f"{cursor}, of changes up to {newest}"
     return ""
 

@@ -140,6 +140,8 @@ class TriggerRun:
             state = hosted.state
             if state is not None and hosted.raft.leads and state.table.name == TABLE.name:
                 is_filled = all(each.filled is None for each in state.cursors)
+                fed = (node.product.feeder.reached(hosted.partition_id, it) for it in state.cursors)
+                state = replace(state, cursors=tuple(fed))
                 if not (is_filled and has_delivered(node.product.host.store, state)):
                     return f"partition {hosted.partition_id} waits: {self.service.statuses}"
         return cluster_checks.why_not_calm(self.cluster)

@@ -63,6 +63,10 @@ class Position:
             return 0.0
         return max(0.0, self._save_at - now)
 
+    def save_by(self, deadline: float) -> None:
+        """Make the next save due at `deadline` at the latest."""
+        self._save_at = min(self._save_at, deadline)
+
     def begin_save(self, now: float) -> None:
         """Begin a save. If `end_save` does not follow, the retry waits and delivery goes on."""
         self._save_at, self._has_tried = now + self._save_seconds, True

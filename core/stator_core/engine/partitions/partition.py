@@ -164,7 +164,7 @@ def evaluate_write(
         at_once = [each for each in changes if not (view.feeds_indexes and each.index.is_global)]
         beside = index_writes(at_once, timestamp)
     images = before_payload, after_payload
-    is_recorded = _is_recorded(table, view, images)
+    is_recorded = _is_recorded(table, view, images, changes)
     if is_recorded or versions:
         flags = (_BY_SERVICE if by_service else 0) | (0 if is_recorded else _SILENT)
         beside.append(_change_write(table, view, key, timestamp, images, flags, versions))
@@ -215,7 +215,7 @@ def evaluate_plain_put(
         stamp, region = view.arrived or _version(table, view, replaced, timestamp, False)
         versions = (stamp, region), replaced
     images, beside = (before, payload), []
-    is_recorded = _is_recorded(table, view, images)
+    is_recorded = _is_recorded(table, view, images, ())
     if is_recorded or versions:
         flags = 0 if is_recorded else _SILENT
         beside.append(_change_write(table, view, key, timestamp, images, flags, versions))
@@ -252,13 +252,17 @@ def _version(table: Table, view: View, replaced: Version, stamp: int, by_service
     return following(replaced, view.commit_time or stamp, own, by_service=by_service)
 
 
-def _is_recorded(table: Table, view: View, images: tuple[bytes, bytes]) -> bool:
+def _is_recorded(
+    table: Table, view: View, images: tuple[bytes, bytes], changes: Sequence[IndexChange]
+) -> bool:
     """Return whether the item has changed, and a stream or another consumer needs to know."""
     old, new = images
     if old == new:
         return False
     if table.stream_view is None and not (view.feeds_indexes and table.global_indexes):
         return table.records_all
+    if table.stream_view is None and not table.records_all and table.replication is None:
+        return any(each.index.is_global for each in changes)  # Only the indexes read this feed.
     # The same attributes in another order are no change, though the archive may record them.
     # Reordering keeps the sum of the bytes, the lower half of Adler-32, so most changes need no
     # parsing.

@@ -30,7 +30,7 @@ from typing import Final, NamedTuple
 import orjson
 from xxhash import xxh3_64_digest
 
-from stator_core.model.feeds.indexes import index_change
+from stator_core.model.feeds.indexes import index_change, possibly_changed
 from stator_core.model.formats import item_format
 from stator_core.model.formats.change_format import Change
 from stator_core.model.formats.entry_format import StoredWrite
@@ -80,6 +80,13 @@ def entries_of_change(table: Table, index: Index, change: Change) -> list[IndexE
     before = orjson.loads(change.before) if change.before else None
     after = orjson.loads(change.after) if change.after else None
     return _entries(table, index, before, after, change.stamp)
+
+
+def indexes_concerned(table: Table, change: Change) -> set[int]:
+    """Return the identifiers of all global indexes for which a change may have entries."""
+    before = orjson.loads(change.before) if change.before else None
+    after = orjson.loads(change.after) if change.after else None
+    return {each.identifier for each in possibly_changed(table, before, after) if each.is_global}
 
 
 def entries_of_item(

@@ -11,7 +11,7 @@ Pure: the changes follow from the two items alone, so a replay makes the same on
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from stator_core.model.keys.keys import entry_key
@@ -51,14 +51,30 @@ def index_changes(table: Table, before: Item | None, after: Item | None) -> list
     Source: AWS: Using Global Secondary Indexes, "Data synchronization", "Sparse indexes".
     """
     changes = []
-    measure = item_size if len(table.indexes) == 1 else _measuring_once()
-    for index in table.indexes:
+    indexes = table.indexes if len(table.indexes) == 1 else possibly_changed(table, before, after)
+    measure = item_size if len(indexes) <= 1 else _measuring_once()
+    for index in indexes:
         if index.status == "DELETING":
             continue  # Its entries are being deleted; nobody reads them.
         change = index_change(table, index, before, after, measure)
         if change is not None:
             changes.append(change)
     return changes
+
+
+def possibly_changed(table: Table, before: Item | None, after: Item | None) -> Sequence[Index]:
+    """Return the indexes whose entry a write may change, without building any entry."""
+    named = zip(table.indexes, table.names_by_index, strict=True)
+    present = (after or before or {}).keys()
+    if before is None or after is None:
+        return [index for index, names in named if not present.isdisjoint(names)]
+    changed = {name for name in table.names_in_indexes if before.get(name) != after.get(name)}
+    return [
+        index
+        for index, names in named
+        if not changed.isdisjoint(names)
+        or (index.projection.type == "ALL" and not present.isdisjoint(names))
+    ]
 
 
 def _measuring_once() -> Callable[[Item], int]:

@@ -266,6 +266,9 @@ class Table:
     vector_indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
     index_key_names: tuple[str, ...] = field(init=False, compare=False, repr=False)
     indexed_names: tuple[str, ...] = field(init=False, compare=False, repr=False)  # with vectors
+    # For each of `indexes`, the attributes that it is keyed by or names in its projection.
+    names_by_index: tuple[frozenset[str], ...] = field(init=False, compare=False, repr=False)
+    names_in_indexes: frozenset[str] = field(init=False, compare=False, repr=False)
     key_attributes: tuple[KeyAttribute, ...] = field(init=False, compare=False, repr=False)
     key_names: tuple[str, ...] = field(init=False, compare=False, repr=False)
     hash_key: KeyAttribute = field(init=False, compare=False, repr=False)
@@ -292,6 +295,8 @@ class Table:
         set_derived(self, "index_key_names", tuple(index_key_names))
         vector_names = [it.vector.attribute for it in others if it.vector]
         set_derived(self, "indexed_names", (*index_key_names, *vector_names))
+        set_derived(self, "names_by_index", tuple(map(_names_in, self.indexes)))
+        set_derived(self, "names_in_indexes", frozenset().union(*self.names_by_index))
         set_derived(self, "key_attributes", self.key_schema.attributes)
         set_derived(self, "key_names", self.key_schema.names)
         set_derived(self, "hash_key", self.key_schema.hash[0])
@@ -385,6 +390,13 @@ class Table:
 
 
 _STORED = tuple(each.name for each in fields(Table) if each.init)
+
+
+def _names_in(index: Index) -> frozenset[str]:
+    names = [*index.key_schema.names, *index.projection.non_key_attributes]
+    if index.vector is not None:
+        names += [index.vector.attribute, *(each.name for each in index.vector.schema)]
+    return frozenset(names)
 
 
 def to_json(table: Table) -> dict[str, Any]:

@@ -22,7 +22,7 @@ import asyncio
 import logging
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from typing import Final, Generic, Self, TypeVar
 
 from stator_core.engine.partitions.feed_position import Position
@@ -236,6 +236,11 @@ class Consumers(Generic[C]):
     def get(self, partition_id: int, name: str) -> C | None:
         of_partition = self._newest.get(partition_id)
         return None if of_partition is None else of_partition.get(name)
+
+    def of(self, partition_id: int) -> Collection[C]:
+        """Return a partition's newest consumer of each name."""
+        of_partition = self._newest.get(partition_id)
+        return () if of_partition is None else of_partition.values()
 
     def wake(self, source: Source, name: str, make: Callable[[FeedCursor], C]) -> None:
         """Wake or start a consumer, because its led partition has changes or a new description."""

@@ -16,6 +16,9 @@ Without tombstones, a delayed put that came after its item's removal would stay 
 good. `tombstone_sweep.py` therefore keeps them for longer than a batch may be under way. A batch
 counts as under way from a moment at which its sender is confirmed to have led. Otherwise a leader
 that was paused for an hour could send a put that its successor has delivered and removed since.
+
+Most writes change few of a table's indexes. So the feeder examines each applied batch once, and
+wakes only the consumers that it concerns. The idle ones move their position without reading.
 """
 
 from __future__ import annotations
@@ -43,10 +46,11 @@ from stator_node.engine.feeds.consumer import BatchConsumer, Consumers, NotTaken
 from stator_node.engine.feeds.fill_turns import FillTurns
 from stator_node.engine.feeds.index_rounds import Filled, IndexRounds
 from stator_node.engine.feeds.local_index_filling import LocalIndexFilling
-from stator_node.engine.feeds.portions import Changes, Items, Limit
+from stator_node.engine.feeds.portions import ENTRY_BYTES, Changes, Items, Limit
 from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.replicas.replica_host import ReplicaHost
+from stator_node.interfaces import Operation
 from stator_node.pending import wait
 
 logger = logging.getLogger(__name__)
@@ -61,6 +65,14 @@ LEVEL_SECONDS = 1.0  # No round begins while the oldest waiting change is older 
 # A new leader inherits changes that have waited for an election or a zone, and not for the index.
 # So it throttles no client until it has tried for this fraction of the allowed lag.
 FIRST_TRIES_PART = 0.5
+# A save costs a log entry, while a repeated change does no harm. So the cursor is saved after
+# SAVE_SECONDS, or BUSY_SAVE_SECONDS after a successor would have to repeat UNSAVED_BYTES_MAX.
+SAVE_SECONDS = 120.0
+BUSY_SAVE_SECONDS = 1.0
+UNSAVED_BYTES_MAX = 256 * ENTRY_BYTES  # Each change counts ENTRY_BYTES more than its size.
+EXAMINED_BYTES_MAX = 1 << 20  # Counted likewise. The consumers read a larger batch in slices.
+
+assert SAVE_SECONDS + 2 * index_entries.BATCH_SECONDS_MAX < index_entries.TOMBSTONE_SECONDS
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,21 +103,60 @@ class IndexFeeder:
         self.fill_turns = FillTurns()
 
     def wake(self, source: HostedSource) -> None:
-        """Wake or start the consumers of a led partition."""
-        table = source.table()
+        """Start a led partition's consumers, or wake them if more than its items has changed."""
+        table, running = source.table(), self._global.of(source.partition_id)
+        if table.fill is not None:
+            self._local.wake(source, LOCAL_INDEXES, partial(LocalIndexFilling, source))
+        facts = table, source.range_epoch(), source.is_frozen()
+        informed = [each for each in running if each.woken_for == facts]
+        if 0 < len(informed) == len(table.global_indexes) and informed[0].source.is_led():
+            return
+        source.on_stored("indexes", partial(self._stored, source))
         for index in table.global_indexes:
             make = partial(IndexConsumer, self, source, index.identifier)
             self._global.wake(source, index_consumer(index.identifier), make)
-        if table.fill is not None:
-            self._local.wake(source, LOCAL_INDEXES, partial(LocalIndexFilling, source))
+        for each in self._global.of(source.partition_id):
+            each.woken_for = facts if each.is_current() else ()
+
+    def _stored(self, source: HostedSource, operations: list[Operation]) -> None:
+        records = []
+        if self._global.of(source.partition_id):
+            records = [(key, it) for family, key, it in operations if family == "changes" and it]
+        if records:
+            asyncio.get_running_loop().call_soon(self._wake_concerned, source, records)
+
+    def _wake_concerned(self, source: HostedSource, records: list[tuple[bytes, bytes]]) -> None:
+        """Wake the consumers that new change records may concern, and move the others past them.
+
+        Only a resting consumer without news is moved, because it has had all earlier changes.
+        """
+        consumers = self._global.of(source.partition_id)
+        idle = {it.identifier for it in consumers if it.is_resting and not it.news.is_set()}
+        size = sum(ENTRY_BYTES + len(value) for _, value in records)
+        stamp, passed = change_format.stamp_of(records[-1][0]), set[int]()
+        try:
+            if size <= EXAMINED_BYTES_MAX and source.is_led():
+                passed = _unconcerned(source.table(), idle, records)
+        finally:  # After an error every consumer reads the records itself.
+            for each in consumers:
+                if each.identifier in passed:
+                    each.pass_over(stamp, size)
+                else:
+                    each.news.set()
 
     def late(self, partition_id: int, table: Table) -> Index | None:
         """Return an index that is so far behind that writes must be throttled, or None."""
-        for index in table.global_indexes:
-            consumer = self._global.get(partition_id, index_consumer(index.identifier))
-            if consumer is not None and consumer.is_late(self._lag_seconds_max):
-                return index
+        for consumer in self._global.of(partition_id):
+            if not consumer.is_resting and consumer.is_late(self._lag_seconds_max):
+                for index in table.global_indexes:
+                    if index.identifier == consumer.identifier:
+                        return index
         return None
+
+    def reached(self, partition_id: int, saved: FeedCursor) -> FeedCursor:
+        """Return how far an index has been fed, which may be ahead of its saved cursor."""
+        consumer = self._global.get(partition_id, saved.name)
+        return saved if consumer is None else consumer.position.reached
 
     def lags(self, partition_id: int, table: Table) -> dict[str, IndexLag]:
         """How far each index is behind a partition that is led here, by the index's name.
@@ -170,7 +221,7 @@ class IndexConsumer(BatchConsumer):
 
     limit = Limit(BATCH_RECORDS, BATCH_FILL_BYTES_MAX)
     retry_seconds = 0.01, LOOK_SECONDS
-    saves_at_rest = True  # for a merge, a restore, and the end of a fill
+    save_seconds = SAVE_SECONDS
 
     def __init__(
         self, feeder: IndexFeeder, source: HostedSource, identifier: int, cursor: FeedCursor
@@ -179,7 +230,11 @@ class IndexConsumer(BatchConsumer):
         self.waiting = 0
         self._confirm_lead = source.confirm_lead
         self._feeder = feeder
-        self._identifier = identifier
+        self.identifier = identifier
+        self.is_resting = False
+        self.woken_for: tuple[object, ...] = ()  # the partition's facts at the last `wake`
+        self._unsaved_bytes = 0
+        self._rested_in: int | None = None  # the range epoch of its last rest after the fill
         self._oldest = 0  # the stamp of the change that waits longest; 0: none waits
         self._seen_clear = False
         self._waits_since: float | None = None  # by the loop's time, if its beginning was seen
@@ -222,7 +277,42 @@ class IndexConsumer(BatchConsumer):
         if self._may_lack_images and self.source.table().latest_stream_label is not None:
             await self._skip_changes_without_images()
         self._may_lack_images = False
+        if self._is_cursor_awaited() and not self.position.is_saved:
+            self.position.save_by(self.now() + BUSY_SAVE_SECONDS)
         await super().step()
+
+    def _is_cursor_awaited(self) -> bool:
+        """Return whether the cursor must be saved promptly.
+
+        A fill, a restore and a merge wait for it. A new leader saves what it has repeated, or
+        frequent elections would keep the cursor back for ever. After a split, a repeated put could
+        otherwise outlive the tombstone of its removal, which is in the other half's feed.
+        """
+        source = self.source
+        is_settled = self._rested_in == source.range_epoch()
+        return not is_settled or source.is_frozen() or source.table().is_being_filled
+
+    async def rest(self, seconds: float = math.inf, until: asyncio.Event | None = None) -> None:
+        if self._is_cursor_awaited():
+            self.save_cursor()
+        if self.position.fill_at is None:
+            self._rested_in = self.source.range_epoch()
+        self.is_resting = not self._is_cursor_awaited()
+        try:
+            await super().rest(seconds, until)
+        finally:
+            self.is_resting = False
+
+    def pass_over(self, stamp: int, size: int) -> None:
+        """Move a resting consumer past changes that have no entry for its index."""
+        self.position.advance(stamp)
+        before, self._unsaved_bytes = self._unsaved_bytes, self._unsaved_bytes + size
+        if not before or before < UNSAVED_BYTES_MAX <= self._unsaved_bytes:
+            self.news.set()  # Its next step sets the time of the save.
+
+    def save_cursor(self) -> None:
+        super().save_cursor()
+        self._unsaved_bytes = 0
 
     async def _skip_changes_without_images(self) -> None:
         """Move the cursor past the last change that lacks an image. The backfill covers them all.
@@ -255,9 +345,12 @@ class IndexConsumer(BatchConsumer):
                 self._oldest = change_format.stamp_of(key)
                 self._excused_seconds = max(0, min(self._excused_seconds, self._waited_seconds()))
             count += 1
+            self._unsaved_bytes += ENTRY_BYTES + len(value)
             entries += index_entries.entries_of_change(*described, change_format.decode(key, value))
         self.waiting = count
         await self._deliver(entries)
+        if self._unsaved_bytes >= UNSAVED_BYTES_MAX:
+            self.position.save_by(self.now() + BUSY_SAVE_SECONDS)
         if changes.is_all:
             self.waiting, self._oldest, self._seen_clear = 0, 0, True
             self._excused_seconds = 0.0
@@ -309,7 +402,7 @@ class IndexConsumer(BatchConsumer):
         """Return the current descriptions of the table and the index. Raises NotLeading."""
         table = self.source.table()
         for index in table.global_indexes:
-            if index.identifier == self._identifier:
+            if index.identifier == self.identifier:
                 return table, index
         raise NotLeading
 
@@ -320,8 +413,17 @@ class IndexConsumer(BatchConsumer):
             await self._confirm_lead()  # Under a lease this waits for nothing.
             if not self.is_current():
                 raise NotTaken
-            if not await self._feeder.deliver(self._identifier, part, sent_at):
+            if not await self._feeder.deliver(self.identifier, part, sent_at):
                 raise NotTaken
+
+
+def _unconcerned(table: Table, indexes: set[int], records: list[tuple[bytes, bytes]]) -> set[int]:
+    """Return those of the identifiers `indexes` for which no record has an entry."""
+    for record in records:
+        if not indexes:
+            break
+        indexes = indexes - index_entries.indexes_concerned(table, change_format.decode(*record))
+    return indexes
 
 
 def _parts(entries: list[IndexEntry]) -> Iterator[list[IndexEntry]]:

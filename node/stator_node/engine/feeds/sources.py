@@ -20,6 +20,7 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import STORAGE_FAILED, Commit
 from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.interfaces import Operation
 from stator_node.pending import wait
 
 if TYPE_CHECKING:
@@ -211,6 +212,10 @@ class HostedSource:
     def repair(self, damage: Exception) -> bool:
         self._host.repair(self._hosted, damage)
         return True
+
+    def on_stored(self, name: str, listener: Callable[[list[Operation]], None]) -> None:
+        """Call `listener` with each applied batch, in place of the last listener of that name."""
+        self._hosted.on_stored[name] = listener
 
     def _state(self) -> PartitionState:
         if self._hosted.state is None or not self.is_led():

@@ -18,6 +18,7 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.feeds import index_feeder, index_writes, portions, tombstone_sweep
+from stator_node.engine.feeds.feed_maintenance import has_delivered
 from stator_node.engine.feeds.index_feeder import (
     CALL_SECONDS,
     FIRST_TRIES_PART,
@@ -119,6 +120,7 @@ def test_an_index_follows_puts_changes_and_deletes() -> None:
                 cursor = None if base.state is None else base.state.cursor(name)
                 return cursor is not None and cursor.delivered == int.from_bytes(last[8:])
 
+            await asyncio.sleep(index_feeder.SAVE_SECONDS)
             await cluster.until(has_noted)
 
     virtual_hosts.run(run())
@@ -480,5 +482,68 @@ def test_a_partition_that_is_frozen_for_a_merge_delivers_its_last_changes() -> N
 
             await follows(cluster, {"song-1": "genre-0"})
             assert base.state.frozen_for is not None
+
+    virtual_hosts.run(run())
+
+
+THREE_INDEXES = {
+    "AttributeDefinitions": attributes(pk="S", genre="S", year="S"),
+    "GlobalSecondaryIndexes": [
+        index("by-genre", "genre") | {"Projection": {"ProjectionType": "KEYS_ONLY"}},
+        index("by-key", "pk", "genre") | {"Projection": {"ProjectionType": "KEYS_ONLY"}},
+        index("by-year", "year"),
+    ],
+}
+STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
+
+
+@pytest.mark.parametrize("stream", [{}, STREAM])
+def test_writes_that_change_no_index_cost_no_log_entry_and_no_read_for_it(stream):
+    async def run():
+        async with SmallCluster() as cluster:
+            await cluster.create_table(**THREE_INDEXES, **stream)
+            await put(cluster, song(1))
+            await follows(cluster, {"song-1": "genre-0"})
+            (base,) = leading(cluster, cluster.catalog.tables["Music"].identifier)
+            store, before, reads = base.commit.store, base.raft.last_index, []
+            for pod in cluster.pods:
+                for each in pod.node.feeder._global:
+                    read = each.reader.changes
+                    each.reader.changes = lambda *of, read=read: reads.append(1) or read(*of)
+            for plays in range(20):
+                await put(cluster, song(1) | {"plays": {"N": str(plays)}})
+                await asyncio.sleep(0.1)
+            assert (base.raft.last_index - before, len(reads)) == (20, 0)
+            assert len(list(store.cursor("changes", b"", b"\xff" * 16))) == (21 if stream else 1)
+            await put(cluster, song(1, 2))
+            await follows(cluster, {"song-1": "genre-2"})
+
+    virtual_hosts.run(run())
+
+
+@pytest.mark.parametrize("event", ["election", "split", "many bytes"])
+def test_the_cursors_stay_behind_until_there_is_a_reason_to_save_them(event):
+    async def run():
+        async with SmallCluster() as cluster:
+            await cluster.create_table(**THREE_INDEXES, **STREAM)
+            identifier = cluster.catalog.tables["Music"].identifier
+
+            def are_saved():
+                led = leading(cluster, identifier)
+                return led and all(has_delivered(it.commit.store, it.state) for it in led)
+
+            await put(cluster, song(1), song(2), song(1, 1))
+            await cluster.execute("DeleteItem", TableName="Music", Key={"pk": song(2)["pk"]})
+            await asyncio.sleep(2)
+            assert not are_saved()
+            if event == "election":
+                (base,) = leading(cluster, identifier)
+                await next(it for it in cluster.pods if base in it.partitions.values()).kill()
+            elif event == "split":
+                await split(cluster, identifier, HALF)
+            else:
+                await put(cluster, *(song(1, 1) | {"text": {"S": it * 200_000}} for it in "ab"))
+            await cluster.until(are_saved)
+            await follows(cluster, {"song-1": "genre-1"})
 
     virtual_hosts.run(run())
