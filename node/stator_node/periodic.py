@@ -96,6 +96,21 @@ def timer(callback: Callable[Parameters, None]) -> Callable[Parameters, None]:
     return guarded
 
 
+def seconds_to_tick(period: float) -> float:
+    """Return the time until the loop's clock next shows a multiple of `period`.
+
+    Waking an idle process costs more than most periodic checks. Timers that are aligned in this way
+    share one wake-up, and their messages share one packet.
+    """
+    left = period - asyncio.get_running_loop().time() % period
+    return left if left > period / 10 else left + period  # A timer may fire a little early.
+
+
+def tick(period: float) -> Awaitable[None]:
+    """Sleep for `seconds_to_tick`."""
+    return asyncio.sleep(seconds_to_tick(period))
+
+
 def _name_of(work: object) -> str:
     function = work.func if isinstance(work, functools.partial) else work
     return f"{function.__module__}.{getattr(function, '__qualname__', type(function).__name__)}"

@@ -188,7 +188,7 @@ class LostNodes:
                 while self._names:
                     membership.give_up(self._names[-1])
                     self._names.pop()
-            await asyncio.sleep(LOOK_SECONDS)
+            await periodic.tick(LOOK_SECONDS)
 
 
 def node_flags(settings: LocalSettings, features: Features) -> tuple[str, ...]:

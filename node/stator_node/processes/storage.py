@@ -21,7 +21,7 @@ from stator_core.engine.hanging_disk import LATE_SECONDS
 from stator_core.engine.housekeeping import seconds_until_slot
 from stator_core.problems import Cause, Problem
 from stator_core.raft.settings import Settings
-from stator_node import maintenance
+from stator_node import maintenance, periodic
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster_client import metrics
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
@@ -73,7 +73,7 @@ logger = logging.getLogger(__name__)
 MOVER_SCRATCH = "snapshot-worker"
 MOVER_IDLE_SECONDS = 30.0  # It makes the files of restores too, which come many seconds apart.
 MOVER_READ_AHEAD_BYTES = 512 << 10
-LEFTOVER_SECONDS = 0.1
+LEFTOVER_SECONDS = 0.25
 PROBE_SECONDS = 5.0  # An idle node syncs this often, to find a hanging disk before a client does.
 LAST_SYNC_SECONDS = 15.0
 # Peers and gateways find a storage pod also while it is not ready, so this takes no service away.
@@ -318,7 +318,7 @@ def _watch_space(node: Node, volume: Volume, housekeeper: Housekeeper) -> None:
 async def _sync_leftovers(store: QueuedStore, node: Node) -> None:
     """Sync what was applied last, so that after a restart it is served without any leader."""
     while True:
-        await asyncio.sleep(LEFTOVER_SECONDS)
+        await periodic.tick(LEFTOVER_SECONDS)
         if store.has_unsynced:
             node.host.sync.append((), lambda: None)
 

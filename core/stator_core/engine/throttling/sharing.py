@@ -26,11 +26,15 @@ from stator_core.engine.throttling.bucket import Bucket
 from stator_core.engine.throttling.meter import BucketName
 
 ROUND_SECONDS: Final = 0.25
+# While no budget needs shares. An even part of the shortest burst lasts that long among ten nodes.
+IDLE_ROUND_SECONDS: Final = 1.0
+IDLE_NODES_MAX: Final = 10
 UNSUPERVISED_SECONDS: Final = 2.0
 EVEN_PART: Final = 0.1  # is divided evenly: a new leader needs units before it shows a demand
 DEMAND_KEPT: Final = 0.5  # from round to round
 # Spending over a longer time than this is not booked, since it cannot be set against one round.
 CLAIM_SECONDS_MAX: Final = 2.0
+REFILL_SECONDS: Final = 0.02  # A node claims nothing for spending what it earns in this time.
 FIRST_SECONDS: Final = 0.1  # of units, for a node that has just started
 
 
@@ -101,7 +105,9 @@ class Holdings:
                 saved = max(0.0, bucket.level_at(now)) / bucket.part if self._is_told else None
                 demand = bucket.spent + bucket.refused
                 claims[name] = Claim(*bucket.allowance[:2], 0.0, demand, saved)
-            elif is_used:
+            elif not is_used:
+                continue
+            elif bucket.refused or name in self.shares or not _is_refilled(bucket, now):
                 claims[name] = Claim(*bucket.allowance[:2], bucket.spent, bucket.refused)
             bucket.spent, bucket.refused = 0.0, 0
         if not claims and self.rests_among is not None:  # An idle node gets no answer.
@@ -125,6 +131,11 @@ class Holdings:
     @property
     def _follows_shares(self) -> bool:
         return self._is_told and not self.is_unsupervised
+
+
+def _is_refilled(bucket: Bucket, now: float) -> bool:
+    """Return whether so little was spent that the node's even part makes up for it at once."""
+    return max(bucket.spent, bucket.top - bucket.level_at(now)) <= bucket.rate * REFILL_SECONDS
 
 
 @dataclass(slots=True)

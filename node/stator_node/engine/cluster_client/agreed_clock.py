@@ -89,7 +89,7 @@ class AgreedClock:
 
     async def _run(self) -> None:
         while True:
-            await asyncio.sleep(LOOK_SECONDS)
+            await periodic.tick(LOOK_SECONDS)
             self._look()
 
     def _hear(self, node_id: str, asked_at: float, told: bytes) -> None:

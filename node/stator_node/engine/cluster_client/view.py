@@ -33,6 +33,7 @@ from stator_core.model.tables.description import IndexStatistics, TableStatistic
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.problems import Cause, Problem
+from stator_node import periodic
 from stator_node.engine.cluster_client.newest_descriptions import NewestDescriptions
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.problem_notes import NOTE, ProblemNotes, of_running
@@ -370,7 +371,7 @@ class ClusterView:
                         self._ask_to_hold(node, seconds)
             else:
                 await self.poll()
-            await asyncio.sleep(POLL_SECONDS)
+            await periodic.tick(POLL_SECONDS)
 
     async def poll(self, *, eagerly: bool = False) -> None:
         """Ask every pod once and combine the reports; with `eagerly`, after each answer."""

@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Sequence
 
 from stator_core.engine import hanging_disk
 from stator_core.problems import Cause
+from stator_node import periodic
 from stator_node.engine.commit.sync_times import LOOK_SECONDS, SyncTimes
 from stator_node.problems import Problems
 
@@ -32,7 +33,7 @@ async def run(
     `ask_peers` returns the peers' part of `hanging_disk.Syncs`, and `probe` begins a sync.
     """
     while True:
-        await asyncio.sleep(LOOK_SECONDS)
+        await periodic.tick(LOOK_SECONDS)
         times.look()
         was_hanging = Cause.DISK_HANGING in problems
         if not was_hanging and times.waited_seconds < hanging_disk.LATE_SECONDS:

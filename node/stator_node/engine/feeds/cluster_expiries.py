@@ -59,6 +59,8 @@ class ClusterExpiries(Expiries):
 
     def _partitions(self) -> Iterator[ClusterSweptPartition]:
         for hosted in tuple(self._host.partitions.values()):
+            if hosted.state is None or hosted.state.table.time_to_live is None:
+                continue
             partition = ClusterSweptPartition(hosted, self._host, self._feeder, self._writes)
             if partition.cursor() is not None:
                 yield partition

@@ -1,6 +1,6 @@
 """Rolls the shards and trims the feeds of the partitions that this pod leads.
 
-Each second it asks `stator_core.engine.partitions.feed_retention` what is due, and proposes ROLL
+It asks `stator_core.engine.partitions.feed_retention` what is due, and proposes ROLL
 and TRIM entries. They go through the log, so all replicas agree on the shards. Invariant: an entry
 is proposed again only when the one before it is applied, or lost with its term.
 """
@@ -18,7 +18,7 @@ from stator_core.engine.partitions.state import EXPIRIES, PartitionState
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import Refusal
-from stator_node import maintenance
+from stator_node import maintenance, periodic
 from stator_node.engine.feeds.feed_reading import first_stamp
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
@@ -27,6 +27,7 @@ from stator_node.scheduler import running_scheduler
 logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 1.0
+ALL_SECONDS = 15.0  # between two looks at a partition whose state stays the same
 ARCHIVE_LATE_MILLISECONDS = 3_000
 
 
@@ -40,10 +41,17 @@ class FeedMaintenance:
         self._empty_at: dict[int, int] = {}  # by partition: the applied index when found empty
 
     async def run(self) -> None:
-        """Check every partition each second, until cancelled."""
+        """Check the led partitions whose state is new, and at times all, until cancelled."""
+        seen: dict[int, PartitionState | None] = {}
+        all_at = self._clock.now()
         while True:
-            await maintenance.sleep(LOOK_SECONDS)
-            for partition_id in tuple(self._partitions):
+            await maintenance.sleep(periodic.seconds_to_tick(LOOK_SECONDS))
+            if abs(self._clock.now() - all_at) >= ALL_SECONDS:  # or the clock was moved
+                seen, all_at = {}, self._clock.now()
+            before, seen = seen, {key: it.state for key, it in self._partitions.items()}
+            for partition_id, state in seen.items():
+                if state is before.get(partition_id) or state is None or state.is_of_index:
+                    continue
                 await running_scheduler().give_way(WorkClass.HOUSEKEEPING)
                 if (hosted := self._partitions.get(partition_id)) is None:
                     continue

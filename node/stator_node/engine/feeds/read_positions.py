@@ -28,6 +28,9 @@ class ReadPositions:
     def forget(self, partition_id: int) -> None:
         self._by_partition.pop(partition_id, None)
 
+    def of(self, partition_id: int) -> ReadPosition | None:
+        return self._by_partition.get(partition_id)
+
     def report(self, partition_id: int) -> dict[str, Any] | None:
         """Return the furthest position, or None if none was read here. Raises StorageFailed."""
         position = self._by_partition.get(partition_id)

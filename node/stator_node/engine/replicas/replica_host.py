@@ -123,6 +123,7 @@ class ReplicaHost:
         # The partitions that may have a deadline. The others are quiet, and cost nothing, as an
         # idle pod may have thousands. `guard` puts a partition back whenever it does any work.
         self._timed: set[int] = set()
+        self._is_asleep = False  # No tick is scheduled, because all partitions are quiet.
         self._gone_quiet: set[int] = set()  # since `take_active`
         self._scheduled = False
         self._peer_nodes: dict[int, dict[int, str]] = defaultdict(dict)  # by partition, replica
@@ -222,7 +223,7 @@ class ReplicaHost:
         if hosted.has_ended:
             return  # It was removed while it was read. Its record would overwrite the tombstone.
         logger.error("partition %d: this replica is rebuilt from its peers", hosted.partition_id)
-        self._timed.add(hosted.partition_id)
+        self.keep_time(hosted)
         self.sync.write_now(hosted.begin_rebuilding(hosted.lacks_from))
         self.on_changed(hosted)
 
@@ -302,6 +303,9 @@ class ReplicaHost:
     def keep_time(self, hosted: HostedReplica) -> None:
         """Have each tick look at a replica, until it is quiet."""
         self._timed.add(hosted.partition_id)
+        if self._is_asleep:
+            self._is_asleep = False
+            self.loop.call_later(TICK_SECONDS / 2, self._tick)
 
     def campaign(self, hosted: HostedReplica) -> None:
         """Start a new partition's election, so that clients do not wait for an election timeout."""
@@ -458,7 +462,8 @@ class ReplicaHost:
         """
         if self.partitions.get(hosted.partition_id) is not hosted or hosted.stopped:
             return None
-        self._timed.add(hosted.partition_id)
+        if hosted.partition_id not in self._timed:
+            self.keep_time(hosted)
         try:
             return work(*arguments)
         except LogDamaged as damage:
@@ -505,6 +510,9 @@ class ReplicaHost:
             except Exception as error:  # noqa: BLE001  # The other replicas must get their ticks.
                 periodic.report(f"the tick of partition {partition_id}", error)
         self.is_busy = len(self._timed) >= self.settings.busy_groups
+        if not self._timed:
+            self._is_asleep = True
+            return
         # Tick less often the more are awake. Commit indexes then ride on appends more often, too.
         seconds = min(len(self._timed) * TICK_SECONDS_EACH, self.settings.heartbeat_interval / 1000)
         self.loop.call_later(max(TICK_SECONDS, seconds), self._tick)

@@ -236,17 +236,34 @@ class PartitionLoads:
         """Measure sizes, forever. A long walk keeps no partition from being sampled."""
         sampling = itertools.chain(FIRST_SAMPLES_SECONDS, itertools.repeat(SAMPLE_ROUND_SECONDS))
 
+        def changed() -> Iterable[HostedReplica]:
+            return itertools.filterfalse(self._is_sampled, partitions.values())
+
         def largest_first() -> list[HostedReplica]:  # They may be waiting to be split.
-            return sorted(partitions.values(), key=self.size_bytes, reverse=True)
+            return sorted(
+                filter(self._may_need_walk, partitions.values()), key=self.size_bytes, reverse=True
+            )
 
         await asyncio.gather(
-            periodic.restarting(
-                self._rounds, partitions, partitions.values, sampling, self._sample_and_keep
-            ),
+            periodic.restarting(self._rounds, partitions, changed, sampling, self._sample_and_keep),
             periodic.restarting(
                 self._rounds, partitions, largest_first, itertools.repeat(ROUND_SECONDS), self._walk
             ),
         )
+
+    def _is_sampled(self, hosted: HostedReplica) -> bool:
+        """Return whether the last sample is stored, and nothing was applied since."""
+        load = self._loads.get(hosted.partition_id)
+        if load is None or not load.is_kept or hosted.rebuilding:
+            return False
+        return load.sampled == (hosted.state, hosted.log.applied)
+
+    def _may_need_walk(self, hosted: HostedReplica) -> bool:
+        if not self._is_sampled(hosted):
+            return True
+        load, applied = self._loads[hosted.partition_id], hosted.log.applied
+        is_quiet = load.round_index == applied and not (load.is_busy or load.was_being_filled)
+        return not is_quiet or self._is_walk_due(load, applied)
 
     async def _rounds(
         self,
@@ -256,7 +273,7 @@ class PartitionLoads:
         measure: Callable[[HostedReplica, Load], Awaitable[None]],
     ) -> None:
         for seconds in pauses:
-            await asyncio.sleep(seconds)
+            await periodic.tick(seconds)
             for hosted in tuple(in_order()):
                 raft = hosted.raft
                 try:
@@ -370,7 +387,7 @@ class PartitionLoads:
             rest = min(load.figures.entries * RESAMPLE_SECONDS_PER_ENTRY, RESAMPLE_SECONDS_MAX)
             load.sample_at = self._clock.monotonic() + max(rest, RESAMPLE_SECONDS_MIN)
         if is_routine:
-            await asyncio.sleep(SAMPLE_REST_SECONDS)
+            await periodic.tick(SAMPLE_REST_SECONDS)
 
     async def _walk(self, hosted: HostedReplica, load: Load) -> None:
         """Walk a partition's items to find their number, their bytes and their median hash.

@@ -12,6 +12,7 @@ from __future__ import annotations
 import secrets
 from collections import deque
 from dataclasses import asdict, astuple, dataclass
+from itertools import islice
 from typing import Any
 
 import orjson
@@ -31,13 +32,13 @@ from stator_node.engine.storage_node.partition_load import PartitionLoads
 
 Members = dict[str, Any]
 Version = tuple[str, int]  # the name of a series of reports, and a number in it
-# A quiet partition with feed consumers or shards has its figures renewed at most this often.
-CONSUMERS_MILLISECONDS = 1_000
 FIGURES_PER_SECOND = 40  # replicas that are described anew for their figures alone
 FIGURES_AT_ONCE = 20
-# With more replicas, only the active ones are examined each time, and this many others in turn.
-LOOKS_AT_ONCE = 100
-TURN_MILLISECONDS = 250
+# Only the active replicas are examined each time. The quiet ones take turns, which come round in
+# about TURNS_PER_ROUND turns.
+TURNS_PER_ROUND = 20
+LOOKS_AT_ONCE_MIN, LOOKS_AT_ONCE = 6, 100
+TURN_MILLISECONDS = 200
 # A replica is reported at once after this many entries, because the planner judges copies by them.
 ENTRIES_UNREPORTED_MAX = 250
 
@@ -75,7 +76,8 @@ class ReplicaReports:
         self._went = 0  # the last version in which a replica went away
         self._news = 0  # the last version in which more than figures changed
         self._said: dict[int, ReportEntry] = {}
-        self._turns: deque[int] = deque()  # whose figures are looked at next
+        self._turns: deque[int] = deque()  # the replicas that have not had their turn yet
+        self._due: dict[int, None] = {}  # whose figures are looked at next, in this order
         self._figures_allowed = float(FIGURES_AT_ONCE)
         self._looked_at = self._turn_at = host.now()
 
@@ -122,25 +124,32 @@ class ReplicaReports:
     def _look(self, *, at_all_figures: bool) -> None:
         version, partitions = self._version + 1, self._host.partitions
         now, looked_at = self._host.now(), self._host.take_active()
-        is_small = len(partitions) <= LOOKS_AT_ONCE
+        self._due |= dict.fromkeys(looked_at)
+        is_small = len(partitions) <= LOOKS_AT_ONCE_MIN
         if is_small or at_all_figures:
             looked_at.update(partitions)
         for partition_id in looked_at | (self._said.keys() - partitions.keys()):
             self._look_at(partition_id, version, at_figures=at_all_figures)
-        if is_small or now - self._turn_at >= TURN_MILLISECONDS:
-            self._take_turns(version, now)
+        self._take_turns(
+            version, now, of_quiet=is_small or now - self._turn_at >= TURN_MILLISECONDS
+        )
         self._looked_at = now
 
-    def _take_turns(self, version: int, now: int) -> None:
-        """Renew the figures of as many replicas as the time since the last turn allows."""
-        earned = (now - self._turn_at) * FIGURES_PER_SECOND / 1000
+    def _take_turns(self, version: int, now: int, *, of_quiet: bool) -> None:
+        """Renew the figures of as many replicas as the time since the last look allows."""
+        earned = (now - self._looked_at) * FIGURES_PER_SECOND / 1000
         self._figures_allowed = min(FIGURES_AT_ONCE, self._figures_allowed + earned)
-        self._turn_at, partitions = now, self._host.partitions
-        for _ in range(min(len(partitions), LOOKS_AT_ONCE)):
+        partitions = self._host.partitions
+        if of_quiet:
+            self._turn_at, share = now, max(LOOKS_AT_ONCE_MIN, len(partitions) // TURNS_PER_ROUND)
+            for _ in range(min(len(partitions), share, LOOKS_AT_ONCE)):
+                self._turns = self._turns or deque(partitions)
+                self._due[self._turns.popleft()] = None
+        for partition_id in list(islice(self._due, LOOKS_AT_ONCE)):
             if self._figures_allowed < 1:
                 return
-            self._turns = self._turns or deque(partitions)
-            self._figures_allowed -= self._look_at(self._turns.popleft(), version, at_figures=True)
+            del self._due[partition_id]
+            self._figures_allowed -= self._look_at(partition_id, version, at_figures=True)
 
     def _look_at(self, partition_id: int, version: int, *, at_figures: bool) -> bool:
         """Describe a replica again if it has changed. Return whether only its figures had."""
@@ -189,13 +198,14 @@ class ReplicaReports:
         raft, state = hosted.raft, hosted.state
         if not raft.quiesced or state is None or hosted.rebuilding:
             return None
-        followed = state.cursors or state.shards
         return (
             hosted.log.applied,
             raft.last_index,
             [peer.match for peer in raft.state.others],
             self._loads.sign(hosted),
-            self._host.now() // CONSUMERS_MILLISECONDS if followed else 0,
+            self._positions.of(hosted.partition_id),
+            raft.leads and self._feeder.lags(hosted.partition_id, state.table),
+            raft.leads and self._expiries.report(hosted),
         )
 
     def _of_state(self, state: PartitionState) -> Members:
@@ -211,7 +221,7 @@ class ReplicaReports:
             "descriptor": partition_descriptor.to_json(state.descriptor),
             "table": described,
             "description_epoch": state.description_epoch,
-            "followers": [asdict(each) for each in state.cursors],
+            "followers": orjson.loads(orjson.dumps(state.cursors)),
             "shards": stream_shards.to_json(state.shards),
             "frozen_for": None if state.frozen_for is None else astuple(state.frozen_for),
             "absorbed": sorted(state.absorbed),
@@ -251,7 +261,7 @@ class ReplicaReports:
         members: Members = {
             "oldest_change": oldest_change(hosted) if state.shards else None,
             "peers": {str(peer.replica): peer.match for peer in hosted.raft.state.others},
-            "index_lags": {name: asdict(lag) for name, lag in lags.items()},
+            "index_lags": orjson.loads(orjson.dumps(lags)),
             "time_to_live": self._expiries.report(hosted),
         }
         if state.frozen_for is not None:

@@ -130,9 +130,8 @@ class Membership:
 
     def _save(self, **changes: Any) -> None:
         """Store the changes, and only then make them in memory. Raises StorageFailed."""
-        changed = replace(self._record, **changes)
-        if changed != self._record:
-            changed.write(self._store)
+        if any(getattr(self._record, name) != value for name, value in changes.items()):
+            replace(self._record, **changes).write(self._store)
             for name, value in changes.items():
                 setattr(self._record, name, value)
 

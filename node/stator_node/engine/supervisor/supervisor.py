@@ -43,6 +43,7 @@ from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.format_level import FIRST
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
+from stator_node import maintenance, periodic
 from stator_node.engine.cluster_client.action_text import describe_action
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
@@ -76,6 +77,10 @@ IDLE_SECONDS_EACH_REPLICA = 0.02
 # The same while an action is held back. It may wait for a figure, such as a learner's progress.
 WAITING_SECONDS_EACH_REPLICA = 0.002
 IDLE_SECONDS_MAX = 10.0
+# While no partition is near a split, a plan is put off for as long as nothing has changed.
+CALM_SECONDS_MAX = 30.0
+CALM_REPLICAS_MIN = 100  # With fewer, a plan costs too little to matter.
+NEAR_SPLIT_PART = 0.5
 # From this size on, a thread makes the plan, because it may take longer than the supervisor's
 # lease.
 PLAN_IN_THREAD_REPLICAS = 3_000
@@ -106,6 +111,9 @@ class Supervisor:
         self._plan_at = 0.0  # the earliest time of the next plan
         self._idle_until = 0.0  # no plan until then, while `_facts()` equals `_idle_with`
         self._idle_with: tuple[object, ...] = ()
+        self._changed_at = 0.0  # when `_facts()` last changed
+        self._calm_until = 0.0  # `_idle_until` may be extended up to here
+        self._idle_seconds = 0.0
         self.ready = made_before(catalog)  # identifiers of tables whose partitions all have leaders
         self.gone: set[int] = set()  # identifiers of tables of which nothing is left
         self._record = supervisor_record.read(store) or SupervisorRecord(
@@ -137,7 +145,7 @@ class Supervisor:
                 # A bug must not end all repairs. The next round starts from fresh reports.
                 logger.exception("a round of the supervisor failed")
             # Hurry while a partition is frozen, because its clients wait.
-            await asyncio.sleep(HURRIED_SECONDS if self.merges.any_frozen else ROUND_SECONDS)
+            await periodic.tick(HURRIED_SECONDS if self.merges.any_frozen else ROUND_SECONDS)
 
     async def stop(self) -> None:
         """Cancel the actions under way. The next leader plans them again."""
@@ -158,7 +166,7 @@ class Supervisor:
             self._start(self.level.tell(behind))
         await clear_empty(self._catalog, self._view, self.actions)
         facts = self._facts()
-        is_idle = self._clock.monotonic() < self._idle_until and facts == self._idle_with
+        is_idle = self._is_idle(facts)
         if not is_idle or self.descriptions.are_missing:
             self.descriptions.round()
         self.descriptions.let_deleted_go(self.gone)
@@ -172,6 +180,27 @@ class Supervisor:
         if self._clock.monotonic() >= self._plan_at:
             await self.scrubs.round()
             self._plan()
+
+    def _is_idle(self, facts: tuple[object, ...]) -> bool:
+        """Return whether this round needs no plan."""
+        now = self._clock.monotonic()
+        if facts != self._idle_with:
+            self._changed_at = now
+            return False
+        is_calm = maintenance.now(self._clock) < self._calm_until
+        if is_calm and 0 < self._idle_until <= now and not self._is_split_near():
+            self._idle_until = now + self._idle_seconds
+        return now < self._idle_until
+
+    def _is_split_near(self) -> bool:
+        limits = self._configuration
+        size = NEAR_SPLIT_PART * min(limits.split_bytes, limits.split_bytes_in_memory)
+        rate = NEAR_SPLIT_PART * min(limits.split_read_units, limits.split_write_units)
+        return any(
+            each.said["size_bytes"] > size or each.said["operations_per_second"] > rate
+            for node in self._view.nodes.values()
+            for each in node.replicas.values()
+        )
 
     def _facts(self) -> tuple[object, ...]:
         """Return what a round must react to at once: not sizes, traffic or waiting times."""
@@ -217,7 +246,11 @@ class Supervisor:
         if may_idle and not (decision.actions or self._in_flight or self.merges.any_frozen):
             replicas = sum(len(node.replicas) for node in self._view.nodes.values())
             rest = WAITING_SECONDS_EACH_REPLICA if decision.reasons else IDLE_SECONDS_EACH_REPLICA
-            self._idle_until = ended + min(replicas * rest, IDLE_SECONDS_MAX)
+            self._idle_seconds = min(replicas * rest, IDLE_SECONDS_MAX)
+            self._idle_until, self._calm_until = ended + self._idle_seconds, 0.0
+            if not decision.reasons and replicas >= CALM_REPLICAS_MIN:
+                calm = min(ended - self._changed_at, CALM_SECONDS_MAX)
+                self._calm_until = maintenance.now(self._clock) + calm
 
     async def carry_out(self, action: SplitPartition | MergePartitions | TransferLeader) -> bool:
         """Carry out a person's action like a planned one. Return whether it was accepted.

@@ -64,6 +64,6 @@ class Leadership:
         return operation
 
     async def _watch(self) -> None:
-        while not self._ends():  # noqa: ASYNC110  # It follows from the nodes' reports.
-            await asyncio.sleep(LOOK_SECONDS)
+        while not self._ends():  # It follows from the nodes' reports.
+            await periodic.tick(LOOK_SECONDS)
         self.ended.set()

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger(__name__)
 
+LONE_RENEW_SECONDS: Final = 3.0  # No rival waits for the lease, and a renewal wakes three nodes.
 STOP_SECONDS: Final = 2.0
 UNKNOWN_OUTCOME: Final = (
     "The request may or may not have taken effect: the control store did not answer."
@@ -42,6 +43,8 @@ class ReplicatedLeadership(Leadership):
         self._copy = copy
         self._client = client
         self._has_rivals = has_rivals
+        if not has_rivals:
+            store.renew_seconds = LONE_RENEW_SECONDS
         self._answers = Tasks()
 
     def start(self) -> None:

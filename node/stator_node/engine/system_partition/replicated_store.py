@@ -21,6 +21,7 @@ from stator_core.engine.system_partition import records
 from stator_core.engine.system_partition.head import Head
 from stator_core.engine.system_partition.records import Section
 from stator_core.model.formats.entry_format import StoredWrite
+from stator_node import periodic
 from stator_node.engine.commit.raft_commit import size_of
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.system_partition.client import AWAY, StoreAway, SystemClient
@@ -76,6 +77,7 @@ class ReplicatedStore:
         self._is_failing = False
         self._has_ended = False
         self.synced_writes = 0
+        self.renew_seconds = RENEW_SECONDS
         self.on_copy_failed: Callable[[StorageFailed], None] = lambda _: None
         self.has_minutes = asyncio.Event()
         # Not `copy.get` itself: that would keep the database open, which then cannot be reopened.
@@ -161,7 +163,7 @@ class ReplicatedStore:
         try:
             while not self._has_ended:
                 if not self._batches:
-                    await rest(self._news, RENEW_SECONDS)
+                    await rest(self._news, periodic.seconds_to_tick(self.renew_seconds))
                 batch = self._batches[0] if self._batches else self._open_batch()
                 self._news.clear()
                 head = await self._send(batch)

@@ -7,7 +7,6 @@ either direction is lost or made, and knows when both last worked (`replicas/pee
 
 from __future__ import annotations
 
-import asyncio
 import math
 from collections.abc import Callable
 
@@ -62,7 +61,7 @@ class Contacts:
 
     async def _run_rounds(self) -> None:
         while True:
-            await asyncio.sleep(SWEEP_SECONDS)
+            await periodic.tick(SWEEP_SECONDS)
             self._look()
 
     def _look(self) -> None:

@@ -96,6 +96,10 @@ class Detours(Generic[Link]):
                 self.links.pop(node_id).close()
             elif detour.is_up:
                 self._tries.pop(node_id, None)
+        self.try_needed(now)
+
+    def try_needed(self, now: float) -> None:
+        """Begin the detours that are due, to nodes whose direct link is down."""
         due: list[tuple[Link, Tries]] = []
         for node_id, link in self._direct.items():
             if link.is_up:

@@ -8,11 +8,11 @@ The signs must go on for some seconds, because a node that ends or starts gives 
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 
 from stator_core.problems import Cause
+from stator_node import periodic
 from stator_node.engine.transport.links import Link, Links
 from stator_node.problems import Problems
 
@@ -57,7 +57,7 @@ class LinkCuts:
     async def run(self) -> None:
         """Check the links every LOOK_SECONDS, until cancelled."""
         while True:
-            await asyncio.sleep(LOOK_SECONDS)
+            await periodic.tick(LOOK_SECONDS)
             self._look()
 
     def _look(self) -> None:

@@ -61,14 +61,15 @@ logger = logging.getLogger(__name__)
 CONNECT_SECONDS = 2.0  # from the first packet to the HELLO of the other side
 RECONNECT_SECONDS_MIN = 0.05
 RECONNECT_SECONDS_MAX = 2.0
-SWEEP_SECONDS = 0.1
+SWEEP_SECONDS = 0.25
+FOLLOW_UP_SECONDS = 0.1  # after a sweep, if a link is down or a request is about to be overdue
 # More links than this take turns, so that an idle pool's PINGs per process do not grow. But each
 # pings often enough that the other side keeps refusing a second process with its id (`server.py`).
-PINGS_PER_SWEEP = 10
-SWEEPS_PER_PING_MAX = 10
+PINGS_PER_SWEEP = 25
+SWEEPS_PER_PING_MAX = 4
 # A connection is dropped after this many sweeps without a byte since a PING. A Raft leader that
 # hears nobody steps down earlier (after 1.1 s), so it can still send its last messages.
-SILENT_SWEEPS_MAX = 13
+SILENT_SWEEPS_MAX = 5
 
 
 class Answer(NamedTuple):
@@ -155,12 +156,19 @@ class Link:
         else:
             answered(*NOT_SENT)
 
+    def needs_follow_up(self, now: float) -> bool:
+        if (connection := self._attempt.connection) is None or not connection.is_open:
+            return True
+        return any(deadline <= now + FOLLOW_UP_SECONDS for _, deadline in self._requests.values())
+
+    def end_overdue(self, now: float) -> None:
+        for number in [it for it, (_, deadline) in self._requests.items() if deadline <= now]:
+            self._settle(number, *LOST)
+
     def sweep(self, now: float, *, pings: bool) -> None:
         """End overdue requests, drop a silent connection, and send a PING if `pings`."""
         if self._requests:
-            late = [number for number, (_, deadline) in self._requests.items() if deadline <= now]
-            for number in late:
-                self._settle(number, *LOST)
+            self.end_overdue(now)
         connection = self._attempt.connection
         if not self.is_up or connection is None or not (pings or self._unanswered is not None):
             return
@@ -169,7 +177,7 @@ class Link:
             self._unanswered += 1
         else:
             self._unanswered = 0 if pings else None
-        if (self._unanswered or 0) > SILENT_SWEEPS_MAX and not connection.is_peer_busy:
+        if (self._unanswered or 0) >= SILENT_SWEEPS_MAX and not connection.is_peer_busy:
             seconds = SILENT_SWEEPS_MAX * SWEEP_SECONDS * self.links.patience
             connection.abort(f"silent for {seconds:g} s")
         elif pings:
@@ -555,12 +563,17 @@ class Links:
 
     async def _sweep(self) -> None:
         for sweep in itertools.count():
-            await asyncio.sleep(SWEEP_SECONDS * self.patience)
+            await periodic.tick(SWEEP_SECONDS * self.patience)
             now, links = self.clock.monotonic(), tuple(self._links.values())
             turns = min(-(-len(links) // PINGS_PER_SWEEP), SWEEPS_PER_PING_MAX)
             for number, link in enumerate(links, sweep):
                 link.sweep(now, pings=number % turns == 0)
             self._detours.sweep(now)
+            if any(it.needs_follow_up(now) for it in links):
+                await asyncio.sleep(FOLLOW_UP_SECONDS)
+                for link in links:
+                    link.end_overdue(self.clock.monotonic())
+                self._detours.try_needed(self.clock.monotonic())
 
 
 def _pass_on(answered: Answered, done: Pending[Answer]) -> None:

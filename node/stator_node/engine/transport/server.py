@@ -333,7 +333,8 @@ class FrameServer:
         for connection in tuple(self._connections):
             if connection.silent_for() > SILENT_SWEEPS_MAX:
                 connection.abort("silent for too long")
-        self._sweeping = asyncio.get_running_loop().call_later(SWEEP_SECONDS, self._sweep)
+        seconds = periodic.seconds_to_tick(SWEEP_SECONDS)
+        self._sweeping = asyncio.get_running_loop().call_later(seconds, self._sweep)
 
 
 def _name_of(connection: FrameConnection, sender: Hello | None) -> str:

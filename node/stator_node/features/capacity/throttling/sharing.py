@@ -14,7 +14,16 @@ from typing import Any, Final
 import orjson
 
 from stator_core.engine.throttling.meter import ACCOUNT, BucketName
-from stator_core.engine.throttling.sharing import ROUND_SECONDS, Claim, Holdings, Ledger, Share
+from stator_core.engine.throttling.sharing import (
+    IDLE_NODES_MAX,
+    IDLE_ROUND_SECONDS,
+    ROUND_SECONDS,
+    Claim,
+    Holdings,
+    Ledger,
+    Share,
+)
+from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.frame_format import Status
@@ -54,19 +63,21 @@ class Sharing:
         self._view = view
         self._clock = clock
         self._ledger = Ledger()
+        self._is_idle = False
         self._received: dict[str, float] = {}  # when each node last answered
         self._rests_among: dict[str, int | None] = {}  # as each node said last
 
     async def run(self) -> None:
         while True:
             await self.round()
-            await asyncio.sleep(ROUND_SECONDS)
+            await periodic.tick(IDLE_ROUND_SECONDS if self._is_idle else ROUND_SECONDS)
 
     async def round(self) -> None:
         nodes = [node.node_id for node in self._view.fresh() if COUNTS in node.report]
         answers = await asyncio.gather(*map(self._claims, nodes))
         now = self._clock.monotonic()
         claims = {node: own for node, own in zip(nodes, answers, strict=True) if own is not None}
+        self._is_idle = False
         self._ledger.book(claims, now)
         self._received |= dict.fromkeys(claims, now)
         silent = [at for node, at in self._received.items() if node not in claims]
@@ -79,6 +90,7 @@ class Sharing:
             return [node for node in claims if node in holders or identifier == ACCOUNT]
 
         shares = self._ledger.shares(spenders)
+        self._is_idle = not shares and 0 < len(claims) == len(nodes) <= IDLE_NODES_MAX
         await asyncio.gather(*(self._tell(n, shares.get(n, {}), len(claims)) for n in claims))
 
     async def _claims(self, node: str) -> dict[BucketName, Claim] | None:
