@@ -116,8 +116,11 @@ class Consumer(ABC):
 
     async def rest(self, seconds: float = math.inf, until: asyncio.Event | None = None) -> None:
         """Wait for changes or for another event, but only until the cursor is due to be stored."""
+        await rest(until or self.news, self.seconds_to_rest(seconds))
+
+    def seconds_to_rest(self, seconds: float) -> float:
         to_save = self.position.seconds_to_save(self.now(), self.source.shards()) + 0.001
-        await rest(until or self.news, min(seconds, to_save, IDLE_SECONDS))
+        return min(seconds, to_save, IDLE_SECONDS)
 
     async def await_earlier_writes(self) -> None:
         """Before items are read: a write from before the consumer may have no entry in the feed."""

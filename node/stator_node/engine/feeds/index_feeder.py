@@ -39,6 +39,7 @@ from stator_core.model.formats import change_format
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.sizes import BATCH_FILL_BYTES_MAX
 from stator_core.model.tables.table import Index, Table
+from stator_node import maintenance
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -175,6 +176,9 @@ class IndexFeeder:
         self._global.stop()
         self._local.stop()
 
+    def maintenance_now(self) -> float:
+        return maintenance.now(self._clock)
+
     def now_milliseconds(self) -> int:
         return int(self._clock.now() * 1000)
 
@@ -233,7 +237,7 @@ class IndexConsumer(BatchConsumer):
         self.identifier = identifier
         self.is_resting = False
         self.woken_for: tuple[object, ...] = ()  # the partition's facts at the last `wake`
-        self._unsaved_bytes = 0
+        self._unsaved_bytes, self._unsaved_since = 0, math.inf
         self._rested_in: int | None = None  # the range epoch of its last rest after the fill
         self._oldest = 0  # the stamp of the change that waits longest; 0: none waits
         self._seen_clear = False
@@ -293,13 +297,16 @@ class IndexConsumer(BatchConsumer):
         return not is_settled or source.is_frozen() or source.table().is_being_filled
 
     async def rest(self, seconds: float = math.inf, until: asyncio.Event | None = None) -> None:
-        if self._is_cursor_awaited():
+        now = self._feeder.maintenance_now()  # A test clock's skipped time counts too.
+        if self._is_cursor_awaited() or now - self._unsaved_since >= SAVE_SECONDS:
             self.save_cursor()
+        if not self.position.is_saved:
+            self._unsaved_since = min(self._unsaved_since, now)
         if self.position.fill_at is None:
             self._rested_in = self.source.range_epoch()
         self.is_resting = not self._is_cursor_awaited()
         try:
-            await super().rest(seconds, until)
+            await maintenance.rest(until or self.news, self.seconds_to_rest(seconds))
         finally:
             self.is_resting = False
 
@@ -312,7 +319,7 @@ class IndexConsumer(BatchConsumer):
 
     def save_cursor(self) -> None:
         super().save_cursor()
-        self._unsaved_bytes = 0
+        self._unsaved_bytes, self._unsaved_since = 0, math.inf
 
     async def _skip_changes_without_images(self) -> None:
         """Move the cursor past the last change that lacks an image. The backfill covers them all.

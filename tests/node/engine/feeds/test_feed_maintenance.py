@@ -9,6 +9,7 @@ from stator_core.engine.partitions.changes import trim_body
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
+from stator_node.engine.feeds.index_feeder import SAVE_SECONDS
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from support import virtual_hosts
 from support.engine.scripted_links import LoopClock
@@ -84,7 +85,7 @@ def test_a_stream_is_trimmed_after_a_day_on_every_replica() -> None:
     virtual_hosts.run(run())
 
 
-def test_a_feed_that_indexes_alone_follow_is_trimmed_as_soon_as_they_have_it() -> None:
+def test_a_feed_that_indexes_alone_follow_is_trimmed_once_their_cursors_are_saved() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:
             await cluster.create_table(
@@ -93,6 +94,8 @@ def test_a_feed_that_indexes_alone_follow_is_trimmed_as_soon_as_they_have_it() -
             )
             await put(cluster, 5, genre={"S": "g"})
             await cluster.until(lambda: max(records(cluster)) == 5)
+
+            await asyncio.sleep(SAVE_SECONDS)
 
             def is_trimmed() -> bool:
                 look(cluster, 120.0)

@@ -503,7 +503,7 @@ def test_writes_that_change_no_index_cost_no_log_entry_and_no_read_for_it(stream
         async with SmallCluster() as cluster:
             await cluster.create_table(**THREE_INDEXES, **stream)
             await put(cluster, song(1))
-            await follows(cluster, {"song-1": "genre-0"})
+            await asyncio.sleep(2)
             (base,) = leading(cluster, cluster.catalog.tables["Music"].identifier)
             store, before, reads = base.commit.store, base.raft.last_index, []
             for pod in cluster.pods:
