@@ -1,18 +1,21 @@
 """The types of metrics: counters, gauges and histograms, under Prometheus' names.
 
-A part counts in plain numbers and makes families of them when asked. `sdk_metrics.py` takes them
-from there; this module imports nothing of the SDK, so reporting metrics costs no start-up time.
+A part counts in plain numbers and makes families of them when asked. `text_of` writes them for
+Prometheus, and `sdk_metrics.py` passes them to OpenTelemetry's SDK, which this does not import.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from itertools import islice
+from itertools import accumulate, islice
 from typing import Final, Literal, NamedTuple
 
 SERIES_MAX: Final = 5_000  # of one family of a pod
+
+_ESCAPES: Final = str.maketrans({"\\": r"\\", "\n": r"\n", '"': r"\""})
+_NOT_FINITE: Final = {"inf": "+Inf", "-inf": "-Inf", "nan": "NaN"}
 
 Labels = Mapping[str, str]
 
@@ -30,7 +33,11 @@ Reading = tuple[Labels, float | Buckets]
 
 @dataclass(frozen=True, slots=True)
 class Family:
-    """One metric under one name, for each set of labels. A counter's name ends in `_total`."""
+    """One metric under one name, for each set of labels. A counter's name ends in `_total`.
+
+    Many `samples` should be a generator. Other work runs between its steps, so it must iterate over
+    a copy of any dictionary that may change.
+    """
 
     name: str
     type: Literal["counter", "gauge", "histogram"]
@@ -80,3 +87,29 @@ def taken(families: Iterable[Family], most: int | None = SERIES_MAX) -> list[Fam
         said = f"1 while a family has more than {most} series, and the rest is left out"
         kept.append(Family("stator_metrics_truncated", "gauge", said, by("family", cut)))
     return kept
+
+
+def text_of(family: Family) -> Iterator[str]:
+    """Yield a family in Prometheus' text format 0.0.4, one series at a time.
+
+    The SDK writes the same text, but in one step, which takes seconds for a thousand tables.
+    """
+    name, said = family.name, family.help.replace("\\", r"\\").replace("\n", r"\n")
+    yield f"# HELP {name} {said}\n# TYPE {name} {family.type}\n"
+    for labels, value in family.samples:
+        pairs = [f'{key}="{str(labels[key]).translate(_ESCAPES)}"' for key in sorted(labels)]
+        named = f"{{{','.join(pairs)}}}" if pairs else ""
+        if not isinstance(value, Buckets):
+            yield f"{name}{named} {_number(value)}\n"
+            continue
+        at = sum(key < "le" for key in labels)
+        start, end = ",".join([*pairs[:at], 'le="']), ",".join(['"', *pairs[at:]])
+        counts = zip((*value.bounds, "+Inf"), accumulate(value.counts), strict=True)
+        yield "".join(f"{name}_bucket{{{start}{le}{end}}} {float(it)}\n" for le, it in counts)
+        yield f"{name}_count{named} {_number(sum(value.counts))}\n"
+        yield f"{name}_sum{named} {_number(value.total)}\n"
+
+
+def _number(value: float) -> str:
+    text = repr(float(value))
+    return _NOT_FINITE.get(text, text)

@@ -23,6 +23,7 @@ from collections.abc import Callable, Coroutine
 from enum import Enum
 from functools import partial
 from ipaddress import IPv6Address, ip_address
+from itertools import chain
 from typing import Any
 
 from stator_core.problems import Cause, family
@@ -87,7 +88,7 @@ class Health:
         self.phase = Phase.CATCHING_UP
         self._hand_over, self._draining = hand_over, None
         self.metrics.tell(
-            figures and (lambda: (family(self.problems), *self._of_loop(), *figures()))
+            figures and (lambda: chain((family(self.problems), *self._of_loop()), figures()))
         )
 
     def has_caught_up(self) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from stator_core.exposition import Family, Histogram, by, one
+from stator_core.exposition import Buckets, Family, Histogram, by, one, text_of
 from stator_core.sdk_metrics import page
 from support.monitoring.metrics_page import MetricsPage
 
@@ -52,3 +52,17 @@ def test_a_histogram_counts_up_to_each_bound_and_all():
         't_count{of="x"} 4.0',
         't_sum{of="x"} 9.65',
     ]
+
+
+@pytest.mark.parametrize(
+    "family",
+    [
+        Family("f", "gauge", 'a "b" \\ c\nd', by("name", {'a"b\\c\nü': 1, "": float("inf")})),
+        Family("f_total", "counter", "h", one(0.25)),
+        Family("f", "gauge", "h", []),
+        Family("t", "histogram", "h", [({}, Buckets((0.5,), (1, 2), 4.5))]),
+        Family("t", "histogram", "h", [({"z": "1", "a": ""}, Buckets((1, 2.0), (1, 0, 2), 4))]),
+    ],
+)
+def test_a_server_writes_the_same_text_as_the_sdk(family):
+    assert "".join(text_of(family)) == page([family])

@@ -11,6 +11,7 @@ import logging
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from stator_node.api.http.clock_endpoint import extra_endpoints
@@ -110,7 +111,7 @@ async def serve_locally(
         stack.push_async_callback(control.stop)
         await control.start()
         stack.push_async_callback((await _metrics_server(settings, health)).stop)
-        health.serves(None, lambda: (*gateway.families(), *control.families()))
+        health.serves(None, lambda: chain(gateway.families(), control.families()))
         stack.callback(health.ends)
         jar = JarReadiness(settings)
         paths = extra_endpoints(control.clock) | jar.endpoints()

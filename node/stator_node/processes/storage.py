@@ -59,6 +59,7 @@ from stator_node.features.encryption.opening import Encryption
 from stator_node.health import Health
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
 from stator_node.movable_clock import MovableClock
+from stator_node.pending import Tasks
 from stator_node.printing import announce, host_and_port
 from stator_node.processes import damaged_files, process
 from stator_node.processes.features import Features
@@ -269,11 +270,11 @@ async def _serve_until(
     peers = Seeds(settings.seeds, looking, node.members.met, links.is_direct, lambda: links.tls)
     node.run(peers.run)
     process.settle()
-    role.add_metrics(lambda: storage_families(node.requests.report()))
+    role.add_metrics(lambda: storage_families(node.requests.summary()))
     health.problems, health.unready_with = node.host.problems, UNREADY_WITH
     health.catches_up(node.hand_over, role.families)
     told = health.metrics.figures or tuple
-    node.requests.register({OperationCode.FIGURES: partial(metrics.answer, told)})
+    node.requests.register({OperationCode.FIGURES: partial(metrics.answer, Tasks(), told)})
     node.run(_become_ready, node, health)
     announce(
         f"Stator node {links.hello.sender_id} is ready "

@@ -83,8 +83,10 @@ class Role:
     def add_metrics(self, metrics: Metrics) -> None:
         self._metrics.append(metrics)
 
-    def families(self) -> list[Family]:
-        return [family for metrics in self._metrics for family in metrics()]
+    def families(self) -> Iterator[Family]:
+        """Other work may run between two families, so each part is asked for all of its at once."""
+        for metrics in self._metrics:
+            yield from list(metrics())
 
     async def start(self) -> None:
         """Raises CannotStart. `stop` must follow either way."""

@@ -1,7 +1,7 @@
 """Exports a process's metrics: as a page for Prometheus, and to a collector.
 
-The loop only takes the numbers. Importing the SDK, writing the page and waiting for a collector
-are the work of other threads, so none of them holds up a request, or an end for over a second.
+The loop takes the numbers and writes the page in the scheduler's slices. A thread would compete
+with requests for the GIL. Importing the SDK and waiting for a collector are left to threads.
 """
 
 from __future__ import annotations
@@ -9,10 +9,13 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Coroutine, Iterable
-from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING, Any, Final
+from dataclasses import replace
+from itertools import chain, islice
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from stator_core.exposition import Family, taken
+from stator_core.engine.scheduling import WorkClass
+from stator_core.exposition import SERIES_MAX, Family, taken, text_of
+from stator_node.scheduler import running_scheduler
 from stator_node.telemetry.settings import Collector, TelemetrySettings
 
 if TYPE_CHECKING:
@@ -22,6 +25,7 @@ logger = logging.getLogger(__name__)
 
 LAST_PUSH_SECONDS: Final = 1.0
 
+T = TypeVar("T")
 Collect = Callable[[], Iterable[Family]]
 Fetch = Callable[[], Coroutine[Any, Any, Iterable[Family]]]
 
@@ -34,8 +38,6 @@ class Metrics:
         self.of_others: Fetch | None = None
         self._settings = settings or TelemetrySettings()
         self._writing: asyncio.Task[str] | None = None
-        # The loop's own threads may all wait for the disk or store whose problem the page names.
-        self._thread = ThreadPoolExecutor(1, "metrics")
         self._pushing: asyncio.Task[None] | None = None
         self._ended = asyncio.Event()
         self._last: list[Family] = []
@@ -56,7 +58,7 @@ class Metrics:
     def end(self) -> None:
         """Push a last time. Call it while the parts that count are still whole."""
         if self._pushing is not None and not self._ended.is_set():
-            self._last = self._take()
+            self._last = taken(self._own())
         self._ended.set()
 
     async def close(self) -> None:
@@ -65,19 +67,19 @@ class Metrics:
         if self._pushing is not None:
             await self._pushing
 
-    def _take(self, others: Iterable[Family] = ()) -> list[Family]:
-        return taken((*(self.figures() if self.figures else ()), *others))
+    def _own(self) -> Iterable[Family]:
+        return self.figures() if self.figures else ()
 
     async def _write(self) -> str:
         others = await self.of_others() if self.of_others else ()
-        loop = asyncio.get_running_loop()
-        return await loop.run_in_executor(self._thread, _page, self._take(others))
+        families = await taken_in_slices(chain(self._own(), others))
+        return "".join(["".join(await in_slices(text_of(each))) for each in families])
 
     async def _push(self, collector: Collector) -> None:
         loop = asyncio.get_running_loop()
 
         async def take() -> list[Family]:
-            return self._last if self._ended.is_set() else self._take()
+            return self._last if self._ended.is_set() else await taken_in_slices(self._own())
 
         def from_the_loop() -> list[Family]:
             if self._ended.is_set():  # The loop may be gone by now.
@@ -95,10 +97,23 @@ class Metrics:
         await asyncio.to_thread(provider.shutdown, LAST_PUSH_SECONDS * 1_000)
 
 
-def _page(families: list[Family]) -> str:
-    from stator_core.sdk_metrics import page
+async def in_slices(values: Iterable[T]) -> list[T]:
+    """Return the values as a list, and let the loop serve others while they are computed."""
+    scheduler, found = running_scheduler(), []
+    await scheduler.give_way(WorkClass.PAGES)
+    for each in values:
+        found.append(each)
+        if scheduler.is_used_up():
+            await scheduler.next_slice(WorkClass.PAGES)
+    return found
 
-    return page(families)
+
+async def taken_in_slices(families: Iterable[Family]) -> list[Family]:
+    """Like `exposition.taken`, but let the loop serve others meanwhile."""
+    most = SERIES_MAX + 1
+    return taken(
+        [replace(it, samples=await in_slices(islice(it.samples, most))) for it in families]
+    )
 
 
 def _pushing(settings: TelemetrySettings, collector: Collector, figures: Collect) -> MeterProvider:

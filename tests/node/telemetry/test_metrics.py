@@ -15,28 +15,31 @@ from stator_node.telemetry.metrics import Metrics
 from support.monitoring.metrics_page import MetricsPage
 
 
-def test_the_loop_turns_while_a_page_is_written_and_scrapes_share_it():
-    writing, turned, asked = threading.Event(), threading.Event(), []
+def test_the_loop_turns_while_a_page_is_made_and_scrapes_share_it():
+    steps = [0]  # in each iteration of the loop
 
-    class Slow(float):
+    class Counted(float):
         def __float__(self):
-            writing.set()
-            return float(turned.wait(10))
+            steps[-1] += 1
+            return 1.0
 
-    def figures():
-        asked.append(threading.current_thread())
-        return [Family("turned", "gauge", "whether", one(Slow()))]
+    def samples():
+        for number in range(2_000):
+            steps[-1] += 1
+            yield {"table": str(number)}, Counted()
 
     async def run():
         metrics = Metrics()
-        metrics.tell(figures)
+        metrics.tell(lambda: [Family("many", "gauge", "tables", samples())])
         pages = asyncio.gather(metrics.page(), metrics.page())
-        await asyncio.to_thread(writing.wait)
-        turned.set()
+        while not pages.done():
+            steps.append(0)
+            await asyncio.sleep(0)
         return await pages
 
-    assert [MetricsPage(page).of("turned") for page in asyncio.run(run())] == [1, 1]
-    assert asked == [threading.main_thread()]
+    assert [page.count("many{") for page in asyncio.run(run())] == [2_000, 2_000]
+    assert sum(steps) == 4_000
+    assert max(steps) < 250
 
 
 @pytest.mark.long

@@ -24,6 +24,7 @@ from typing import Any
 from stator_core.capacity import write_units
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import WorkClass
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.formats.item_format import size_of
 from stator_core.model.keys.key_format import hash_of
 from stator_node import periodic
@@ -213,6 +214,21 @@ class PartitionLoads:
             "traffic_median": None if median is None else f"{median:017x}",
             "hot_key_share": share,
         }
+
+    def summaries(self, partitions: dict[int, HostedReplica]) -> list[dict[str, Any]]:
+        """Return the few figures of each table's replica that the pod's metrics add up."""
+        unknown = Load()
+        return [
+            {
+                "leads": hosted.raft.leads,
+                "size_bytes": load.size_bytes,
+                "item_count": 0 if load.figures is None else load.figures.entries,
+                "operations_per_second": load.rate,
+            }
+            for partition_id, hosted in partitions.items()
+            if hosted.state is not None and partition_id != SYSTEM_PARTITION
+            for load in (self._loads.get(partition_id, unknown),)
+        ]
 
     def size_bytes(self, hosted: HostedReplica) -> int:
         """Return the estimated size of a partition's items."""

@@ -75,15 +75,15 @@ class Meters:
         self._keep(held)
 
     def families(self) -> Iterator[Family]:
-        used = [(_labels(*each), each[1]) for each in self._budgets()]
-        consumed = [(labels, budget.consumed) for labels, budget in used if budget.consumed]
+        consumed = ((_labels(of, it), it.consumed) for of, it in self._budgets() if it.consumed)
         yield Family("stator_table_consumed_units_total", "counter", "units consumed", consumed)
         enforced = str(self.enforces).lower()
-        refused = [
-            ({**labels, "limit": limit.value, "enforced": enforced}, number)
-            for labels, budget in used
-            for limit, number in budget.refusals.items()
-        ]
+        refused = (
+            ({**_labels(meter, budget), "limit": limit.value, "enforced": enforced}, number)
+            for meter, budget in self._budgets()
+            if budget.refusals
+            for limit, number in tuple(budget.refusals.items())
+        )
         said = "reads and writes that were throttled, or would be if units were enforced"
         yield Family("stator_table_throttle_events_total", "counter", said, refused)
 
@@ -98,7 +98,7 @@ class Meters:
             budget.forget_keys(self._now())
 
     def _budgets(self) -> Iterator[tuple[Meter, Budget]]:
-        for meter in self._meters.values():
+        for meter in tuple(self._meters.values()):
             for budget in meter.budgets.values():
                 yield meter, budget
 

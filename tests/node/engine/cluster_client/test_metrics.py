@@ -5,6 +5,7 @@ from functools import partial
 from stator_core.exposition import Buckets, Family, by
 from stator_node.engine.cluster_client import metrics
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.pending import Tasks
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
 
@@ -17,7 +18,7 @@ def families():
 def test_only_those_of_the_node_that_answers_are_shown():
     async def story():
         async with SmallCluster(2) as cluster:
-            handlers = {OperationCode.FIGURES: partial(metrics.answer, families)}
+            handlers = {OperationCode.FIGURES: partial(metrics.answer, Tasks(), families)}
             cluster.pods[1].node.requests.register(handlers)
             await cluster.until(lambda: len(cluster.view.fresh()) == 2)
             await cluster.pods[0].kill()

@@ -12,7 +12,7 @@ from collections.abc import Container, Iterable, Iterator
 from functools import lru_cache
 from typing import Final
 
-from stator_core.exposition import Buckets, Family, Reading
+from stator_core.exposition import Buckets, Family
 from stator_core.features.monitoring.usage.by_table import OTHER, ByTable
 from stator_core.model.samples import LATENCY_MILLISECONDS, Point, Sample, Series
 
@@ -58,7 +58,7 @@ class Totals:
 
     def families(self, tables: Container[str], now: float) -> Iterator[Family]:
         self._keep(tables)
-        by_metric: dict[str, list[Reading]] = {}
+        by_metric: dict[str, list[tuple[Iterable[tuple[str, str]], float | Buckets]]] = {}
         for _, kept in (("", self._of_account), *self._amounts.items(), *self._levels.items()):
             for (metric, dimensions), (told, point) in kept.items():
                 value: float | Buckets = point.total
@@ -68,13 +68,13 @@ class Totals:
                     value = point.total / point.number
                 elif point.buckets:
                     value = Buckets(LATENCY_MILLISECONDS, point.buckets, point.total)
-                labels = {_spelt(name): each for name, each in dimensions}
-                by_metric.setdefault(metric, []).append((labels, value))
-        for metric, readings in sorted(by_metric.items()):
+                by_metric.setdefault(metric, []).append((dimensions, value))
+        for metric, found in sorted(by_metric.items()):
+            readings = (({_spelt(name): it for name, it in of}, value) for of, value in found)
             name, said = f"aws_dynamodb_{_spelt(metric)}", f"CloudWatch's {metric}"
             if _is_level(metric):
                 yield Family(f"{name}_average", "gauge", said, readings)
-            elif isinstance(readings[0][1], Buckets):
+            elif isinstance(found[0][1], Buckets):
                 yield Family(name, "histogram", f"{said}, in milliseconds", readings)
             else:
                 yield Family(f"{name}_total", "counter", said, readings)

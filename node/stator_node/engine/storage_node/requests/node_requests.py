@@ -170,8 +170,12 @@ class NodeRequests:
             self._reports.look(known)
             answer()
 
+    def summary(self) -> dict[str, Any]:
+        """Return the part of `report` that this pod's metrics need."""
+        return {**self._pod(), "partitions": self._loads.summaries(self._host.partitions)}
+
     def report(self) -> dict[str, Any]:
-        """What this pod holds, for its own metrics."""
+        """Return a fresh description of all that this pod holds."""
         return {**self._pod(), "partitions": self._reports.all()}
 
     def _pod(self) -> dict[str, Any]:

@@ -108,23 +108,24 @@ class Scaler:
             yield from alarms.alarms_of(target, units, seen.reading if seen else tracking.Reading())
 
     def families(self) -> Iterator[Family]:
-        tracked = (each for each in self._target_store.targets() if each.policy is not None)
+        targets = tuple(self._target_store.targets())
+        tracked = (each for each in targets if each.policy is not None)
         yield Family(
             "stator_table_scaling_at_maximum",
             "gauge",
             "1 while auto scaling wants more units than its maximum",
-            [(_labels(each.key), float(self._is_at_maximum(each))) for each in tracked],
+            ((_labels(each.key), float(self._is_at_maximum(each))) for each in tracked),
         )
         counts = self._target_store.counts
         yield Family(
             "stator_table_scaling_activities_total",
             "counter",
             "changes of units and of bounds by auto scaling",
-            [
+            (
                 ({**_labels(each.key), "status": status}, counts[each.key, status])
-                for each in self._target_store.targets()
+                for each in targets
                 for status in ("Successful", "Failed")
-            ],
+            ),
         )
 
     def _is_at_maximum(self, target: Target) -> bool:

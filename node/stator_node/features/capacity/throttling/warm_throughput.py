@@ -59,7 +59,7 @@ class WarmThroughputRaiser:
                 {"table": table.name, "index": name, **_labels(is_write, given.limit)},
                 given.units,
             )
-            for table in self._tables.values()
+            for table in tuple(self._tables.values())
             for (_, name, is_write), index in budgets_of(table)
             for given in (allowance(table, index, is_write),)
         )
