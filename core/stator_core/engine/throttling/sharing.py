@@ -26,9 +26,7 @@ from stator_core.engine.throttling.bucket import Bucket
 from stator_core.engine.throttling.meter import BucketName
 
 ROUND_SECONDS: Final = 0.25
-# While no budget needs shares. An even part of the shortest burst lasts that long among ten nodes.
-IDLE_ROUND_SECONDS: Final = 1.0
-IDLE_NODES_MAX: Final = 10
+IDLE_ROUND_SECONDS: Final = 1.0  # while no budget needs shares, and none is enforced
 UNSUPERVISED_SECONDS: Final = 2.0
 EVEN_PART: Final = 0.1  # is divided evenly: a new leader needs units before it shows a demand
 DEMAND_KEPT: Final = 0.5  # from round to round

@@ -143,6 +143,9 @@ class Capacity(Feature):
         from stator_node.features.capacity.throttling import sharing
 
         holdings, clock = role.node.host.meters.holdings, role.node.host.clock
+        role.node.requests.reported[sharing.ONLY_COUNTS] = lambda: (
+            not role.node.host.meters.enforces
+        )
         role.node.requests.register(
             {
                 OperationCode.CLAIM_UNITS: partial(sharing.claim, holdings, clock),

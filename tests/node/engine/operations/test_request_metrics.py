@@ -9,6 +9,7 @@ import orjson
 import pytest
 
 from stator_core import errors
+from stator_core.exposition import taken
 from stator_core.features.monitoring.usage.by_table import OTHER, TABLES_MAX
 from stator_core.model.feeds.stream import ShardIterator
 from stator_core.model.keys.rules import EmptyKey
@@ -183,7 +184,7 @@ def test_a_request_of_one_table_is_counted_as_one_of_several_is(monkeypatch, ope
         gateway = Gateway("Music", "Films")
         for seconds in (0.25, 0.5):
             gateway.ask(operation, body, seconds=seconds)
-        return list(gateway.counted.families()), gateway.counted.samples()
+        return taken(gateway.counted.families()), gateway.counted.samples()
 
     monkeypatch.setattr(Gateway, "operations", frozenset({operation}))
     fast = counted()

@@ -15,7 +15,6 @@ import orjson
 
 from stator_core.engine.throttling.meter import ACCOUNT, BucketName
 from stator_core.engine.throttling.sharing import (
-    IDLE_NODES_MAX,
     IDLE_ROUND_SECONDS,
     ROUND_SECONDS,
     Claim,
@@ -32,6 +31,7 @@ from stator_node.engine.usage.delivery import COUNTS
 from stator_node.interfaces import Clock
 from stator_node.pending import wait
 
+ONLY_COUNTS: Final = "only_counts"  # true in the report of a node that enforces no capacity
 ANSWER_SECONDS_MAX: Final = 0.5
 SILENT_SECONDS_MAX: Final = 1.0  # less than an election takes
 
@@ -90,7 +90,8 @@ class Sharing:
             return [node for node in claims if node in holders or identifier == ACCOUNT]
 
         shares = self._ledger.shares(spenders)
-        self._is_idle = not shares and 0 < len(claims) == len(nodes) <= IDLE_NODES_MAX
+        only_count = all(each.report.get(ONLY_COUNTS) for each in self._view.fresh())
+        self._is_idle = only_count and not shares and 0 < len(claims) == len(nodes)
         await asyncio.gather(*(self._tell(n, shares.get(n, {}), len(claims)) for n in claims))
 
     async def _claims(self, node: str) -> dict[BucketName, Claim] | None:
