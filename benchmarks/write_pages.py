@@ -15,10 +15,13 @@ from pathlib import Path
 
 from pages import sizing
 from pages.performance_page import Figures, milliseconds, page, text_table, whole
+from pages.shapes_table import shapes_table
 from pages.speed_picture import picture
+from shapes.figures import read as read_shapes
 
 ROOT = Path(__file__).resolve().parents[1]
 FIGURES, README, SIZING = "docs/performance.json", "README.md", "docs/production/sizing.md"
+SHAPES = "docs/shapes.json"
 
 
 def main() -> None:
@@ -33,7 +36,7 @@ def write(figures: Figures, folder: Path) -> None:
     parts = (f"{json.dumps(name)}: {json.dumps(part)}" for name, part in figures.items())
     texts = {
         FIGURES: "{\n" + ",\n".join(parts) + "\n}\n",
-        "docs/performance.md": page(figures),
+        "docs/performance.md": page(figures, shapes_table(read_shapes(ROOT / SHAPES))),
         "docs/performance.svg": picture(figures["speed"]["servers"], figures["origin"]["clients"]),
         README: with_blocks(README, {"summary": summary(figures)}),
         SIZING: with_blocks(SIZING, sizing.blocks(figures)),

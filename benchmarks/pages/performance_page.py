@@ -46,7 +46,7 @@ OVERLOAD = {
 }
 
 
-def page(figures: Figures) -> str:
+def page(figures: Figures, shapes: str) -> str:
     template = Path(__file__).with_name("performance.template").read_text(encoding="utf-8")
     origin, failovers = figures["origin"], figures["failover"]
     return Template(template).substitute(
@@ -60,6 +60,7 @@ def page(figures: Figures) -> str:
         failover=f"{statistics.median(failovers):.1f}",
         longest_failover=f"{max(failovers):.1f}",
         copies=copies_table(figures),
+        shapes=shapes,
         fixture=fixture_table(figures["fixture"]),
     )
 
