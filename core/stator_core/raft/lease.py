@@ -70,9 +70,9 @@ def quorum_heard_at(state: ReplicaState) -> int:
     return joint_reached(heard(state.incoming), heard(state.outgoing))
 
 
-def in_touch(state: ReplicaState) -> bool:
-    """Return whether a quorum has answered within the last election timeout."""
-    return state.now < quorum_heard_at(state) + state.settings.election_timeout
+def in_touch(state: ReplicaState, grace: int = 0) -> bool:
+    """Return whether a quorum has answered within the last election timeout and `grace`."""
+    return state.now < quorum_heard_at(state) + state.settings.election_timeout + grace
 
 
 def protected(state: ReplicaState) -> bool:

@@ -200,17 +200,20 @@ class Raft:
 
     # -------------------------------------------------------------------------------- events
 
-    def tick(self, now: int) -> None:
-        """Act on the timers that have run out. Does nothing before `deadline()`."""
+    def tick(self, now: int, grace: int = 0) -> None:
+        """Act on the timers that have run out. Does nothing before `deadline()`.
+
+        It waits `grace` milliseconds longer before it campaigns or steps down.
+        """
         state = self._set_time(now)
         if state.quiesced:
             return
         if state.role is LEADER:
-            self._tick_leader()
-        elif state.is_voter and now >= state.campaign_at:
+            self._tick_leader(grace)
+        elif state.is_voter and now >= state.campaign_at + grace:
             campaign(state)
 
-    def _tick_leader(self) -> None:
+    def _tick_leader(self, grace: int) -> None:
         state = self._state
         if state.transfer_target != NO_REPLICA and state.transfer_deadline <= state.now:
             state.transfer_target = NO_REPLICA  # A surrendered lease stays surrendered.
@@ -221,7 +224,7 @@ class Raft:
             if notice_at is not None and notice_at <= state.now and may_quiesce(state):
                 quiesce(state)  # Quiesce carries the commit index too, and needs no answer.
         # Check-quorum (thesis 6.2): a leader that is cut off must not keep its clients waiting.
-        elif not in_touch(state) and state.now >= state.patient_until:
+        elif not in_touch(state, grace) and state.now >= state.patient_until:
             step_down(state)
         elif may_quiesce(state):
             quiesce(state)

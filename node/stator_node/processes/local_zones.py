@@ -177,18 +177,21 @@ class LostNodes:
 
     def __init__(self) -> None:
         self._names: list[str] = []
+        self._news = asyncio.Event()
 
     def __call__(self, node_id: str) -> None:
         self._names.append(node_id)
+        self._news.set()
 
     async def give_up(self, membership: Membership) -> None:
         """Until cancelled."""
-        while True:
+        while await self._news.wait():
             with contextlib.suppress(StorageFailed):
                 while self._names:
                     membership.give_up(self._names[-1])
                     self._names.pop()
-            await periodic.tick(LOOK_SECONDS)
+                self._news.clear()
+            await asyncio.sleep(LOOK_SECONDS)
 
 
 def node_flags(settings: LocalSettings, features: Features) -> tuple[str, ...]:
@@ -284,7 +287,8 @@ class _Zones:
         if isinstance(clock, MovableClock):
             role.run(ClusterClock(clock, view).run)
         router = partial(cluster_router, features, partition_calls, role.catalog, clock)
-        asked = waiting_for_store(control.operations), waiting_for_store(control.internal)
+        waiting = partial(waiting_for_store, grace=lambda: view.links.grace_seconds)
+        asked = waiting(control.operations), waiting(control.internal)
         gateway = gateway_beside(settings, role, *asked, self._clock)
         try:
             await serve_locally(settings, features, role, gateway, router, self._stopped, view=view)

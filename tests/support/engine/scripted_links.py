@@ -50,6 +50,8 @@ class SentRequest:
 class ScriptedLinks:
     """As much of `transport.links.Links` as its users call."""
 
+    grace_seconds = 0.0
+
     def __init__(
         self,
         answer: Callable[[SentRequest], Answer | None] = lambda _: OK,

@@ -35,6 +35,9 @@ class ScriptedSystem:
     def has_majority(self):
         return True
 
+    def grace_seconds(self):
+        return 0.0
+
     async def lease(self, epoch=0, *, releases=False, candidate=None):
         state = LeaseState(self.head, self.is_free, self.renewals, [], False)
         return await self._answer("release" if releases else "lease", state)

@@ -58,7 +58,8 @@ def decide(specification: Specification, observation: Observation, now: float) -
     halves = hot_halves(partitions, view)
     for partition in halves:
         part_leader(partition, view, ledger)
-    for partition in partitions:
+    # While many partitions are being created, their coming leaders even the counts out.
+    for partition in partitions if tables.creations <= len(view.nodes) else ():
         balance_leader(partition, view, ledger)
     for identifier in sorted(view.tables):
         merge(view.tables[identifier], view, ledger)

@@ -56,6 +56,7 @@ class TableRules:
         self.ledger = ledger
         self.next_partition_id = next_partition_id
         self.deletions = 0
+        self.creations = sum(isinstance(it.action, CreatePartition) for it in view.in_flight)
         # The replicas and leaders that this plan creates, by table and node.
         self._new_replicas: Counter[tuple[int, str]] = Counter()
         self._new_leaders: Counter[tuple[int, str]] = Counter()
@@ -76,6 +77,10 @@ class TableRules:
             return
         if not table.partitions_on_creation:
             self.ledger.skip(subject, "gets its partitions when its size is known")
+            return
+        creations_max = self.view.configuration.creations_per_node_max * len(self.view.nodes)
+        if not table.recorded and 0 < creations_max <= self.creations:
+            self.ledger.skip(subject, "waits until other tables have their partitions")
             return
         known = list(table.recorded)
         known += [
@@ -133,6 +138,7 @@ class TableRules:
             tuple(node.node_id for node in chosen),
         )
         self.next_partition_id += 1
+        self.creations += 1
         self.ledger.decide(CreatePartition(descriptor))
 
     def _nodes_for(self, table: TableSpecification) -> list[Node]:

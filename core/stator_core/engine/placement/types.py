@@ -137,6 +137,7 @@ class Configuration:
     caught_up_entries: int = 1_000  # a replica this close behind the leader is a good copy
     moves_per_node_max: int = 4  # replicas that a node sends at a time; it receives as many
     leader_transfers_max: int = 8  # in the cluster, at one time
+    creations_per_node_max: int = 16  # partitions under way, beyond which no new table is begun
     deletions_max: int = 100  # in one plan
     leader_imbalance_min: int = 2
     replica_imbalance_min: int = 2

@@ -393,7 +393,7 @@ class ClusterView:
 
     def fresh(self) -> list[NodeView]:
         """Return the pods whose latest report is recent enough to believe."""
-        now = self._clock.monotonic()
+        now = self._clock.monotonic() - self.links.grace_seconds
         return [
             node
             for node in self.nodes.values()

@@ -6,7 +6,6 @@ that is synced on the event loop (`sync_pace.py`) blocks this check too, and can
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 
 from stator_core.engine import hanging_disk
@@ -64,7 +63,7 @@ async def compare_speed(
         was_slow = Cause.DISK_SLOW in problems
         if (was_slow or points) and not times.is_syncing:
             probe()  # An idle node would have nothing to measure.
-        await asyncio.sleep(pause)
+        await periodic.tick(pause)
         mean, pause = times.take_mean_seconds(), COMPARE_SECONDS
         if mean is None or Cause.DISK_HANGING in problems:
             continue

@@ -189,11 +189,14 @@ class HostedReplica:
             return of_writes if of_raft is None else of_raft
         return min(of_raft, of_writes)
 
-    def tick(self) -> None:
+    def tick(self, grace: int = 0) -> None:
         now = self._context.now()
         self.commit.tick(now)
         if not self.lacks_room and (self.witness.raft is not None or not self.rebuilding):
-            (self.witness if self.rebuilding else self.raft).tick(now)
+            if self.rebuilding:
+                self.witness.tick(now)
+            else:
+                self.raft.tick(now, grace)
             self._context.process_soon(self)
 
     def _entries_loaded(self) -> None:

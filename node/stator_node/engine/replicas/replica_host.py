@@ -64,6 +64,7 @@ CATCH_UP_SECONDS = 0.5  # A follower may learn of a commit only by the next hear
 CATCH_UP_LOOKS = 25
 TICK_SECONDS = 0.02
 TICK_SECONDS_EACH = 0.002  # for each partition that is awake
+STARVED_TICK_SECONDS_MAX = 0.5  # below the election timeout of a peer that gives no grace
 FROM_LEADERS = AppendEntries | Heartbeat | InstallSnapshot
 # A merge waits this long for its right side on this pod, which may be behind. After that the left
 # replica is rebuilt from a snapshot instead.
@@ -515,6 +516,8 @@ class ReplicaHost:
             return
         # Tick less often the more are awake. Commit indexes then ride on appends more often, too.
         seconds = min(len(self._timed) * TICK_SECONDS_EACH, self.settings.heartbeat_interval / 1000)
+        if self.is_busy:  # On a starved pod, the heartbeats of so many would take all the time.
+            seconds += min(self.links.grace_seconds / 4, STARVED_TICK_SECONDS_MAX)
         self.loop.call_later(max(TICK_SECONDS, seconds), self._tick)
 
     def _tick_rebuilding(self, hosted: HostedReplica, now: int) -> None:
@@ -528,7 +531,7 @@ class ReplicaHost:
         if held_since is not None:
             self._retry_held(hosted, now - held_since)
         if deadline is not None and deadline <= now:
-            self.guard(hosted, hosted.tick)
+            self.guard(hosted, hosted.tick, int(self.links.grace_seconds * 1000))
         elif deadline is None and held_since is None:
             self._timed.discard(hosted.partition_id)
             self._gone_quiet.add(hosted.partition_id)

@@ -19,6 +19,7 @@ from stator_core.errors import InternalServerError, ResourceNotFoundException, S
 from stator_core.services import IAM
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refused_error
+from stator_node.engine.routing.change_queue import ChangeQueue
 from stator_node.engine.tables.describing import READS, TableReading
 from stator_node.engine.tables.lifecycle import OPERATIONS, SETTLING_SECONDS_AFTER
 from stator_node.engine.transport.frame_format import Hello, Status
@@ -62,6 +63,7 @@ class RemoteTables:
         self._reads = reading.operations()
         self._supervisor: str | None = None
         self._tasks = Tasks()
+        self._queue = ChangeQueue()
 
     def joined(self, hello: Hello, address: Address) -> None:
         """Switch to a supervisor that claims to lead, unless its epoch is out of date."""
@@ -90,8 +92,15 @@ class RemoteTables:
         return lambda body, caller: self._tasks.start(self.answer(name, body, caller))
 
     async def answer(self, name: str, body: dict[str, Any], caller: Caller) -> bytes:
+        arrived_at = asyncio.get_running_loop().time()
+        async with self._queue.slot(name):
+            deadline = self._queue.waiting_since(arrived_at) + COMING_SECONDS_MAX
+            return await self._answer(name, body, caller, deadline)
+
+    async def _answer(
+        self, name: str, body: dict[str, Any], caller: Caller, deadline: float
+    ) -> bytes:
         loop = asyncio.get_running_loop()
-        deadline = loop.time() + COMING_SECONDS_MAX
         while True:
             answer = await self._asked(name, body, caller)
             if answer.status in AWAY_STATUSES and name in READS:
@@ -99,13 +108,14 @@ class RemoteTables:
                     return self._reads[name](body, caller)
             elif answer.status is not Status.UNAVAILABLE:
                 break
-            if loop.time() >= deadline:
+            if loop.time() >= deadline + 2 * self._links.grace_seconds:
                 raise ServiceUnavailable(IAM_AWAY if name.startswith(f"{IAM}:") else AWAY)
             await asyncio.sleep(AGAIN_SECONDS)
         if answer.status is Status.REFUSED:
             raise refused_error(answer.body)
         if answer.status is not Status.RESULT:
             raise InternalServerError(UNKNOWN_OUTCOME)
+        self._queue.note_answer(name)
         if name == "DescribeTable":
             # A client that sees ACTIVE writes at once: this gateway must know the table by then.
             await self._look()
@@ -127,6 +137,7 @@ class RemoteTables:
             }
         )
         seconds = READ_SECONDS_MAX if name in READS else REQUEST_SECONDS_MAX
+        seconds += self._links.grace_seconds  # The supervisor gives its store twice the grace.
         if name == "DescribeTable":
             seconds += SETTLING_SECONDS_AFTER  # The supervisor may wait for the next state.
         return await self.ask(OperationCode.TABLE_OPERATION, asked, seconds)

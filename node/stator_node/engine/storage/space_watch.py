@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from itertools import count
 
 from stator_core.engine import full_disk
 from stator_core.engine.full_disk import Space
@@ -21,6 +22,7 @@ from stator_node.problems import Problems
 FILLING_BYTES_PER_SECOND = 500 << 20
 LOOK_SECONDS_MIN = 0.05
 LOOK_SECONDS_MAX = 1.0
+AMPLE_LOOKS = 30  # With ample room the reserve is measured this seldom: it lists all files.
 FULL_LOOK_SECONDS = 0.1
 RECLAIM_SECONDS = 1.0  # between two rounds of compactions
 RESTS_PER_ROUND = 4  # Until the disk is full, a round is followed by a rest so many times as long.
@@ -43,6 +45,7 @@ class SpaceWatch:
         self.reserve_bytes = 0
         self._volume = volume
         self._housekeeper = housekeeper
+        self._looks = count()
         self._problems = problems
         self._on_look = on_look
         self._shed = shed
@@ -53,14 +56,17 @@ class SpaceWatch:
         try:
             while True:
                 seconds = self.look()
-                await asyncio.sleep(seconds)
+                await periodic.tick(seconds)
         finally:
             reclaiming.cancel()
 
     def look(self) -> float:
         """Measure the volume. Returns the seconds until the next look."""
         try:
-            free, reserve = self._volume.free_bytes(), self._volume.reserve_bytes()
+            free, reserve = self._volume.free_bytes(), self.reserve_bytes
+            is_ample = free > 2 * max(reserve, full_disk.RESERVE_BYTES_MAX)
+            if next(self._looks) % AMPLE_LOOKS == 0 or not is_ample:
+                reserve = self._volume.reserve_bytes()
         except OSError:  # No file can be opened, or the disk fails. The next write reports that.
             return LOOK_SECONDS_MAX
         self.space, self.reserve_bytes = full_disk.space_of(free, reserve, self.space), reserve

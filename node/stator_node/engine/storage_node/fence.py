@@ -9,9 +9,10 @@ Kubernetes: "Expose Pod Information to Containers Through Files".
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from pathlib import Path
+
+from stator_node import periodic
 
 logger = logging.getLogger(__name__)
 
@@ -40,5 +41,5 @@ class Fence:
 
     async def until(self, *, is_up: bool) -> None:
         """Wait until the pod is fenced, or until it no longer is."""
-        while self.is_up() != is_up:  # noqa: ASYNC110  # A file tells nobody.
-            await asyncio.sleep(self._look_seconds)
+        while self.is_up() != is_up:  # A file tells nobody.
+            await periodic.tick(self._look_seconds)

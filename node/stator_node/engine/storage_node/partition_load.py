@@ -27,7 +27,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.formats.item_format import size_of
 from stator_core.model.keys.key_format import hash_of
-from stator_node import periodic
+from stator_node import maintenance, periodic
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.worker.range_walks import RangeJob, Walker
 from stator_node.engine.storage_node.kept_sizes import KeptSizes, Sizes
@@ -62,6 +62,11 @@ SAMPLE_REST_SECONDS = 0.25
 # The more a partition holds, the longer writes need to change its size by a few percent.
 RESAMPLE_SECONDS_PER_ENTRY = 0.000_1
 RESAMPLE_SECONDS_MIN, RESAMPLE_SECONDS_MAX = 4.0, 60.0
+# Among more than MANY_REPLICAS, up to FEW_ENTRIES log entries wait before they cause a sample: at a
+# follower, whose figures stand in only for a lost leader's, and where the number of items is level.
+MANY_REPLICAS, FEW_ENTRIES = 32, 16
+FOLLOWER_SECONDS, LEVEL_SECONDS = 300.0, 60.0
+SLIGHT_RATE = 0.5  # Among as many, fewer operations a second cause no report of their own.
 WALK_RESTS = 2  # the rest between two walks of a partition, as a multiple of a walk's time
 FILLING_WALK_RESTS = 100  # the same while a restore or a new index outdates each walk at once
 FILLING_REST_SECONDS_MIN = 60.0  # A walk also takes the worker from the making of table files.
@@ -98,6 +103,8 @@ class Load:
     sample_at: float = 0.0  # the earliest next sample (monotonic), unless the state changes
     budget: RecountBudget = field(default_factory=RecountBudget)
     all_writes: int = 0  # of items, while this replica led
+    sampled_at: float = 0.0  # by `maintenance.now`
+    is_level: bool = False  # The last two samples found the same number of items, and not none.
     walk: Walk | None = None
     walked_index: int = 0
     walk_at: float = 0.0  # the earliest next walk (monotonic)
@@ -145,6 +152,8 @@ class PartitionLoads:
         self._quiet = QuietStart(clock)
         self._clock = clock
         self._folder = folder
+        self._holds_many, self._round_at = False, 0.0  # as of the last round of samples
+        self.measured: set[int] = set()  # the partitions whose figures may be new to the reports
         self._loads: dict[int, Load] = {}
         self.on_damage: Callable[[HostedReplica, StorageDamaged], None] = lambda *_: None
 
@@ -165,11 +174,12 @@ class PartitionLoads:
     def sign(self, hosted: HostedReplica) -> tuple[Any, ...]:
         """Return a cheap signature that changes when the partition's reported figures do."""
         load = self._present(hosted)
+        is_slight = max(load.rate, load.operations / WINDOW_SECONDS) < SLIGHT_RATE
         return (
-            load.operations,
-            load.rate,
-            load.write_rate,
             load.extra_rates,
+            None
+            if self._holds_many and is_slight
+            else (load.operations, load.rate, load.write_rate),
             load.size_bytes,
             load.byte_median,
             load.figures,
@@ -253,6 +263,10 @@ class PartitionLoads:
         sampling = itertools.chain(FIRST_SAMPLES_SECONDS, itertools.repeat(SAMPLE_ROUND_SECONDS))
 
         def changed() -> Iterable[HostedReplica]:
+            self._holds_many, self._round_at = (
+                len(partitions) > MANY_REPLICAS,
+                maintenance.now(self._clock),
+            )
             return itertools.filterfalse(self._is_sampled, partitions.values())
 
         def largest_first() -> list[HostedReplica]:  # They may be waiting to be split.
@@ -268,16 +282,25 @@ class PartitionLoads:
         )
 
     def _is_sampled(self, hosted: HostedReplica) -> bool:
-        """Return whether the last sample is stored, and nothing was applied since."""
+        """Return whether the last sample is stored, and what was applied since can wait."""
         load = self._loads.get(hosted.partition_id)
-        if load is None or not load.is_kept or hosted.rebuilding:
+        if load is None or load.sampled is None or not load.is_kept or hosted.rebuilding:
             return False
-        return load.sampled == (hosted.state, hosted.log.applied)
+        (before, index), state = load.sampled, hosted.state
+        if index == hosted.log.applied and before is state:
+            return True
+        if not self._holds_many or state is None or hosted.log.applied - index > FEW_ENTRIES:
+            return False
+        is_same = before.descriptor is state.descriptor and before.table is state.table
+        seconds = LEVEL_SECONDS * load.is_level if hosted.raft.leads else FOLLOWER_SECONDS
+        return is_same and self._round_at < load.sampled_at + seconds and not state.is_being_filled
 
     def _may_need_walk(self, hosted: HostedReplica) -> bool:
         if not self._is_sampled(hosted):
             return True
         load, applied = self._loads[hosted.partition_id], hosted.log.applied
+        if load.walk is not None and load.sampled is not None and load.sampled[1] != applied:
+            return load.was_being_filled  # Otherwise the walk waits for the next sample.
         is_quiet = load.round_index == applied and not (load.is_busy or load.was_being_filled)
         return not is_quiet or self._is_walk_due(load, applied)
 
@@ -295,6 +318,7 @@ class PartitionLoads:
                 try:
                     if hosted.state is not None and not hosted.stopped:
                         await measure(hosted, self._present(hosted))
+                        self.measured.add(hosted.partition_id)
                 except StorageFailed as error:
                     logger.error("partition %d cannot be counted: %s", hosted.partition_id, error)
                     if isinstance(error, StorageDamaged) and hosted.raft is raft:
@@ -310,6 +334,7 @@ class PartitionLoads:
 
     def _forget_all_but(self, partitions: dict[int, HostedReplica]) -> None:
         gone = self._loads.keys() - partitions.keys()
+        self.measured -= gone
         for partition_id in gone:
             del self._loads[partition_id]
         # The first rounds may come before the pod has taken up its replicas.
@@ -396,9 +421,12 @@ class PartitionLoads:
             load.local_walks = {}
         if load.walk is None and not _is_being_filled(hosted):
             load.size_bytes = sample.stored_bytes if sample.tells_size else load.size_bytes
+        entries = load.figures.entries if load.figures and is_routine else 0
         load.sample, load.figures = sample, carried_on(load.walk, sample)
         load.local_samples, load.is_kept = _by_name(local, others), False
         load.update_local()
+        load.is_level = 0 < entries == load.figures.entries
+        load.sampled_at = maintenance.now(self._clock)
         if not sample.is_whole and not _is_being_filled(hosted):
             rest = min(load.figures.entries * RESAMPLE_SECONDS_PER_ENTRY, RESAMPLE_SECONDS_MAX)
             load.sample_at = self._clock.monotonic() + max(rest, RESAMPLE_SECONDS_MIN)

@@ -36,8 +36,9 @@ FIGURES_PER_SECOND = 40  # replicas that are described anew for their figures al
 FIGURES_AT_ONCE = 20
 # Only the active replicas are examined each time. The quiet ones take turns, which come round in
 # about TURNS_PER_ROUND turns.
-TURNS_PER_ROUND = 20
-LOOKS_AT_ONCE_MIN, LOOKS_AT_ONCE = 6, 100
+TURNS_PER_ROUND = 30
+FEW_REPLICAS = 8  # So many are all examined each time.
+LOOKS_AT_ONCE_MIN, LOOKS_AT_ONCE = 2, 100
 TURN_MILLISECONDS = 200
 # A replica is reported at once after this many entries, because the planner judges copies by them.
 ENTRIES_UNREPORTED_MAX = 250
@@ -124,15 +125,18 @@ class ReplicaReports:
     def _look(self, *, at_all_figures: bool) -> None:
         version, partitions = self._version + 1, self._host.partitions
         now, looked_at = self._host.now(), self._host.take_active()
-        self._due |= dict.fromkeys(looked_at)
-        is_small = len(partitions) <= LOOKS_AT_ONCE_MIN
+        self._due |= dict.fromkeys((*looked_at, *self._loads.measured))
+        self._loads.measured.clear()
+        is_small = len(partitions) <= FEW_REPLICAS
+        if is_small:
+            self._due |= dict.fromkeys(partitions)
         if is_small or at_all_figures:
             looked_at.update(partitions)
-        for partition_id in looked_at | (self._said.keys() - partitions.keys()):
+        if not self._said.keys() <= partitions.keys():
+            looked_at |= self._said.keys() - partitions.keys()
+        for partition_id in looked_at:
             self._look_at(partition_id, version, at_figures=at_all_figures)
-        self._take_turns(
-            version, now, of_quiet=is_small or now - self._turn_at >= TURN_MILLISECONDS
-        )
+        self._take_turns(version, now, of_quiet=now - self._turn_at >= TURN_MILLISECONDS)
         self._looked_at = now
 
     def _take_turns(self, version: int, now: int, *, of_quiet: bool) -> None:

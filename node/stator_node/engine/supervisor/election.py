@@ -92,6 +92,7 @@ class Election:
         self._opened: int | None = None  # the revision of the account that the pool key opens
         self._has_key = True
         self._renewals: int | None = None  # of the lease, at the last look
+        self._held_at = float("-inf")  # when the lease was last seen to be held
         self._began_empty = False
         self._said: tuple[str, float] = "", 0.0
 
@@ -143,7 +144,10 @@ class Election:
         at_once = (
             context.is_alone or head.supervisor == self._name or context.is_dead(head.supervisor)
         )
-        if not lease.is_free and not at_once:
+        if not lease.is_free:
+            self._held_at = self._clock.monotonic()
+        is_awaited = self._clock.monotonic() < self._held_at + self._client.grace_seconds()
+        if (is_awaited or not lease.is_free) and not at_once:
             if before is not None and lease.renewals > before:
                 context.on_standby(fitness is None or not fitness.disk.trouble)
             return None

@@ -112,6 +112,7 @@ class Membership:
         if node.node_id in self.replaced:
             return NodeState.DEAD
         silent = float("inf") if node.heard_at is None else self._clock.monotonic() - node.heard_at
+        silent -= self._view.links.grace_seconds
         if silent > DEAD_SECONDS:
             return NodeState.DEAD
         if silent > SUSPECT_SECONDS or node.report.get("ending"):

@@ -84,6 +84,7 @@ NEAR_SPLIT_PART = 0.5
 # From this size on, a thread makes the plan, because it may take longer than the supervisor's
 # lease.
 PLAN_IN_THREAD_REPLICAS = 3_000
+PLAN_IN_THREAD_SECONDS = 0.05  # Likewise after a plan has taken this long, as on a starved machine.
 
 
 class Supervisor:
@@ -108,6 +109,7 @@ class Supervisor:
         self._in_flight: list[InFlight] = []
         self._tasks: set[asyncio.Task[object]] = set()
         self.reasons: tuple[Reason, ...] = ()
+        self._plan_seconds = 0.0  # how long the last plan took
         self._plan_at = 0.0  # the earliest time of the next plan
         self._idle_until = 0.0  # no plan until then, while `_facts()` equals `_idle_with`
         self._idle_with: tuple[object, ...] = ()
@@ -215,7 +217,8 @@ class Supervisor:
         """Run the planner and begin its actions. With thousands of partitions this is slow."""
         began, observation = self._clock.monotonic(), self.observation()
         decide = partial(placement.decide, self.specification(), observation, self._clock.now())
-        if len(observation.replicas) < PLAN_IN_THREAD_REPLICAS:
+        is_quick = self._plan_seconds < PLAN_IN_THREAD_SECONDS
+        if is_quick and len(observation.replicas) < PLAN_IN_THREAD_REPLICAS:
             self._follow(decide(), began)
         else:
             self._plan_at = self._idle_until = math.inf
@@ -242,7 +245,8 @@ class Supervisor:
         for action in decision.actions:
             self._begin(action)
         ended = self._clock.monotonic()
-        self._plan_at = ended + min(PLAN_RESTS * (ended - began), PLAN_REST_SECONDS_MAX)
+        self._plan_seconds = ended - began
+        self._plan_at = ended + min(PLAN_RESTS * self._plan_seconds, PLAN_REST_SECONDS_MAX)
         if may_idle and not (decision.actions or self._in_flight or self.merges.any_frozen):
             replicas = sum(len(node.replicas) for node in self._view.nodes.values())
             rest = WAITING_SECONDS_EACH_REPLICA if decision.reasons else IDLE_SECONDS_EACH_REPLICA

@@ -24,7 +24,8 @@ from stator_node.interfaces import StorageFailed
 logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 0.05
-CONSUMER_LOOKS_MAX = 40
+LOOKS_PER_SECOND_MAX = 400
+FOLLOWERS_SECONDS_MAX = 2.0
 
 
 class ClusterTableWork:
@@ -42,6 +43,7 @@ class ClusterTableWork:
         self._other_gateways = other_gateways
         self._catalog = catalog
         self._view = view
+        self._paused = 0
         self._supervisor = supervisor
 
     async def activate(self, table: Table) -> None:
@@ -52,7 +54,7 @@ class ClusterTableWork:
             return None if present.status == "DELETING" else table_status.table_active(present)
 
         # Read the table anew each time: an index deleted meanwhile never gets its leaders.
-        await _until(lambda: ready.issuperset(identifiers_of(tables[table.name])))
+        await self._until(lambda: ready.issuperset(identifiers_of(tables[table.name])))
         await self._change(table.name, active)
 
     async def delete(self, table: Table) -> None:
@@ -64,10 +66,10 @@ class ClusterTableWork:
         await self._supervisor.let_go(table)
         indexes = {index.identifier for index in table.global_indexes}
         if table.latest_stream_label is None:
-            await _until(lambda: indexes | {table.identifier} <= self._supervisor.gone)
+            await self._until(lambda: indexes | {table.identifier} <= self._supervisor.gone)
             self._catalog.remove(table.name)
             return
-        await _until(lambda: indexes <= self._supervisor.gone)
+        await self._until(lambda: indexes <= self._supervisor.gone)
         deleted = table_status.table_deleted(table)
         await self._tell_leaders(deleted)
         self._catalog.save_deleted(deleted)
@@ -75,7 +77,7 @@ class ClusterTableWork:
 
     async def remove_index(self, table: Table, index: Index) -> None:
         """Wait until no pod holds anything of the index, then describe the table without it."""
-        await _until(lambda: index.identifier in self._supervisor.gone)
+        await self._until(lambda: index.identifier in self._supervisor.gone)
         await self._change(
             table.name, lambda present: table_status.index_removed(present, index.name)
         )
@@ -92,10 +94,10 @@ class ClusterTableWork:
         async def change(step: Callable[[Table, str], Table]) -> None:
             await self._change(table.name, lambda it: step(it, index.name) if is_wanted() else None)
 
-        await _until(lambda: index.identifier in ready or not is_wanted())
+        await self._until(lambda: index.identifier in ready or not is_wanted())
         await change(table_status.index_backfilling)
         descriptions = self._supervisor.descriptions
-        await _until(lambda: descriptions.has_filled(table, index) or not is_wanted())
+        await self._until(lambda: descriptions.has_filled(table, index) or not is_wanted())
         await change(table_status.index_active)
 
     async def _change(self, name: str, change: Callable[[Table], Table | None]) -> None:
@@ -124,19 +126,21 @@ class ClusterTableWork:
         Followers answer eventual reads, so they are awaited too, but briefly: one may be away.
         """
         await self._tell_leaders(table, is_outdated)
-        await _until(lambda: is_outdated() or self._view.tables.get(table.name) == table)
+        await self._until(lambda: is_outdated() or self._view.tables.get(table.name) == table)
         if self._other_gateways and not is_outdated():
             # A client that sees ACTIVE may write through any gateway, so let each poll the pods.
             await asyncio.sleep(POLL_SECONDS)
-        for _ in range(CONSUMER_LOOKS_MAX):
+        now = asyncio.get_running_loop().time
+        deadline = now() + FOLLOWERS_SECONDS_MAX
+        while now() < deadline:
             if is_outdated() or self._supervisor.descriptions.is_described_by_all(table):
                 return
-            await asyncio.sleep(LOOK_SECONDS)
+            await self._pause()
 
     async def _tell_leaders(self, table: Table, is_outdated: Callable[[], bool] = bool) -> None:
         describe = self._supervisor.descriptions.describe
-        while not (is_outdated() or await describe(table)):  # noqa: ASYNC110  # Each try sends it.
-            await asyncio.sleep(LOOK_SECONDS)
+        while not (is_outdated() or await describe(table)):  # Each try sends it.
+            await self._pause()
 
     def statistics(self, table: Table) -> TableStatistics:
         """What the table's partitions have counted."""
@@ -149,7 +153,14 @@ class ClusterTableWork:
         """Log the failure. Table operations report it themselves until the store recovers."""
         logger.error("the control store refuses: %s", error)
 
+    async def _until(self, is_so: Callable[[], bool]) -> None:
+        while not is_so():  # It depends on other processes, so no event tells.
+            await self._pause()
 
-async def _until(is_so: Callable[[], bool]) -> None:
-    while not is_so():  # noqa: ASYNC110  # It depends on other processes, so no event tells.
-        await asyncio.sleep(LOOK_SECONDS)
+    async def _pause(self) -> None:
+        """Wait before the next look, for longer the more tables wait, to bound all their looks."""
+        self._paused += 1
+        try:
+            await asyncio.sleep(max(LOOK_SECONDS, self._paused / LOOKS_PER_SECOND_MAX))
+        finally:
+            self._paused -= 1

@@ -59,6 +59,10 @@ class SystemClient:
         voters = () if partition is None else partition.voters
         return 2 * sum(self.view.links.is_up(each.node_id) for each in voters) > len(voters)
 
+    def grace_seconds(self) -> float:
+        """Return how much longer than usual an election and a commit take in a starved cluster."""
+        return 2 * self.view.links.grace_seconds
+
     async def lease(
         self, epoch: int = 0, *, releases: bool = False, candidate: Candidate | None = None
     ) -> LeaseState:
@@ -103,7 +107,8 @@ class SystemClient:
         writes: Sequence[StoredWrite] = (),
     ) -> tuple[Head, Members, list[StoredWrite]]:
         body = messages.encode(asked, writes)
-        sent = self._calls.send(SYSTEM_IDENTIFIER, [0], code, body, seconds=ANSWER_SECONDS)
+        seconds = ANSWER_SECONDS + self.grace_seconds()
+        sent = self._calls.send(SYSTEM_IDENTIFIER, [0], code, body, seconds=seconds)
         try:
             members, found = messages.decode(await wait(sent))
         except DynamoDBError as error:

@@ -26,7 +26,7 @@ from stator_node.engine.commit.raft_commit import size_of
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.system_partition.client import AWAY, StoreAway, SystemClient
 from stator_node.interfaces import Cursor, Family, ItemStore, Operation, StorageFailed
-from stator_node.pending import rest
+from stator_node.pending import rest, wait_until_set
 
 logger = logging.getLogger(__name__)
 
@@ -205,10 +205,10 @@ class ReplicatedStore:
         return last
 
     async def _wait_for(self, batch: _Batch) -> None:
-        try:
-            async with asyncio.timeout(WAIT_SECONDS):
-                await batch.ended.wait()
-        except TimeoutError:
-            raise StoreAway(AWAY) from None
+        waited = seconds = WAIT_SECONDS
+        while not await wait_until_set(batch.ended, seconds):
+            if (seconds := WAIT_SECONDS + self._client.grace_seconds() - waited) < AGAIN_SECONDS:
+                raise StoreAway(AWAY)
+            waited += seconds
         if not batch.is_committed:
             raise StoreAway(REPLACED)

@@ -66,7 +66,8 @@ class Contacts:
 
     def _look(self) -> None:
         now, silences = self._links.clock.monotonic(), self._server.silences()
-        heard = {node_id for node_id, sweeps in silences.items() if sweeps <= SILENT_SWEEPS_MAX}
+        sweeps_max = SILENT_SWEEPS_MAX + self._links.grace_seconds / SWEEP_SECONDS
+        heard = {node_id for node_id, sweeps in silences.items() if sweeps <= sweeps_max}
         before, self.heard = self.heard, heard
         self._confirmed |= self._seen
         self._seen = {

@@ -20,6 +20,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import NamedTuple
 
+from stator_core.engine import starvation
 from stator_core.errors import ServiceUnavailable
 from stator_core.format_level import FIRST
 from stator_core.model.sizes import STEP_BYTES_MAX
@@ -107,6 +108,7 @@ class Link:
         self.has_failed = False  # a connection has ended, or was not made
         self.peer: Hello | None = None  # the other side's latest HELLO
         self.answered_at = -math.inf  # when the latest PING was sent that has been answered
+        self.peak_seconds = 0.0  # the longest recent round trip of a PING
         self.refused: str | None = None  # the other side's last refusal
         self.links = links
         self._attempt = _Attempt(self)
@@ -127,6 +129,13 @@ class Link:
     @property
     def has_ended(self) -> bool:
         return self._task.done()
+
+    @property
+    def grace_seconds(self) -> float:
+        """Other nodes can stand in for a slow node, but a slow supervisor must be waited for."""
+        if self.peer is None or not self.peer.epoch:
+            return self.links.grace_seconds
+        return max(self.links.grace_seconds, starvation.grace_seconds([self.peak_seconds]))
 
     def send(self, kind: Kind, head: bytes, body: bytes) -> bool:
         """Send a frame if the link is up and has room. Raises TooLarge."""
@@ -162,6 +171,7 @@ class Link:
         return any(deadline <= now + FOLLOW_UP_SECONDS for _, deadline in self._requests.values())
 
     def end_overdue(self, now: float) -> None:
+        now -= self.grace_seconds
         for number in [it for it, (_, deadline) in self._requests.items() if deadline <= now]:
             self._settle(number, *LOST)
 
@@ -177,8 +187,9 @@ class Link:
             self._unanswered += 1
         else:
             self._unanswered = 0 if pings else None
-        if (self._unanswered or 0) >= SILENT_SWEEPS_MAX and not connection.is_peer_busy:
-            seconds = SILENT_SWEEPS_MAX * SWEEP_SECONDS * self.links.patience
+        sweeps_max = SILENT_SWEEPS_MAX + int(self.grace_seconds / SWEEP_SECONDS)
+        if (self._unanswered or 0) >= sweeps_max and not connection.is_peer_busy:
+            seconds = sweeps_max * SWEEP_SECONDS * self.links.patience
             connection.abort(f"silent for {seconds:g} s")
         elif pings:
             self._ping(now)
@@ -206,7 +217,7 @@ class Link:
             is_absent = False
             began = loop.time()
             try:
-                async with asyncio.timeout(seconds):
+                async with asyncio.timeout(seconds + self.grace_seconds):
                     await loop.create_connection(
                         attempt.connect, self.address.host, self.address.port, ssl=self.links.tls
                     )
@@ -286,6 +297,8 @@ class Link:
     def ponged(self, payload: bytes) -> None:
         """Note which PING this PONG answers, and the time that it tells. Raises struct.error."""
         self.answered_at = CLOCK.unpack_from(payload)[0] / 1000
+        round_trip = self.links.clock.monotonic() - self.answered_at
+        self.peak_seconds = starvation.next_peak(self.peak_seconds, round_trip)
         if self.links.on_time is not None:
             told = payload[CLOCK.size + len(ASKS_TIME) :]
             self.links.on_time(self.node_id, self.answered_at, told)
@@ -386,6 +399,7 @@ class Links:
         `patience` multiplies the times for connecting and for silence, where peers are far away.
         """
         self.patience = patience
+        self.grace_seconds = 0.0  # added to timeouts while most peers are slow: `starvation.py`
         self.hello = hello
         self.format_level = FIRST  # the cluster's, as far as this process has learned it
         self.clock = clock
@@ -565,6 +579,8 @@ class Links:
         for sweep in itertools.count():
             await periodic.tick(SWEEP_SECONDS * self.patience)
             now, links = self.clock.monotonic(), tuple(self._links.values())
+            if self.patience == 1 and (peaks := [it.peak_seconds for it in links if it.is_up]):
+                self.grace_seconds = starvation.grace_seconds(peaks)
             turns = min(-(-len(links) // PINGS_PER_SWEEP), SWEEPS_PER_PING_MAX)
             for number, link in enumerate(links, sweep):
                 link.sweep(now, pings=number % turns == 0)

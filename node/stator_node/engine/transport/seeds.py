@@ -83,7 +83,7 @@ class Seeds:
     async def _run_rounds(self) -> None:
         while True:
             await self.look()
-            await asyncio.sleep(LOOK_SECONDS)
+            await periodic.tick(LOOK_SECONDS)
 
     async def look(self) -> None:
         """Resolve the names, and greet every address whose pod is not linked."""

@@ -456,7 +456,7 @@ async def test_a_leader_writes_only_if_it_is_not_frozen_and_knows_the_time_or_is
 async def test_a_paused_replica_gives_raft_no_events_but_its_writes_still_time_out(pod, pause):
     hosted, told = copy.copy(pod.hosted), []
     hosted.raft = SimpleNamespace(
-        tick=lambda _: told.append("tick"), entries_loaded=lambda _: told.append("loaded")
+        tick=lambda *_: told.append("tick"), entries_loaded=lambda _: told.append("loaded")
     )
     hosted.commit = SimpleNamespace(tick=lambda _: told.append("writes"))
     pod.host.process_soon = lambda _: told.append("process")

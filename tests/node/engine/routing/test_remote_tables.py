@@ -36,6 +36,8 @@ ADDRESS = Address("127.0.0.1", 1)
 class AnsweringLinks:
     """Links to a supervisor that gives these answers, and the last one ever after."""
 
+    grace_seconds = 0.0
+
     def __init__(self, *answers: Answer) -> None:
         self.connected: dict[str, Address] = {}
         self.asked: list[Any] = []

@@ -34,6 +34,7 @@ async def test_a_candidate_is_sent_as_json_and_a_releases_answers_are_understood
     calls = ScriptedCalls(
         lambda *_: messages.encode(told, [("items", key, records.stored_value(key, b"value"))])
     )
+    calls.view.links = SimpleNamespace(grace_seconds=0.0)
     calls.send = partial(calls.send, is_write=False)
 
     assert await SystemClient(calls).lease(candidate=own) == (Head(), True, 3, [], False)
