@@ -1,8 +1,8 @@
 """Runs one soak: so many periods, each of rounds, each of steps.
 
 Sped up, a period is a day and a round two hours. At each step the clock moves, and applications
-take their turns: a single write on a quiet server, and all their requests on a busy one. After
-each round every kind of request is measured once.
+take their turns: a single write on a quiet server, and all their requests on a busy one. Sizes
+are read after each round. Requests are timed after each period, while the clock is not moved.
 
 The server is never restarted, because that would hide a leak. Each period leaves a copy of the
 data instead, and the copies are started at the end.
@@ -31,6 +31,7 @@ from soak.verdict import CLIENT, CPU, DAY_SECONDS, Result
 ROUNDS = 12  # in a period
 LIFETIME_ROUNDS = 3
 SCRAPE_ROUNDS = 6
+TIMED_REQUESTS = 12  # of each kind, in a period
 REST_SECONDS = 4
 
 
@@ -103,8 +104,6 @@ class Soak:
             self._temporary.step()
             for _ in range(self._plan.round_seconds // self._plan.step_seconds):
                 self._step()
-            for name, milliseconds in self._time_requests().items():
-                times[name].append(milliseconds)
             figures = measurements.of_processes(servers)
             if number % SCRAPE_ROUNDS == 0:
                 figures |= measurements.of_metrics_and_archive(servers)
@@ -112,6 +111,9 @@ class Soak:
                 levels[name].append(value)
         figures = {f"{CPU}everything, s": servers.cpu_seconds() - began}
         figures[f"{CPU}a second at rest, ms"] = self._time_rest()
+        for _ in range(TIMED_REQUESTS if self._plan.is_sped_up else 3 * TIMED_REQUESTS):
+            for name, milliseconds in self._time_requests().items():
+                times[name].append(milliseconds)
         self._administrator.end_day()
         # Background work can only add to a request's time, so the lower quartile is the steadiest.
         figures |= {name: statistics.quantiles(each)[0] for name, each in times.items()}
