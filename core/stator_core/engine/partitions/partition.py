@@ -41,6 +41,7 @@ from stator_core.requests.items.update_item import UpdateItem
 
 WriteRequest = PutItem | UpdateItem | DeleteItem
 GIGABYTE = 1024**3
+PROJECTED_IMAGES_FROM_BYTES = 4_096  # Projecting a smaller item costs more than storing it.
 
 NOTHING = b"{}"
 _EXISTED, _EXISTS, _BY_SERVICE, _ARRIVED, _SILENT = map(int, ChangeFlag)  # An enum's | is slow.
@@ -167,6 +168,12 @@ def evaluate_write(
     is_recorded = _is_recorded(table, view, images, changes)
     if is_recorded or versions:
         flags = (_BY_SERVICE if by_service else 0) | (0 if is_recorded else _SILENT)
+        if size >= PROJECTED_IMAGES_FROM_BYTES and _feeds_only_indexes(table):
+            # Silent, because a trigger that is just being created may begin before this change.
+            images, flags = (
+                _projected_images(table, before, after, changes, images),
+                flags | _SILENT,
+            )
         beside.append(_change_write(table, view, key, timestamp, images, flags, versions))
     if versions:
         expired_at = timestamp if by_service else view.expired_at
@@ -269,6 +276,32 @@ def _is_recorded(
     if len(old) != len(new) or (adler32(old) ^ adler32(new)) & 0xFFFF:
         return True
     return bool(orjson.loads(old) != orjson.loads(new))
+
+
+def _feeds_only_indexes(table: Table) -> bool:
+    return table.stream_view is None and not table.records_all and table.replication is None
+
+
+def _projected_images(
+    table: Table,
+    before: Item | None,
+    after: Item | None,
+    changes: Sequence[IndexChange],
+    whole: tuple[bytes, bytes],
+) -> tuple[bytes, bytes]:
+    """Return the smallest images from which the global indexes get the same entries.
+
+    An index that projects ALL needs the whole new item. Of the old one it needs only the keys, and
+    to see that it differs.
+    """
+    names = (*table.key_names, *sorted(table.names_in_indexes))
+    old, new = (
+        {name: item[name] for name in names if name in item} for item in (before or {}, after or {})
+    )
+    old_image = orjson.dumps(old) if old else b""
+    if any(it.entry and it.index.is_global and it.index.projection.type == "ALL" for it in changes):
+        return whole if new == after else (old_image, whole[1])
+    return old_image, orjson.dumps(new) if new else b""
 
 
 def _change_write(

@@ -16,7 +16,8 @@ commit time, u64. Version 3 is written for global tables alone, and ends with
 Integers are big-endian. The stamp is of `clock.py`; a partition gives no two changes the same one.
 The item key is the stored one (`key_format.py`). `before` and `after` are the item's JSON where
 there was, or is, an item and the image was wanted; else empty, and the flags say whether the item
-was there. The checksum is xxh3_64 over key and content. Invariant: bytes that nobody encoded under
+was there. If only global indexes read the feed, an image may lack the attributes that they do not
+need. The checksum is xxh3_64 over key and content. Invariant: bytes that nobody encoded under
 this key raise ChangeDamaged.
 """
 
@@ -51,7 +52,7 @@ class ChangeFlag(IntFlag):
     EXISTS = 2  # there is one afterwards
     BY_SERVICE = 4  # its time to live was over; no client asked
     ARRIVED = 8  # it began in another Region
-    SILENT = 16  # only the item's version has changed, so no stream shows it
+    SILENT = 16  # no stream shows it: only the version has changed, or it is for indexes alone
 
 
 _EXISTED: Final = ChangeFlag.EXISTED.value

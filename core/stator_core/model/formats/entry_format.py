@@ -1,15 +1,19 @@
-"""The bytes of a log entry's data, version 1.
+"""The bytes of a log entry's data, versions 1 and 2.
 
 In: the writes of a group, or a change of the partition itself. Out: the data of one Raft entry, and
 back. Encoded by the leader (`raft_commit.py`), applied by every replica: applying needs no table,
 no expression and no clock, so replicas of different versions cannot diverge. Golden bytes in
-tests/core/model/formats/test_entry_format.py pin the layout: DO NOT CHANGE IT, make a version 2.
+tests/core/model/formats/test_entry_format.py pin the layout: DO NOT CHANGE IT, make a version 3.
 
     version u8 | kind u8 | timestamp u64 | body
 
     WRITES    body: for each write  family u8 | key length u32 | value length u32 | key | value
               a value length of FFFFFFFF deletes the key
     the other kinds   body: JSON, read by `partitions/state.py`
+
+Version 2 is written from format level 2 on, and only for the WRITES of large items. A family may
+then have its highest bit set. That write's value is a delta (`value_delta.py`) against the last
+value of the family `items` before it. So an entry has an item once, not three times.
 
 Integers are big-endian. The timestamp is of `clock.py`; it grows with the index. Invariant:
 decoding what was encoded gives the same, and bytes that nobody encoded raise EntryRefused.
@@ -22,7 +26,14 @@ from enum import IntEnum
 from struct import Struct
 from typing import Final, Literal
 
+from stator_core.model.formats import value_delta
+from stator_core.model.sizes import LARGE_VALUE_BYTES
+
 VERSION: Final = 1
+DELTAS_VERSION: Final = 2
+DELTAS_FORMAT_LEVEL: Final = 2
+DELTAS_FROM_BYTES: Final = 32 * 1024
+_IS_DELTA: Final = 0x80
 _HEADER = Struct(">BBQ")
 _WRITE = Struct(">BII")
 _DELETED: Final = 0xFFFFFFFF
@@ -82,6 +93,34 @@ def encode_writes(timestamp: int, writes: Sequence[StoredWrite]) -> bytes:
     return b"".join(parts)
 
 
+def encode_with_deltas(timestamp: int, writes: Sequence[StoredWrite]) -> bytes | None:
+    """Return an entry of version 2, or None if no write repeats a large item.
+
+    Values that are large as JSON stay whole, because Raft allows time by an entry's size.
+    """
+    deltas: dict[int, bytes] = {}
+    item = b""
+    for number, (family, _, value) in enumerate(writes):
+        if family == "items":
+            item = value or b""
+        elif (
+            value is not None
+            and DELTAS_FROM_BYTES <= len(value) <= 2 * LARGE_VALUE_BYTES
+            and len(item) >= DELTAS_FROM_BYTES
+            and len(delta := value_delta.encode(item, value)) < len(value)
+        ):
+            deltas[number] = delta
+    if not deltas:
+        return None
+    parts = [_HEADER.pack(DELTAS_VERSION, WRITES, timestamp)]
+    for number, (family, key, whole) in enumerate(writes):
+        tag = _FAMILY_NUMBERS[family] | (_IS_DELTA if number in deltas else 0)
+        value = deltas.get(number, whole)
+        length = _DELETED if value is None else len(value)
+        parts += (_WRITE.pack(tag, len(key), length), key, value or b"")
+    return b"".join(parts)
+
+
 def encode_change(kind: EntryKind, timestamp: int, body: bytes) -> bytes:
     """The data of an entry that changes the partition itself; `body` is JSON."""
     assert kind is not EntryKind.WRITES
@@ -93,8 +132,8 @@ def read_header(data: bytes) -> tuple[EntryKind, int]:
     if len(data) < _HEADER.size:
         raise EntryRefused(f"an entry of {len(data)} bytes has no header")
     version, kind, timestamp = _HEADER.unpack_from(data)
-    if version != VERSION:
-        raise EntryRefused(f"entry format version {version}, this code reads {VERSION}")
+    if version != VERSION and (version, kind) != (DELTAS_VERSION, WRITES):
+        raise EntryRefused(f"entry format version {version} of kind {kind} is unknown to this code")
     if kind == WRITES:
         return WRITES, timestamp
     try:
@@ -117,13 +156,23 @@ def decode_writes(data: bytes) -> list[StoredWrite]:
         if position + size > end:
             raise EntryRefused("an entry ends within a write")
         family, key_bytes, value_bytes = unpack(data, position)
-        if family >= len(_FAMILIES):
-            raise EntryRefused(f"family {family} is unknown to this version")
         key_start = position + size
         value_start = key_start + key_bytes
         position = value_start if value_bytes == _DELETED else value_start + value_bytes
         if position > end:
             raise EntryRefused("an entry ends within a write")
         value = None if value_bytes == _DELETED else data[value_start:position]
+        if family >= len(_FAMILIES):
+            if data[0] != DELTAS_VERSION or family ^ _IS_DELTA >= len(_FAMILIES) or value is None:
+                raise EntryRefused(f"family {family} is unknown to this version")
+            family, value = family ^ _IS_DELTA, _from_delta(writes, value)
         writes.append((_FAMILIES[family], data[key_start:value_start], value))
     return writes
+
+
+def _from_delta(earlier: list[StoredWrite], delta: bytes) -> bytes:
+    item = next((value for family, _, value in reversed(earlier) if family == "items"), None)
+    try:
+        return value_delta.decode(item or b"", delta)
+    except ValueError as error:
+        raise EntryRefused(str(error)) from None

@@ -15,7 +15,14 @@ from typing import Generic
 from stator_core.engine.partitions.changes import WRITE_BARRIERS
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.errors import ServiceUnavailable
-from stator_core.model.formats.entry_format import EntryKind, encode_change, encode_writes
+from stator_core.model.formats.entry_format import (
+    DELTAS_FORMAT_LEVEL,
+    DELTAS_FROM_BYTES,
+    EntryKind,
+    encode_change,
+    encode_with_deltas,
+    encode_writes,
+)
 from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_core.raft.membership import Change, ChangeKind, MembershipChange
 from stator_core.raft.refusals import NotLeader, Refusal
@@ -100,7 +107,10 @@ class Proposing(Generic[Hosted]):
             group = commit.take()
             if group is None:
                 return
-            data = encode_writes(self._timestamp(), stored_writes(group))
+            timestamp, writes = self._timestamp(), stored_writes(group)
+            data = encode_writes(timestamp, writes)
+            if len(data) > DELTAS_FROM_BYTES and context.links.format_level >= DELTAS_FORMAT_LEVEL:
+                data = encode_with_deltas(timestamp, writes) or data
             try:
                 self.check_entry_size(len(data))
                 index = hosted.raft.propose(context.now(), data, announce=not context.is_busy)

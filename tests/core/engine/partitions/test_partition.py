@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
@@ -16,7 +17,8 @@ from stator_core.errors import (
 )
 from stator_core.limits import ITEM_COLLECTION_BYTES_MAX
 from stator_core.model.feeds import expiry
-from stator_core.model.formats import item_format
+from stator_core.model.feeds.index_entries import entries_of_change
+from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.change_format import Change, ChangeFlag, change_key, decode
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.transaction_format import tombstone_write
@@ -448,3 +450,33 @@ def test_a_stream_tells_other_values_from_another_order(second: Any, is_change: 
     stored.put(item(v="12"))
     stored.put(second)
     assert len(stored.indexes) == 1 + is_change
+
+
+@pytest.mark.parametrize("kinds", [["KEYS_ONLY"], ["INCLUDE"], ["ALL"], ["ALL", "INCLUDE"]])
+def test_a_change_of_a_large_item_has_only_what_the_global_indexes_need(kinds) -> None:
+    indexes = [index(f"of-{key}", key) for key in ("a", "sk")[: len(kinds)]]
+    for each, kind in zip(indexes, kinds, strict=True):
+        named = {"NonKeyAttributes": ["b"]} if kind == "INCLUDE" else {}
+        each["Projection"] = {"ProjectionType": kind, **named}
+    table, text = indexed(GlobalSecondaryIndexes=indexes), "x" * 10_000
+    others = [{}, {"b": "1"}, {"a": "1"}, {"a": "2"}, {"a": "1", "b": "1"}, {"a": "1", "c": "1"}]
+    states = [None, item(a="1"), *(item(text=text, **each) for each in others)]
+    for before, after in itertools.permutations(states, 2):
+        stored = Stored(table)
+        stored.put(before or item("another"))
+        request = delete_item.parse({"TableName": "Music", "Key": item()})
+        if after:
+            request = put_item.parse({"TableName": "Music", "Item": after})
+        view = View(stored.items.get, stored.indexes.get, 1, feeds_indexes=True)
+        written = evaluate_write(table, request, view, 9).beside
+        recorded = [change_format.decode(key, value) for _, key, value in written]
+        images = (orjson.dumps(each) if each else b"" for each in (before, after))
+        whole = change_format.Change(9, 0, b"", *images)
+
+        for each in table.global_indexes:
+            entries = [it for change in recorded for it in entries_of_change(table, each, change)]
+            assert entries == entries_of_change(table, each, whole)
+        for change in recorded:
+            assert len(change.before + change.after) // len(text) <= kinds.count("ALL")
+            is_whole = (change.before, change.after) == (whole.before, whole.after)
+            assert is_whole or change.flags & change_format.ChangeFlag.SILENT

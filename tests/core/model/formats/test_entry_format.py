@@ -12,6 +12,7 @@ from stator_core.model.formats.entry_format import (
     change_body,
     decode_writes,
     encode_change,
+    encode_with_deltas,
     encode_writes,
     read_header,
 )
@@ -85,7 +86,32 @@ def test_an_entry_cut_short_within_a_write_is_refused(writes: list, data: st.Dat
 
 
 def test_an_entry_of_a_newer_version_or_kind_is_refused() -> None:
-    with pytest.raises(EntryRefused, match="version 2"):
-        read_header(b"\x02" + encode_writes(1, [])[1:])
+    with pytest.raises(EntryRefused, match="version 3"):
+        read_header(b"\x03" + encode_writes(1, [])[1:])
     with pytest.raises(EntryRefused, match="kind 99"):
         read_header(b"\x01\x63" + encode_writes(1, [])[2:])
+
+
+ITEM = b"i" * 32_768
+REPEATING = [("items", b"k", ITEM), ("indexes", b"x", None), ("changes", b"c", ITEM + b"end")]
+
+
+def test_the_bytes_of_version_2_are_pinned() -> None:
+    golden = b"".join(
+        [
+            bytes.fromhex("02 01 0000000000000007  00 00000001 00008000") + b"k" + ITEM,
+            bytes.fromhex("01 00000001 ffffffff") + b"x",
+            bytes.fromhex("82 00000001 0000008b") + b"c",
+            *(bytes.fromhex(f"{start:08x} 00000800") for start in range(0, 0x8000, 0x800)),
+            bytes.fromhex("ffffffff 00000003") + b"end",
+        ]
+    )
+    assert encode_with_deltas(7, REPEATING) == golden
+    assert (read_header(golden), decode_writes(golden)) == ((EntryKind.WRITES, 7), REPEATING)
+    with pytest.raises(EntryRefused, match="family 130"):
+        decode_writes(b"\x01" + golden[1:])
+
+
+@pytest.mark.parametrize("item", [None, b"small", b"o" * len(ITEM)], ids=["none", "small", "other"])
+def test_version_2_is_not_written_unless_the_last_item_is_repeated(item) -> None:
+    assert encode_with_deltas(7, [REPEATING[0], ("items", b"l", item), REPEATING[2]]) is None

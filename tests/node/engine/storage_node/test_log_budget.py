@@ -9,6 +9,7 @@ from stator_core.model.formats.log_format import entry_key
 from stator_core.raft.messages import AppendEntriesResponse, HeartbeatResponse
 from support import virtual_hosts
 from support.engine.lone_pod import HIGH, LOW, on_lone_pod, settled
+from support.engine.two_tables import add
 from support.small_cluster import QUIET, SmallCluster
 
 ITEM_BYTES = 100_000
@@ -106,5 +107,25 @@ def test_old_entries_are_deleted_once_every_replica_has_them():
             await cluster.until(lambda: items_in_log(absent) == 5)
             await asyncio.sleep(2)
             assert max(map(items_in_log, cluster.pods)) <= 1
+
+    virtual_hosts.run(scenario())
+
+
+@pytest.mark.parametrize("level, images", [(1, 3), (2, 1)])
+def test_an_updates_entry_has_the_item_once_after_the_upgrade_is_finalized(level, images):
+    async def scenario():
+        async with SmallCluster() as cluster:
+            stream = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
+            await cluster.create_table(StreamSpecification=stream)
+            for pod in cluster.pods:
+                pod.node.links.format_level = level
+            await cluster.execute("PutItem", TableName="Music", Item=item("a"))
+            before = items_in_log(cluster.leader())
+            await cluster.execute("UpdateItem", **add("Music")["Update"])
+            await asyncio.sleep(0.2)
+
+            assert items_in_log(cluster.leader()) - before == images
+            (feed,) = {tuple(pod.store.cursor("changes", b"", b"\xff")) for pod in cluster.pods}
+            assert [len(record) // ITEM_BYTES for _, record in feed] == [1, 2]
 
     virtual_hosts.run(scenario())
