@@ -268,8 +268,8 @@ def _is_recorded(
         return False
     if table.stream_view is None and not (view.feeds_indexes and table.global_indexes):
         return table.records_all
-    if table.stream_view is None and not table.records_all and table.replication is None:
-        return any(each.index.is_global for each in changes)  # Only the indexes read this feed.
+    if _feeds_only_indexes(table):
+        return any(each.index.is_global for each in changes)
     # The same attributes in another order are no change, though the archive may record them.
     # Reordering keeps the sum of the bytes, the lower half of Adler-32, so most changes need no
     # parsing.

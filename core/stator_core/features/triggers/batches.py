@@ -83,6 +83,10 @@ class Batch:
         self._settings = settings
         self._size, self._size_max = 0, size_max
 
+    @property
+    def size(self) -> int:
+        return self._size
+
     def add(self, record: Record) -> bool:
         """False: it belongs into the next batch."""
         size = self._size + len(record.json) + 1

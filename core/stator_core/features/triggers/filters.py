@@ -12,8 +12,9 @@ import json
 import operator
 import re
 from collections.abc import Callable, Iterator, Sequence
-from functools import lru_cache
 from typing import Any, Final, NamedTuple, NoReturn
+
+from stator_core.text_cache import text_cache
 
 CHARACTERS_MAX: Final = 4096
 DEPTH_MAX: Final = 100
@@ -50,7 +51,7 @@ class _Field(NamedTuple):
 _Rule = dict[Path, _Field]  # one way through all `$or`
 
 
-@lru_cache(maxsize=1024)
+@text_cache(512 << 10)
 def matcher(patterns: tuple[str, ...]) -> Test:
     """Without patterns everything matches. Raises InvalidPattern."""
     rules = [

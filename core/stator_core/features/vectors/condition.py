@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable, Iterator
-from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from stator_core.errors import ValidationException
@@ -32,9 +31,10 @@ from stator_core.model.expressions.syntax import (
 from stator_core.model.expressions.tokens import invalid
 from stator_core.model.tables.table import VectorDefinition
 from stator_core.model.values.item import AttributeValue, Item, type_of
+from stator_core.text_cache import text_cache
 
 PARAMETER: Final = "SearchConditionExpression"
-TEXTS_KEPT: Final = 64
+CHARACTERS_KEPT: Final = 64 << 10
 EXISTS: Final = "attribute_exists"
 # The operators for numbers alone, and how each compares an attribute with its values in turn.
 ORDERINGS: Final[dict[str, tuple[Callable[[Any, Any], Any], ...]]] = {
@@ -162,7 +162,7 @@ def _as_lists(condition: Condition) -> list[Any]:
     return [condition.operator, *map(_as_lists, condition.parts)]
 
 
-@lru_cache(TEXTS_KEPT)
+@text_cache(CHARACTERS_KEPT)
 def _parsed(text: str) -> ParsedCondition:
     return parse_condition(PARAMETER, text)
 

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from typing import Protocol, TypeVar
 
@@ -35,6 +36,8 @@ T = TypeVar("T")
 
 # The event loop itself may sync a group of up to this many writes: see `sync_pace.py`.
 INLINE_WRITES_MAX = 1
+# Small updates of large items write far more than the requests hold. Beyond this, writes wait.
+COLLECTED_BYTES_MAX = 16 << 20
 REOPEN_SECONDS = 1.0
 STORAGE_FAILED = "The request processing has failed because the storage refuses writes."
 
@@ -170,6 +173,8 @@ class GroupCommit:
         self.watch: WaitObserver | None = None
         self.is_shared: Callable[[], bool] = lambda: False  # whether other tables are owed fairness
         self.collecting = Group()
+        self.room_bytes = COLLECTED_BYTES_MAX  # Below 0, a client's write must wait for `room`.
+        self._waiting_for_room: deque[Pending[None]] = deque()
         self.syncing: Group | None = None
         self.space = Space.AMPLE
         self.failed: str | None = None  # the store's own message, while it refuses
@@ -229,9 +234,11 @@ class GroupCommit:
         group.values[key] = value
         group.prefixes.add(key[:PREFIX_BYTES])
         group.operations.append(("items", key, value))
+        self.room_bytes -= len(value or key)
         if operations:
             group.operations.extend(operations)
             for family, index_key, index_value in operations:
+                self.room_bytes -= len(index_value or index_key)
                 group.prefixes.add(index_key[:PREFIX_BYTES])
                 if family == "indexes":
                     group.index_values[index_key] = index_value
@@ -242,6 +249,7 @@ class GroupCommit:
     def stage_together(self, operations: Sequence[Operation]) -> Group:
         """Add writes to the group being collected, so that all become durable or none."""
         self.collecting.take_in(operations, self.open)
+        self.room_bytes -= sum(len(value or key) for _, key, value in operations)
         return self.collecting
 
     def stage_beside(self, operations: Sequence[Operation]) -> Group:
@@ -259,6 +267,27 @@ class GroupCommit:
         elif self.failed is not None and group is self.collecting:
             self._refuse_collected()
         return pending if self.watch is None else self.watch.waits(group, pending)
+
+    def room(self) -> Pending[None]:
+        """Return a Pending that resolves, in the order of the calls, when a group has room."""
+        self._waiting_for_room.append(waiting := Pending[None]())
+        self.answer_after(self.collecting, b"")  # A group is committed only if something waits.
+        return waiting
+
+    def _renew_room(self) -> None:
+        if self._waiting_for_room:
+            self._loop.call_soon(self._admit_waiting)  # Until then, new writes queue behind them.
+        else:
+            self.room_bytes = COLLECTED_BYTES_MAX
+
+    def _admit_waiting(self) -> None:
+        self.room_bytes = COLLECTED_BYTES_MAX
+        try:
+            while self._waiting_for_room and self.room_bytes >= 0:
+                self._waiting_for_room.popleft().resolve(None)
+        finally:
+            if self._waiting_for_room:
+                self.answer_after(self.collecting, b"")
 
     def read_after(self, group: Group, read: Callable[[], bytes]) -> Pending[bytes]:
         """Run `read` once `group`, which is syncing, is durable."""
@@ -335,6 +364,7 @@ class GroupCommit:
                 group.waits_since, pauses = SLOW_REQUESTS.now(), stall_pauses()
             self._loop.call_later(next(pauses), self._commit, pauses)
             return
+        self._renew_room()
         for tell in self.on_written:
             tell(group)
         if inline:
@@ -368,6 +398,7 @@ class GroupCommit:
 
     def _refuse_collected(self) -> None:
         group, self.collecting = self.collecting, Group()
+        self._renew_room()
         _refuse(group)
 
     def _reopen(self) -> None:

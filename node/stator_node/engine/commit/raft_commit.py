@@ -21,6 +21,7 @@ import asyncio
 import zlib
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
 
 from stator_core.engine.full_disk import Space
 from stator_core.errors import DynamoDBError, InternalServerError
@@ -38,6 +39,10 @@ GROUP_BYTES_MAX = BATCH_FILL_BYTES_MAX // 4
 # Once this many bytes wait to be proposed, a disk or a quorum hangs, and further writes are
 # refused.
 WAITING_BYTES_MAX = 32 * 1024 * 1024
+# The same for the groups of all partitions of a pod, until they are applied. Small groups are not
+# counted, because the gateways' limits on requests bound them.
+POD_BYTES_MAX = 128 * 1024 * 1024
+COUNTED_GROUP_BYTES_MIN = 64 * 1024
 # How long an uncertain group waits for its outcome. The new leader should be heard well before.
 UNCERTAIN_MILLISECONDS_MAX = 1_000
 SMALL_VALUE_BYTES = 64 * 1024  # All actions of a transaction fit into one step with such items.
@@ -54,6 +59,13 @@ class OutcomeUnknown(InternalServerError):
     """A proposed write whose outcome this replica cannot tell."""
 
 
+@dataclass(slots=True)
+class WritesInFlight:
+    """The size of a pod's large groups that are closed and not answered yet."""
+
+    size: int = 0
+
+
 class RaftCommit:
     """Collects writes into groups and has them replicated one after the other."""
 
@@ -62,6 +74,8 @@ class RaftCommit:
     ) -> None:
         """`propose_soon` must cause a call of `take` in a later turn of the event loop."""
         self.store = store
+        self.of_pod = WritesInFlight()  # The replica replaces it by its pod's.
+        self._in_flight_bytes = 0  # its own part of that
         self.open = OpenRecords()
         self.watch: WaitObserver | None = None
         self._deletions: Counter[int] = Counter()
@@ -94,6 +108,8 @@ class RaftCommit:
     @property
     def is_full(self) -> bool:
         """Whether so much waits to be proposed that nothing more should be evaluated."""
+        if 0 < self._in_flight_bytes < self.of_pod.size > POD_BYTES_MAX:
+            return True
         return self._waiting_bytes + self.collecting_bytes > WAITING_BYTES_MAX
 
     def item(self, key: bytes) -> bytes | None:
@@ -189,10 +205,20 @@ class RaftCommit:
 
     def _close(self) -> Group:
         """Queue the collected group for proposal, and begin the next."""
+        self._count_in_flight(self.collecting, self.collecting_bytes)
         self._waiting.append((self.collecting_bytes, self.collecting))
         self._waiting_bytes += self.collecting_bytes
         self.collecting, self.collecting_bytes = Group(), 0
         return self.collecting
+
+    def _count_in_flight(self, group: Group, size: int) -> None:
+        def count(change: int) -> None:
+            self._in_flight_bytes += change
+            self.of_pod.size += change
+
+        count(size)
+        group.waiters.append((answered := Pending[bytes](), b""))
+        answered.listen(lambda _: count(-size))
 
     def stage_beside(self, operations: Sequence[Operation]) -> Group:
         """Add writes that belong to no item's write, such as sweeps, to the collected group."""
@@ -259,6 +285,8 @@ class RaftCommit:
             self._piggyback_ends.cancel()
             self._piggyback_ends = None
         group, self.collecting = self.collecting, Group()
+        if self.collecting_bytes >= COUNTED_GROUP_BYTES_MIN:
+            self._count_in_flight(group, self.collecting_bytes)
         self.collecting_bytes = 0
         return group
 

@@ -32,6 +32,7 @@ from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.formats.item_format import Damaged
 from stator_node import periodic
 from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.feeds.batch_memory import BatchMemory
 from stator_node.engine.feeds.fill_turns import FillTurns
 from stator_node.engine.feeds.portions import (
     TURN_ENTRIES,
@@ -81,6 +82,7 @@ class Consumer(ABC):
         self.name = cursor.name
         self.position = Position(cursor, self.save_seconds)
         self.reader = FeedReader(source, self.turn_entries)
+        self.memory = self.reader.memory = BatchMemory()
         self.news = asyncio.Event()
         self.problem: str | None = None  # why it makes no progress
         self.now = asyncio.get_running_loop().time
@@ -108,6 +110,8 @@ class Consumer(ABC):
                 self.source.repair(error)
             except (DynamoDBError, StorageFailed) as error:
                 self.complain(str(error))
+            finally:
+                self.memory.hold(0)
             await asyncio.sleep(next(pauses))
 
     def is_current(self) -> bool:
@@ -206,6 +210,7 @@ class BatchConsumer(Consumer):
             if not (has_more_items := position.fill_at is not None):
                 self._turns.leave(self.name, self.news)
         self.problem = None
+        self.memory.hold(0)
         if changes.is_all and not has_more_items:
             if (left := began_at + self.gather_seconds - self.now()) > 0:
                 await asyncio.sleep(left)

@@ -28,6 +28,7 @@ from stator_core.model.formats.change_format import feed_bounds, stamp_of
 from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.disk_reads.background import STEP_BYTES, load_range
+from stator_node.engine.feeds.batch_memory import BatchMemory
 from stator_node.engine.feeds.feed_reading import FeedEntry, entries_of, first_stamp, last_stamp
 from stator_node.engine.feeds.sources import Source, until_durable
 from stator_node.interfaces import Family
@@ -52,6 +53,7 @@ class FeedReader:
     def __init__(self, source: Source, turn_entries: int = TURN_ENTRIES) -> None:
         self.source = source
         self.pace = Pace()
+        self.memory: BatchMemory | None = None  # With it, portions may end before their limit.
         self._turn_entries = turn_entries
         self._in_this_turn = 0
 
@@ -116,6 +118,7 @@ class Portion(ABC):
         self._now = asyncio.get_running_loop().time
         self._given = self._taken = b""  # the last keys
         self._count = self._size = 0
+        self._held_before = 0 if reader.memory is None else reader.memory.size
         self._load_at = STEP_BYTES // 2  # by `_size`
 
     @property
@@ -165,6 +168,9 @@ class Portion(ABC):
             raise StopAsyncIteration
         key, size = entry[0], len(entry[0]) + len(entry[1])
         if self._size >= self._load_at:
+            memory = self._reader.memory
+            if memory is not None and not memory.hold(self._held_before + self._size):
+                raise StopAsyncIteration
             self._load_at = self._size + STEP_BYTES // 2
             await load_range(self._reader.source.commit.store, self._family, key, self._end)
         if size > LARGE_VALUE_BYTES:

@@ -14,6 +14,7 @@ from typing import Any
 
 from stator_core.errors import UnknownOperationException
 from stator_core.requests.references.members import STATEMENTS
+from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import NotInMemory
@@ -26,6 +27,8 @@ from stator_node.engine.transactions.deduplication import SINGLE_WRITES, Repeata
 from stator_node.engine.transactions.one_process import OneProcess
 from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import after
+
+WRITES = frozenset((*SINGLE_WRITES, "BatchWriteItem", "TransactWriteItems", "ExecuteTransaction"))
 
 
 class Router:
@@ -42,6 +45,8 @@ class Router:
         self._items = ItemOperations(catalog.serving, executor).by_name()
         self._serving = catalog.serving
         self._executor = executor
+        assert isinstance(executor.commit, GroupCommit)
+        self._commit = executor.commit
         self._engine = engine = OneProcess(executor)
         self._others: dict[str, ApiOperation] = {
             **tables.operations(),
@@ -56,6 +61,8 @@ class Router:
         self, operation: str, body: dict[str, Any], caller: Caller, is_watched: bool = False
     ) -> Answer:
         """Answer one operation. Raises, or fails with, DynamoDBError."""
+        if self._commit.room_bytes < 0 and operation in WRITES:
+            return after(self._commit.room(), partial(self.execute, operation, body, caller))
         if self._executor.disk_reads.is_watching and not is_watched:
             return self._execute_watched(operation, body, caller)
         handler = self._items.get(operation)

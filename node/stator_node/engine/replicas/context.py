@@ -17,7 +17,7 @@ from stator_core.raft.raft import Raft
 from stator_core.raft.ready import Ready
 from stator_core.raft.settings import Settings
 from stator_node.engine.commit.committed import Batch
-from stator_node.engine.commit.raft_commit import RaftCommit
+from stator_node.engine.commit.raft_commit import RaftCommit, WritesInFlight
 from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.engine.storage.log_store import LogStore
 from stator_node.engine.transport.links import Links
@@ -91,6 +91,7 @@ class ReplicaContext(Protocol[Hosted]):
     store: ItemStore
     sync: SyncLoop
     links: Links
+    writes_in_flight: WritesInFlight
     stamps: HybridClock
     knows_time: bool  # False until the pod has learned the cluster's time
     settings: Settings

@@ -86,6 +86,7 @@ class HostedReplica:
             lambda: replica_context.process_soon(self),
             lambda: self._has_lease(replica_context.now()),
         )
+        self.commit.of_pod = replica_context.writes_in_flight
         self.has_ended = False  # It was destroyed or merged away.
         self.raft = self._new_raft()
         log.on_loaded = self._entries_loaded

@@ -38,6 +38,7 @@ from stator_core.raft.messages import (
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_core.raft.settings import Settings
 from stator_node import periodic
+from stator_node.engine.commit.raft_commit import WritesInFlight
 from stator_node.engine.replicas.context import Applier
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
@@ -103,6 +104,7 @@ class ReplicaHost:
         self.loop = loop
         self.settings = settings
         self.random_below = random_below
+        self.writes_in_flight = WritesInFlight()
         self.stamps = HybridClock()
         self.knows_time = True  # `time_keeping.py` clears it while the pod starts
         self.doubts_time: Callable[[], bool] = bool  # whether a write would be dated by a guess

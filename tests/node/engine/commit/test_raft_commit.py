@@ -13,6 +13,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.group_commit import Group
 from stator_node.engine.commit.raft_commit import (
     GROUP_BYTES_MAX,
+    POD_BYTES_MAX,
     UNCERTAIN_MILLISECONDS_MAX,
     WAITING_BYTES_MAX,
     NotLeading,
@@ -404,3 +405,22 @@ async def test_without_a_lease_an_earlier_entry_does_not_confirm_a_later_answer(
     await settled()
 
     assert (status(first), status(second)) == (Status.RESULT, Status.REDIRECT)
+
+
+def test_the_large_writes_in_flight_are_bounded_for_a_whole_pod() -> None:
+    small, *writers = (Writer() for _ in range(11))
+    taken = 0
+    for each in writers * 30:
+        each.commit.of_pod = small.commit.of_pod
+        if not each.commit.is_full:
+            each.put(b"a", HALF)
+            each.propose()
+            taken += len(HALF)
+
+    assert taken == pytest.approx(POD_BYTES_MAX, abs=len(HALF))
+    assert not small.commit.is_full
+    writers[0].apply(1)
+    assert not writers[1].commit.is_full
+    for each in writers:
+        each.lose()
+    assert small.commit.of_pod.size == 0

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 
 from stator_core.errors import (
@@ -9,6 +11,7 @@ from stator_core.errors import (
     ResourceNotFoundException,
     UnknownOperationException,
 )
+from stator_node.engine.commit.group_commit import COLLECTED_BYTES_MAX
 from support.one_node import CALLER, Node, item, key, table_body
 from support.virtual_time import run
 
@@ -58,5 +61,29 @@ def test_reads_and_descriptions_go_on_while_the_disk_refuses_writes() -> None:
         assert read["Item"]["v"] == {"S": "kept"}
         assert (await node.call("Scan", TableName="Music"))["Count"] == 1
         assert await node.status() == "ACTIVE"
+
+    run(story())
+
+
+@pytest.mark.parametrize("failure", [None, "No space left on device"])
+def test_small_updates_of_a_large_item_wait_in_order_for_a_group_with_room(failure) -> None:
+    async def story() -> None:
+        node, sizes = Node(), []
+        await node.create(table_body())
+        await node.call("PutItem", TableName="Music", Item=item(text="x" * 390_000))
+        node.commit.on_written.append(
+            lambda group: sizes.append(sum(len(value) for _, _, value in group.operations))
+        )
+        node.store.fail_with = failure
+        update = {"TableName": "Music", "Key": key(), "ReturnValues": "UPDATED_NEW"}
+        update["AttributeUpdates"] = {"n": {"Action": "ADD", "Value": {"N": "1"}}}
+        calls = (node.call("UpdateItem", **update) for _ in range(100))
+        answers = await asyncio.gather(*calls, return_exceptions=True)
+
+        if failure:
+            assert set(map(type, answers)) == {InternalServerError}
+        else:
+            assert [int(each["Attributes"]["n"]["N"]) for each in answers] == list(range(1, 101))
+            assert max(sizes) < COLLECTED_BYTES_MAX + 400_000
 
     run(story())

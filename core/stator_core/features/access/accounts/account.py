@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
-from functools import cached_property, lru_cache
+from functools import cached_property
 from typing import Any, Final, TypeVar, cast
 
 from stator_core.features.access.accounts.built_in import built_in
@@ -34,11 +34,12 @@ from stator_core.features.access.accounts.entities import (
 from stator_core.model.policies.documents import ALLOW_ALL, parse
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
+from stator_core.text_cache import text_cache
 
 FORMAT: Final = 1
 FORMAT_WITH_ACCOUNT_POLICIES: Final = 2  # A reader of format 1 would pass over them.
 BYTES_MAX: Final = 4 * 1024 * 1024  # of the JSON of what the API made, and of what is declared
-POLICIES_KEPT_MAX: Final = 8_192
+POLICY_CHARACTERS_KEPT: Final = 4 << 20
 _NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*"}}'
 
 E = TypeVar("E", bound=Entity)
@@ -217,7 +218,7 @@ def _missing(what: str) -> Named:
     return Named(f"the missing {what}", _read(DENY_ALL, Kind.IDENTITY))
 
 
-@lru_cache(POLICIES_KEPT_MAX)
+@text_cache(POLICY_CHARACTERS_KEPT)
 def _read(text: str, kind: Kind) -> Policy:
     try:
         return parse(text, kind, stored=True)

@@ -8,7 +8,6 @@ administrator, and none keeps them from deleting it.
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import lru_cache
 from typing import Final
 
 from stator_core.errors import AccessDeniedException, ValidationException
@@ -31,6 +30,7 @@ from stator_core.model.policies.plans import Plan, plan
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
 from stator_core.model.policies.principal import Principal, PrincipalType
 from stator_core.model.values.rules import INVALID
+from stator_core.text_cache import text_cache
 
 SHUTS_OUT: Final = (
     "The new resource policy will not allow you to update the resource policy in the future."
@@ -46,7 +46,7 @@ _SOME_ITEMS: Final = Decision(
 _NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*"}}'
 
 
-@lru_cache(maxsize=1_024)
+@text_cache(1 << 20)
 def stored_policy(text: str) -> Policy:
     """One that only a later release can read refuses everybody."""
     try:

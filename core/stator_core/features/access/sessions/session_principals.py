@@ -7,7 +7,6 @@ sessions, and a role that is deleted or made again has none.
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import lru_cache
 from typing import Final
 
 from stator_core.features.access.accounts.account import Account, named, trust_of
@@ -19,6 +18,7 @@ from stator_core.model.policies.decisions import AccessRequest, decide
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
+from stator_core.text_cache import text_cache
 from stator_core.times import time_text
 
 WEB_ACTION: Final = "sts:AssumeRoleWithWebIdentity"
@@ -107,6 +107,6 @@ def _session_policies(account: Account, terms: Terms) -> tuple[Named, ...] | Non
     return tuple(policies)
 
 
-@lru_cache(maxsize=1_024)
+@text_cache(256 << 10)
 def _read(text: str) -> Policy:
     return parse(text, Kind.SESSION, stored=True)

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections import OrderedDict
 
+from xxhash import xxh3_64_intdigest
+
 from stator_core.features.global_tables.strong.messages import Kind, LogRequest, request_bytes
 from stator_core.raft.raft import Raft
 
@@ -21,7 +23,8 @@ class Ordering:
         self.term = raft.term
         self._raft = raft
         self._floor = raft.last_index
-        self._written: OrderedDict[bytes, int] = OrderedDict()
+        # By hash, because a key may have 3 KB. A collision only makes a write be evaluated again.
+        self._written: OrderedDict[int, int] = OrderedDict()
 
     def take(self, now: int, ask: LogRequest) -> int | None:
         """Propose a request, or start its read. Raises Refusal.
@@ -31,11 +34,12 @@ class Ordering:
         if ask.kind is Kind.READ:
             self._raft.read_index(now, ask)
             return None
-        last = self._written.get(ask.key, self._floor)
+        key = xxh3_64_intdigest(ask.key)
+        last = self._written.get(key, self._floor)
         if ask.kind is Kind.WRITE and ask.based_on < last:
             return last
-        self._written[ask.key] = self._raft.propose(now, request_bytes(ask))
-        self._written.move_to_end(ask.key)
+        self._written[key] = self._raft.propose(now, request_bytes(ask))
+        self._written.move_to_end(key)
         if len(self._written) > REMEMBERED_KEYS_MAX:
             _, self._floor = self._written.popitem(last=False)
         return None

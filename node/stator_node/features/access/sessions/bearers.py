@@ -6,6 +6,7 @@ kept until the token's end or the account's change, and for an hour at most.
 
 from __future__ import annotations
 
+import hashlib
 import re
 from dataclasses import dataclass, replace
 from hashlib import sha256
@@ -54,7 +55,7 @@ class Bearers:
         self._clock = clock
         self._ends = Ends(clock)
         self._unauthenticated = UnauthenticatedLimit(clock.monotonic)
-        self._verdicts: dict[tuple[str, str, Origin], _Verdict] = {}
+        self._verdicts: dict[tuple[bytes, str, Origin], _Verdict] = {}
 
     def has_providers(self) -> bool:
         newest = self._directory.newest
@@ -64,7 +65,8 @@ class Bearers:
         """`role`: a name, an ARN, or empty. Raises DynamoDBError."""
         if not nobody.origin.is_secure:
             raise UnrecognizedClientException(NEEDS_TLS)
-        account, asked = self._directory.account(), (token, role, nobody.origin)
+        digest = hashlib.sha256(token.encode(errors="surrogatepass")).digest()  # A token is long.
+        account, asked = self._directory.account(), (digest, role, nobody.origin)
         verdict = self._verdicts.get(asked)
         if verdict is None:
             search = 0 if role else ROLE_BYTES * len(account.roles)

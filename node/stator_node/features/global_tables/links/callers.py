@@ -7,7 +7,6 @@ here is allowed everything, and only a Deny of the table can still refuse it.
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import lru_cache
 from typing import Final
 
 import orjson
@@ -16,6 +15,7 @@ from stator_core.errors import ValidationException
 from stator_core.model.policies.documents import ALLOW_ALL, parse
 from stator_core.model.policies.policy import Kind
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
+from stator_core.text_cache import text_cache
 from stator_node.features.global_tables.links.protocol import Members
 from stator_node.interfaces import Caller, Origin
 
@@ -46,7 +46,7 @@ def is_stand_in(who: Principal) -> bool:
     return [(each.name, each.source) for each in who.policies] == [(_AUTHORIZED, "none")]
 
 
-@lru_cache(maxsize=1_024)
+@text_cache(512 << 10)
 def _stand_in(text: str, account: str) -> Principal:
     kind, arn, user_id, role_arn, keys = orjson.loads(text)
     context = {key: tuple(it) if isinstance(it, list) else it for key, it in keys.items()}

@@ -33,6 +33,8 @@ from stator_node.interfaces import Clock
 from stator_node.pending import Pending, then
 
 CONFLICT_SECONDS = 3_600
+CONFLICT_BYTES_MAX = 8 << 20  # of all tables together
+CONFLICT_OVERHEAD_BYTES = 800  # Python's objects around a key
 CONFLICTS_MAX = 1_000  # listed for each table
 
 
@@ -48,7 +50,8 @@ class BatchApplier:
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
         self._counts: Counter[tuple[str, str]] = Counter()
-        self._recent: dict[int, deque[Conflict]] = defaultdict(lambda: deque(maxlen=CONFLICTS_MAX))
+        self._recent: dict[int, deque[Conflict]] = defaultdict(deque)
+        self._recent_bytes = 0
 
     def take(
         self, executor: ItemExecutor, table: Table, head: Head, writes: Sequence[Write]
@@ -93,12 +96,27 @@ class BatchApplier:
 
         def durable(answer: bytes) -> bytes:
             self._counts[table.name, head.source_region] += len(conflicts)
-            self._recent[table.identifier] += conflicts
+            if conflicts:
+                self._remember(table.identifier, conflicts)
             if not answer:
                 raise ServiceUnavailable("The batch replaces large items, and is taken in parts")
             return answer
 
         return then(run_step(executor, (table,), step), durable)
+
+    def _remember(self, identifier: int, conflicts: list[Conflict]) -> None:
+        """Keep the newest conflicts. If they take too much memory, the longest list gives way."""
+        recent = self._recent[identifier]
+        recent += conflicts
+        self._recent_bytes += sum(map(_size_of, conflicts))
+        while len(recent) > CONFLICTS_MAX:
+            self._recent_bytes -= _size_of(recent.popleft())
+        while self._recent_bytes > CONFLICT_BYTES_MAX:
+            of_table, longest = max(self._recent.items(), key=lambda each: len(each[1]))
+            for _ in range(1 + len(longest) // 8):
+                self._recent_bytes -= _size_of(longest.popleft())
+            if not longest:
+                del self._recent[of_table]
 
     def conflicts(self, identifier: int) -> list[Conflict]:
         since = self._clock.now() - CONFLICT_SECONDS
@@ -111,3 +129,7 @@ class BatchApplier:
         ]
         said = "writes of this Region that a concurrent one has replaced"
         return Family("stator_replication_conflicts_total", "counter", said, samples)
+
+
+def _size_of(conflict: Conflict) -> int:
+    return CONFLICT_OVERHEAD_BYTES + len(orjson.dumps(conflict.key))

@@ -36,6 +36,7 @@ logger = logging.getLogger(__name__)
 REQUEST_SECONDS = 4.0  # more than an election takes, and less than a gateway waits
 REQUESTS_MAX = 4_096
 MESSAGES_MAX = 256
+WAITING_BYTES_MAX = 32 << 20  # of the requests, and again of the messages
 RETRY_SECONDS = 0.05
 LOST_SECONDS = 5.0
 NO_QUORUM = "This strongly consistent table has no answer from a second Region. Try again."
@@ -63,6 +64,7 @@ class HostedMember:
         }
         self._messages: list[tuple[Head, list[Note]]] = []
         self._asks: dict[int, asyncio.Future[Outcome | None]] = {}
+        self._message_bytes = self._ask_bytes = 0
         self._wakeup, self._committed = asyncio.Event(), asyncio.Event()
         self._log: StoredLog | None = None
         self._member: Member | None = None
@@ -90,16 +92,18 @@ class HostedMember:
         ServiceUnavailable mean that nothing was written.
         """
         member = self._present()
-        if len(self._asks) >= REQUESTS_MAX:
+        if len(self._asks) >= REQUESTS_MAX or self._ask_bytes > WAITING_BYTES_MAX:
             raise ServiceUnavailable(TOO_MANY)
         number = member.ask(ask)
         self._asks[number] = asyncio.get_running_loop().create_future()
-        answer = self._asks[number]
+        answer, size = self._asks[number], len(ask.key) + len(ask.item)
+        self._ask_bytes += size
         self._wakeup.set()
         try:
             await asyncio.wait((answer,), timeout=REQUEST_SECONDS)
         finally:
             del self._asks[number]
+            self._ask_bytes -= size
             was_sent = member.give_up(number)
         if answer.done() and (outcome := answer.result()) is not None:
             return outcome
@@ -108,12 +112,13 @@ class HostedMember:
         self._present()
         raise ServiceUnavailable(NO_QUORUM)
 
-    def receive(self, head: Head, notes: list[Note]) -> None:
-        """Raises DynamoDBError, NotLeading."""
+    def receive(self, head: Head, notes: list[Note], size: int) -> None:
+        """Queue a message of `size` bytes. Raises DynamoDBError, NotLeading."""
         self._present()
-        if len(self._messages) >= MESSAGES_MAX:
+        if len(self._messages) >= MESSAGES_MAX or self._message_bytes > WAITING_BYTES_MAX:
             raise ServiceUnavailable("This Region's disks are behind")
         self._messages.append((head, notes))
+        self._message_bytes += size
         self._wakeup.set()
 
     def state(self) -> RegionLogState:
@@ -151,6 +156,7 @@ class HostedMember:
     async def _turn(self, member: Member) -> None:
         self._table()
         now, received, self._messages = self._now(), self._messages, []
+        self._message_bytes = 0
         self._wakeup.clear()
         for region, outbox in self._outboxes.items():
             if outbox.has_lost:

@@ -68,7 +68,7 @@ class HostedMembers:
             return orjson.dumps(tuple(member.state()))
         head, notes = messages.decode(rest)
         messages.admitted(table, head)
-        member.receive(head, notes)
+        member.receive(head, notes, len(rest))
         return b"{}"
 
     def families(self) -> Iterator[Family]:

@@ -239,6 +239,7 @@ class Deliverer(Consumer):
             await self.source.commit.drain()  # One process may have older changes on their way.
         batch = batch or Batch(definition.settings)
         read = await self._gather(batch, definition, until)
+        self.memory.hold(batch.size)
         if batch.records:
             if definition.feeds_index and any(each.is_removal for each in batch.records):
                 # Else a successor may repeat an older put when the index has forgotten the delete.
@@ -246,6 +247,7 @@ class Deliverer(Consumer):
                 await settle(self.source.commit)
             await self._enter_window(definition, batch.records[0])
             await self._deliver(definition, batch.records)
+        self.memory.hold(0)
         self._advance(max(read.until, shard_end) if read.is_all else read.until)
         if self._window is not None and self._window.is_overfull:
             await self._end_window(definition)
@@ -263,6 +265,9 @@ class Deliverer(Consumer):
             await asyncio.sleep(left)
             found = await read(found.until)
         while batch.records and not batch.is_full and not (found.is_all and now() >= due):
+            # Objects for a bucket are bounded by `Calls.objects`.
+            if self._buffer is None and not self.memory.hold(batch.size):
+                break
             if found.is_all:
                 await rest(self.news, due - now() + 0.001)
             if self._redefined.is_set():

@@ -4,6 +4,8 @@ import asyncio
 from dataclasses import replace
 
 from stator_core.sdk_metrics import page
+from stator_node.features.global_tables.replication.applying import CONFLICT_BYTES_MAX
+from stator_node.features.global_tables.replication.progress import Conflict
 from support.global_tables.replicating import between_two, cut, settled
 from support.one_node import item, key
 from support.table_bodies import attributes, index
@@ -69,3 +71,15 @@ async def test_a_batch_that_is_taken_in_steps_arrives_whole_with_its_conflicts(w
 
     assert await settled(west, east) == dict.fromkeys("abc", "won")
     assert len(await east.plane.conflicts(east.table)) == 3
+
+
+@between_two
+async def test_the_recent_conflicts_of_all_tables_are_bounded_in_bytes(west, east):
+    applier = east.plane._replicator.applier
+    conflict = Conflict(east.now(), key("p" * 2_000, "s" * 1_000), 0, 0, "west")
+    for identifier, count in enumerate((5, 1_000, 1_000, 1_000, 1_000)):
+        applier._remember(identifier, [conflict] * count)
+
+    kept = [len(applier.conflicts(identifier)) for identifier in range(5)]
+    assert kept[0] == 5
+    assert CONFLICT_BYTES_MAX / 2 < sum(kept) * 3_000 < CONFLICT_BYTES_MAX
