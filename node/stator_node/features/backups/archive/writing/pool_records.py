@@ -16,6 +16,7 @@ from stator_core.features.backups.archive import pool_objects, pool_plan
 from stator_core.features.backups.archive.pool_objects import PoolRecord
 from stator_core.limits import RECOVERY_DAYS_MAX
 from stator_core.model.tables.table import Table
+from stator_node import maintenance
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 from stator_node.features.backups.archive.management.timeline_maintenance import DAY, TIDY_SECONDS
@@ -78,7 +79,7 @@ class RecordArchiver:
         shared, (tables, offered) = self._shared, self._snapshot()
         if not (tables or offered or shared.record.owner):
             return
-        owner, now = self._manager.owner(), shared.clock.monotonic()
+        owner, now = self._manager.owner(), maintenance.now(shared.clock)
         if self._listed_at is None or now - self._listed_at >= TIDY_SECONDS:
             await self._tidy(owner)
             self._listed_at, (tables, offered) = now, self._snapshot()
