@@ -18,6 +18,9 @@ from xxhash import xxh3_64
 from stator_node.engine.storage.worker.range_walks import Entries
 
 DIGESTS_MAJORITY = 2
+# The bodies of a SCRUB request and its log entry. The second leaves CloudWatch's minutes out of the
+# system partition's digest. It needs format level 2, because an older replica would digest all.
+WHOLE, WITHOUT_MINUTES = b"{}", b'{"without":"minutes"}'
 
 
 @dataclass(frozen=True, slots=True)

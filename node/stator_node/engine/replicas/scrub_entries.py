@@ -11,11 +11,12 @@ import asyncio
 from functools import partial
 from typing import Protocol
 
+from stator_core.engine.system_partition import records
 from stator_core.raft.raft import Raft
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
-from stator_node.engine.replicas.scrub_comparison import Digest, Scrubbed
+from stator_node.engine.replicas.scrub_comparison import WITHOUT_MINUTES, Digest, Scrubbed
 from stator_node.engine.storage.worker.range_walks import RangeJob, Walked, Walker
 from stator_node.interfaces import StorageFailed
 
@@ -37,18 +38,22 @@ class Scrubbing:
         self._host = host
         self._scrubs: dict[HostedReplica, list[asyncio.Task[Walked[str]]]] = {}
 
-    def apply(self, partition: HostedReplica, _stamp: int, _body: bytes, batch: Batch) -> bool:
+    def apply(self, partition: HostedReplica, _stamp: int, body: bytes, batch: Batch) -> bool:
         """A `context.Applier`."""
         # A pod that catches up meets all the scrubs that it has missed, and would read everything.
         # Without its digest nobody is outvoted, and the next scrub compares the replicas.
         if not self._sizes.is_spared(partition):
-            batch.when_stored = partial(self._walk, partition)
+            batch.when_stored = partial(self._walk, partition, bytes(body))
         return True
 
-    def _walk(self, partition: HostedReplica, _index: int) -> None:
+    def _walk(self, partition: HostedReplica, body: bytes, _index: int) -> None:
         """Start digesting the partition as it is now. Damage that the walk meets rebuilds it."""
         assert partition.state is not None
-        job = RangeJob(Digest, partition.state.content_ranges(), self._sizes.size_bytes(partition))
+        ranges = partition.state.content_ranges()
+        if body == WITHOUT_MINUTES:
+            others = (each for each in records.Section if each is not records.Section.MINUTES)
+            ranges = [("items", *records.bounds(each)) for each in others]
+        job = RangeJob(Digest, ranges, self._sizes.size_bytes(partition))
         task = self._walker.still(job, partition.partition_id)
         running = self._scrubs.setdefault(partition, [])
         for superseded in running[1:]:

@@ -7,17 +7,19 @@ follows from the nodes' reports again.
 from __future__ import annotations
 
 import logging
+import math
 from typing import Any
 
 import orjson
 
 from stator_core.engine.partitions import merge_steps
-from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
+from stator_core.format_level import FIRST
 from stator_node import maintenance
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.reports import identifiers_of
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.replicas.scrub_comparison import outvoted
+from stator_node.engine.replicas.scrub_comparison import WHOLE, WITHOUT_MINUTES, outvoted
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import Clock
@@ -25,6 +27,9 @@ from stator_node.interfaces import Clock
 logger = logging.getLogger(__name__)
 
 SCRUB_SECONDS = 3_600.0
+# CloudWatch's minutes grow for 15 days, to many times a quiet pool's other data, and nothing but
+# charts depends on the old ones.
+MINUTES_SCRUB_SECONDS = 86_400.0
 RECHECK_SECONDS = 2.0  # after a rebuild is ordered; by then the reports show it
 GOLDEN_RATIO = 1.618_034  # its multiples' fractions lie evenly between 0 and 1
 FROZEN_SECONDS_MAX = 3.0  # then the merge is given up, because clients are waiting
@@ -40,8 +45,9 @@ class Scrubs:
         self._scrub_at: dict[int, float] = {}  # by partition: when its replicas are compared next
         # By partition and replica: the index of the last scrub that rebuilt it, and the time.
         self._rebuilt: dict[tuple[int, int], tuple[int, float]] = {}
+        self._minutes_at = -math.inf  # from when on the system partition is scrubbed whole
 
-    async def round(self) -> None:
+    async def round(self, format_level: int) -> None:
         """Start the scrubs that are due, and rebuild replicas that differ from their majority."""
         by_partition: dict[int, list[tuple[str, dict[str, Any]]]] = {}
         for node in self._view.fresh():
@@ -63,9 +69,17 @@ class Scrubs:
                 self._scrub_at[partition_id] = now + SCRUB_SECONDS - (now - due) % SCRUB_SECONDS
                 leaders = [node_id for node_id, replica in replicas if replica["leads"]]
                 for node_id in leaders:
-                    await self._actions.ask(node_id, partition_id, OperationCode.SCRUB, b"{}")
-                    maintenance.count("scrub")
+                    await self._scrub(node_id, partition_id, format_level, now)
         self._forget_before(now - 2 * SCRUB_SECONDS)
+
+    async def _scrub(self, node_id: str, partition_id: int, format_level: int, now: float) -> None:
+        is_system = partition_id == SYSTEM_PARTITION
+        is_partial = is_system and format_level > FIRST and now < self._minutes_at
+        body = WITHOUT_MINUTES if is_partial else WHOLE
+        if await self._actions.ask(node_id, partition_id, OperationCode.SCRUB, body):
+            maintenance.count("scrub")
+            if is_system and not is_partial:
+                self._minutes_at = now + MINUTES_SCRUB_SECONDS
 
     def _forget_before(self, long_ago: float) -> None:
         """Forget the partitions that are gone: no scrub of another is so long overdue."""
@@ -88,6 +102,7 @@ class Scrubs:
             # Check the result soon, but do not rebuild in a loop a replica that always differs.
             if now - last_at > SCRUB_SECONDS:
                 self._scrub_at[partition_id] = now + RECHECK_SECONDS
+                self._minutes_at = now
 
 
 class Merges:

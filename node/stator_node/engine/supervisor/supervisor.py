@@ -180,7 +180,7 @@ class Supervisor:
         self._idle_until, self._idle_with = 0.0, facts
         await self.merges.round()
         if self._clock.monotonic() >= self._plan_at:
-            await self.scrubs.round()
+            await self.scrubs.round(self.level.number)
             self._plan()
 
     def _is_idle(self, facts: tuple[object, ...]) -> bool:

@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from stator_core.engine.system_partition import records
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.interfaces import StorageDamaged
@@ -137,3 +138,16 @@ async def test_a_rebuild_drops_the_digest_and_the_result_of_a_walk_under_way(pod
     await asyncio.sleep(0.5)
 
     assert pod.hosted.rebuilding and pod.hosted.scrubbed is None
+
+
+@pytest.mark.parametrize("section", records.Section)
+@on_lone_pod
+async def test_a_scrub_without_minutes_sees_every_other_section_of_the_control_store(pod, section):
+    digests = set()
+    for value in (b"right", b"wrong"):
+        pod.store.write([("items", records.stored_key(b"name", section), value)], sync=True)
+        pod.ask(OperationCode.SCRUB, {"without": "minutes"})
+        await asyncio.sleep(0.2)
+        digests.add(pod.hosted.scrubbed.digest)
+
+    assert len(digests) == (1 if section is records.Section.MINUTES else 2)

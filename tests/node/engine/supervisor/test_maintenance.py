@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from functools import partial
+from types import SimpleNamespace
 
 import pytest
 
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.supervisor import maintenance
-from support import virtual_hosts
+from stator_node.memory import ManualClock
+from support import virtual_hosts, virtual_time
 from support.small_cluster import QuietCluster, SmallCluster
 
 
@@ -67,3 +69,41 @@ def test_one_difference_causes_one_rebuild_and_one_more_scrub(keeps_its_digest, 
 
     virtual_hosts.run(run())
     assert (caplog.text.count("is rebuilt from its peers"), len(walks)) == (1, 6)
+
+
+def scrubbed_for_two_days(format_level, partitions):
+    """Return the scrubs, and each body that they have sent. `partitions` is asked every minute."""
+    clock, sent = ManualClock(), []
+    leader = SimpleNamespace(said={"replica_id": 1, "leads": True, "scrubbed": None})
+    node = SimpleNamespace(node_id="n1")
+
+    async def ask(_node_id, partition_id, _code, body):
+        sent.append((partition_id, body))
+        return True
+
+    view = SimpleNamespace(fresh=lambda: [node])
+    scrubs = maintenance.Scrubs(view, SimpleNamespace(ask=ask), clock)
+
+    async def run():
+        for minute in range(2 * 24 * 60):
+            node.replicas = dict.fromkeys(partitions(minute), leader)
+            await scrubs.round(format_level)
+            clock.advance(60)
+
+    virtual_time.run(run())
+    return scrubs, sent
+
+
+@pytest.mark.parametrize("format_level, whole", [(1, 48), (2, 2)])
+def test_only_the_minutes_are_scrubbed_daily_and_only_where_all_nodes_can(format_level, whole):
+    _, sent = scrubbed_for_two_days(format_level, lambda _: (0, 2))
+
+    assert sent.count((2, b"{}")) == 48
+    assert sent.count((0, b"{}")) == whole
+    assert sent.count((0, b'{"without":"minutes"}')) == 48 - whole
+
+
+def test_partitions_that_are_gone_are_forgotten():
+    scrubs, _ = scrubbed_for_two_days(2, lambda minute: [minute // 60])
+
+    assert len(scrubs._scrub_at) <= 4
