@@ -13,7 +13,16 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from harness.commits import git
-from shapes import crowds, deletions, figures, indexes, large_items, quiet, quiet_day
+from shapes import (
+    crowds,
+    deletions,
+    figures,
+    indexes,
+    large_items,
+    long_iterations,
+    quiet,
+    quiet_day,
+)
 from shapes.figures import Figure
 from shapes.subjects import RELEASE, Run
 
@@ -36,6 +45,10 @@ SHAPES: dict[str, Callable[[Run], Iterator[Figure]]] = {
     "many-tables": crowds.many_tables,
     "shared-item": crowds.shared_item,
     "restart": large_items.restart,
+    "loop-pages": long_iterations.pages,
+    "loop-large-reads": long_iterations.large_reads,
+    "loop-writes": long_iterations.writes,
+    "loop-others": long_iterations.other_operations,
     "at-rest": quiet.at_rest,
 }
 
