@@ -24,6 +24,7 @@ from stator_core.errors import (
     UnrecognizedClientException,
 )
 from stator_node.api.access_keys import RELOAD_SECONDS, AccessKey, AccessKeys
+from stator_node.api.long_body import LongBody
 from stator_node.api.sigv4_claim import (
     ALGORITHM,
     Body,
@@ -151,7 +152,10 @@ class Prepared:
             values = self.values(headers)
         except KeyError:
             return False
-        canonical = self.canonical % (*values, sha256(body).hexdigest().encode())
+        canonical = self.canonical % (
+            *values,
+            (body.digest if type(body) is LongBody else sha256(body)).hexdigest().encode(),
+        )
         expected = self.key.sign(to_sign + sha256(canonical).hexdigest().encode())
         return compare_digest(expected, signature)
 
@@ -331,7 +335,7 @@ def canonical_request(
             *lines,
             b"",
             signed_headers,
-            sha256(body).hexdigest().encode(),
+            (body.digest if type(body) is LongBody else sha256(body)).hexdigest().encode(),
         )
     )
 

@@ -51,10 +51,10 @@ class Condition:
     """A condition of one request.
 
     `top_level_names` are the attributes it names; `nested_names` those of them it reaches into with
-    `.` or `[]`, which must not be keys.
+    `.` or `[]`, which must not be keys. `terms` is a measure of what one evaluation costs.
     """
 
-    __slots__ = ("_matches", "_values", "nested_names", "top_level_names")
+    __slots__ = ("_matches", "_values", "nested_names", "terms", "top_level_names")
 
     def __init__(
         self,
@@ -62,7 +62,9 @@ class Condition:
         values: Values,
         top_level_names: frozenset[str],
         nested_names: frozenset[str],
+        terms: int,
     ) -> None:
+        self.terms = terms
         self._matches = matches
         self._values = values
         self.top_level_names = top_level_names
@@ -80,6 +82,7 @@ class _Template:
     matches: Matches
     top_level_names: frozenset[str]
     nested_names: frozenset[str]
+    terms: int
     checks: tuple[condition_rules.Check, ...]
     used_names: frozenset[str]
     used_values: frozenset[str]
@@ -106,7 +109,9 @@ def compile_condition(text: str, parameter: str, substitutions: Substitutions) -
         template = _template(parsed, substitutions.names)
         _templates.put(key, template, len(text) + substitutions.names_characters())
     substitutions.note_use(template.used_names, template.used_values)
-    return Condition(template.matches, values, template.top_level_names, template.nested_names)
+    return Condition(
+        template.matches, values, template.top_level_names, template.nested_names, template.terms
+    )
 
 
 def checked_condition(
@@ -127,6 +132,7 @@ def _template(parsed: ParsedCondition, names: Mapping[str, str]) -> _Template:
         matches=compiled(_resolved(parsed.root, names)),
         top_level_names=frozenset(str(path[0]) for path in paths),
         nested_names=frozenset(str(path[0]) for path in paths if len(path) > 1),
+        terms=sum(1 for _ in within(*leaves)),
         checks=tuple(check for leaf in leaves for check in condition_rules.value_checks(leaf)),
         used_names=frozenset(parsed.names),
         used_values=frozenset(parsed.values),

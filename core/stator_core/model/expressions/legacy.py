@@ -249,7 +249,8 @@ def _joined(clauses: dict[str, Clause], conditional_operator: str) -> Condition:
     constants = _Constants()
     trees = tuple([_tree(name, clause, constants) for name, clause in clauses.items()])
     tree = Or(trees) if conditional_operator == "OR" else And(trees)
-    return Condition(compiled(tree), constants.values, frozenset(clauses), frozenset())
+    terms = len(clauses) + len(constants.values)
+    return Condition(compiled(tree), constants.values, frozenset(clauses), frozenset(), terms)
 
 
 def _invalid(reason: str) -> ValidationException:

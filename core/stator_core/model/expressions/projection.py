@@ -33,12 +33,14 @@ _Wanted = dict[Any, Any] | None
 class Projection:
     """Resolved paths. `nested_names` are the attributes it reaches into with `.` or `[]`."""
 
-    __slots__ = ("_plain", "_wanted", "nested_names", "top_level_names")
+    __slots__ = ("_plain", "_wanted", "nested_names", "terms", "top_level_names")
 
     def __init__(self, paths: Iterable[Elements]) -> None:
         """From resolved paths that neither overlap nor conflict."""
         wanted: dict[Any, Any] = {}
+        self.terms = 0  # a measure of what projecting one item costs
         for path in paths:
+            self.terms += len(path)
             members = wanted
             for element in path[:-1]:
                 members = members.setdefault(element, {})

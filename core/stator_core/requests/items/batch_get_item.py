@@ -179,13 +179,12 @@ class BatchGetAnswer:
 
     def response(self) -> bytes:
         """The JSON answer."""
-        responses = b",".join(
-            [
-                orjson.dumps(wanted.sent_name) + b":[" + b",".join(found) + b"]"
-                for wanted, found in zip(self._request.tables, self._found, strict=True)
-            ]
-        )
-        parts = [b'{"Responses":{', responses, b'},"UnprocessedKeys":']
+        parts = [b'{"Responses":{']  # One join, because each copy of 16 MB takes milliseconds.
+        for wanted, found in zip(self._request.tables, self._found, strict=True):
+            separated = [b","] * (2 * len(found) - 1)
+            separated[::2] = found
+            parts += (orjson.dumps(wanted.sent_name), b":[", *separated, b"],")
+        parts[-1] = b']},"UnprocessedKeys":'
         parts.append(orjson.dumps(self._unprocessed_keys()))
         consumed = self.consumed_capacity()
         if consumed is not None:

@@ -27,6 +27,8 @@ from stator_core.requests.ranges import start_key
 from stator_core.requests.ranges.page import taken_apart
 
 NO_ITEMS: Final = b'{"Items":[]}'
+PAUSE: Final = ""  # as the operation of a `Step`: make no request, but let others be served
+STEP_COLUMNS: Final = 2_000  # how many values are picked from items between two pauses
 _ITEM: Final = len(b'{"Item":')
 
 
@@ -65,6 +67,7 @@ class _Page:
         self._values = values
         self._asked = asked
         self._rows: list[bytes | memoryview] = []
+        self._unselected: list[Item] = []  # items that are not rows yet
         self._consumed: list[dict[str, Any]] = []
         self._scanned = self._bytes = 0
         self._last: Item | None = None  # the key of the last row read, where it is known
@@ -117,6 +120,15 @@ class _Page:
     def take(self, answer: bytes) -> bytes | Step:
         read = self._reads[self._next]
         cut = self._item(read, answer) if read.operation == "GetItem" else self._range(answer)
+        return self._go_on(cut)
+
+    def _go_on(self, cut: bool) -> bytes | Step:
+        if items := self._unselected:
+            count = 1 + STEP_COLUMNS // len(self._select.statement.selected)
+            self._rows.append(orjson.dumps([*map(self._select.row, items[:count])])[1:-1])
+            del items[:count]
+            if items:
+                return PAUSE, {}, lambda _: self._go_on(cut)
         full = cut or self._scanned == self._asked.limit or self._bytes >= PAGE_BYTES_MAX
         return self._answer(full) if full or self._next == self._end else self.step()
 
@@ -141,9 +153,8 @@ class _Page:
         page, items = taken_apart(answer)
         assert items is not None  # No statement asks for a count.
         if self._select.renames:
-            rows = [*map(self._select.row, orjson.loads(b"[%b]" % bytes(items)))]
-            items = memoryview(orjson.dumps(rows))[1:-1]
-        if items:
+            self._unselected = orjson.loads(b"[%b]" % bytes(items))
+        elif items:
             self._rows.append(items)
         self._scanned += page["ScannedCount"]
         if consumed := page.get("ConsumedCapacity"):

@@ -65,7 +65,13 @@ class RecordsAnswer:
     @property
     def wanted(self) -> int:
         """How many changes the next page should have: so many are made into records at once."""
-        return min(PAGE_RECORDS, self._request.limit - len(self._records))
+        return min(PAGE_RECORDS, self._request.limit - len(self._records), self._likely_room())
+
+    def _likely_room(self) -> int:
+        """Return how many more records fit, if they are as large as those so far."""
+        if not self._size:
+            return PAGE_RECORDS
+        return (GET_RECORDS_BYTES_MAX - self._size) * len(self._records) // self._size
 
     def take(self, page: FeedPage) -> None:
         """Show the changes of a page that begins at `position`, as many as fit."""
@@ -85,7 +91,7 @@ class RecordsAnswer:
             self._records.append(shown)
             self.position = change.stamp + 1
         self.complete = not self._more or len(self._records) == self._request.limit
-        self.complete |= self._passed >= PAGE_RECORDS
+        self.complete |= self._passed >= PAGE_RECORDS or self._likely_room() < 1
 
     def answer(self, now_milliseconds: int) -> dict[str, Any]:
         answer: dict[str, Any] = {"Records": self._records}

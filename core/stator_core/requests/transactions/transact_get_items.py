@@ -35,9 +35,16 @@ class TransactGetItems:
         tables = [serving(get.table_name) for get in self.gets]
         return list(zip(tables, checked_keys(self.gets, tables), strict=True))
 
-    def answer(self, found: Sequence[tuple[bytes, int] | None]) -> bytes:
-        """`found`: each item's JSON and size, None where there is none."""
-        answer = b'{"Responses":[' + b",".join(map(_response, self.gets, found))
+    def responses(self, found: Sequence[tuple[bytes, int] | None], part: slice) -> list[bytes]:
+        """Return a part of the answer's Responses. Only a projection makes that expensive."""
+        return list(map(_response, self.gets[part], found[part]))
+
+    def answer(
+        self, found: Sequence[tuple[bytes, int] | None], first: Sequence[bytes] = ()
+    ) -> bytes:
+        """`found`: each item's JSON and size, or None. `first`: the `responses` made so far."""
+        rest = self.responses(found, slice(len(first), None))
+        answer = b'{"Responses":[' + b",".join([*first, *rest])
         if self.return_consumed_capacity == NONE:
             return answer + b"]}"
         read = [

@@ -7,6 +7,8 @@ while 16 MB in a few strings cost next to nothing. Nothing here runs in Python o
 
 from __future__ import annotations
 
+from stator_node.api.long_body import LongBody
+
 _MARKS = (b"{", b"[", b",")
 
 
@@ -16,8 +18,11 @@ def at_most(body: bytes | bytearray, tokens_max: int) -> bool:
     Each value of an item is about four: `{"N":"1"},`. What stands inside strings does not count. Of
     what is no JSON the answer means nothing, except that it comes quickly.
     """
-    marks = sum(body.count(mark) for mark in _MARKS)
-    if marks + body.count(b'"') // 2 <= tokens_max:
+    if type(body) is LongBody:
+        marks, quotes = body.marks, body.quotes
+    else:
+        marks, quotes = sum(body.count(mark) for mark in _MARKS), body.count(b'"')
+    if marks + quotes // 2 <= tokens_max:
         return True  # Even if all of these stood outside strings.
     if b"\\" in body:
         # Escaped backslashes first: what is left of `\\"` ends a string, `\"` does not.

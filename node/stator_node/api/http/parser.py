@@ -18,6 +18,7 @@ import httptools
 from stator_core.errors import SerializationException
 from stator_node.api.http.limits import HttpLimits
 from stator_node.api.http.response import Answer, error_body
+from stator_node.api.long_body import LONG_BODY_BYTES, LongBody
 from stator_node.api.sigv4_claim import Body, Headers
 
 BAD_REQUEST = Answer(400, error_body(SerializationException()))
@@ -175,6 +176,10 @@ class RequestParser:
             return
         if type(body) is bytearray:
             body += data
+            if len(body) > LONG_BODY_BYTES:
+                self._body = LongBody(body)
+        elif type(body) is LongBody:
+            body.add(data)
         else:
             self._body = body = bytearray(body)
             body += data

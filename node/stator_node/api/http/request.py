@@ -101,10 +101,10 @@ class RequestReader:
         """Operation, JSON body and caller of a request."""
         operation = self._operation_of.get(headers.get(b"x-amz-target", b""))
         if operation is None and method not in (b"OPTIONS", b"HEAD"):
-            if (answer := self._services(method, url, headers, body, peer)) is not None:
+            if (answer := self._services(method, url, headers, bytes(body), peer)) is not None:
                 raise ForAnotherService(answer)
         if method != b"POST" or (url != b"/" and split_target(url)[0] != b"/"):
-            raise NotAnOperation(self._other(method, url, headers, body))
+            raise NotAnOperation(self._other(method, url, headers, bytes(body)))
         if body and headers.get(b"content-type") not in CONTENT_TYPES:
             _check_content_type(headers.get(b"content-type", b""))
         caller: Caller | None = None
@@ -116,8 +116,8 @@ class RequestReader:
                 self._check_tokens(headers, body)
         document: Any = None
         if body:
-            try:
-                document = orjson.loads(body)
+            try:  # orjson refuses a `LongBody` itself. Such a body was verified above.
+                document = orjson.loads(body if caller is None else memoryview(body))
             except orjson.JSONDecodeError:
                 raise SerializationException from None
         if operation is None:

@@ -57,6 +57,7 @@ from stator_node.scheduler import scheduler_of
 SLICE_ENTRIES = 200
 SLICE_BYTES = 256 * 1024
 STEP_ENTRIES = 25  # The rest of a page, and all of a Scan's, is read in steps of this size.
+STEP_TERMS = 5_000  # Long expressions shorten a step, so that it evaluates about this many terms.
 FETCHED_ITEMS = 1_000  # preloaded for a page of a local index: 1 MB of items of 1 KB
 
 # Once a batch has replaced this much of large items, its other writes are left unprocessed.
@@ -410,6 +411,9 @@ class PageInSlices:
             self._walk = page_cursor(self._executor.store, read)
         if read.limit is not None:
             count = min(count, read.limit - reader.scanned_count)
+        for expression in (read.filter, read.projection):
+            if expression is not None:
+                count = min(count, 1 + STEP_TERMS // (1 + expression.terms))
         found = self._walk.take(count, min(TAKE_BYTES, reader.bytes_left))
         return self.feed(found) or self._walk.is_exhausted
 

@@ -59,9 +59,10 @@ class LocalIndexScan:
         while ranges and count > 0:
             if self._cursor is None:
                 self._cursor, self._count = self._store.cursor("indexes", *ranges[0]), FIRST_ENTRIES
-            found = self._cursor.take(self._count, bytes_max)
+            asked = min(self._count, max(4 * count, FIRST_ENTRIES))
+            found = self._cursor.take(asked, bytes_max)
             kept += [each for each in found if each[0][_INDEX] == wanted]
-            count = count - len(found) if len(found) == self._count else 0
+            count = count - len(found) if len(found) == asked else 0
             self._count = min(self._count + FIRST_ENTRIES, ENTRIES_MAX)
             end = ranges[0][1]
             if (start := end if self._cursor.is_exhausted else self._jump(found)) is not None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Callable
 from functools import partial
 
 import orjson
@@ -31,6 +32,7 @@ from stator_node.engine.commit.sync_pace import STALL_SECONDS_MAX
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.interfaces import StorageFailed
+from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
 
@@ -45,6 +47,9 @@ class LocalTableWork:
 
     def statistics(self, table: Table) -> TableStatistics:
         return self._counter.statistics(table)
+
+    def when_counted(self, table: Table, answer: Callable[[], bytes]) -> bytes | Pending[bytes]:
+        return self._counter.when_counted(table, answer)
 
     def warming(self, _table: Table) -> frozenset[int]:
         """One process has no partitions to wait for."""

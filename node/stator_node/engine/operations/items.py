@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 import orjson
@@ -39,9 +40,11 @@ from stator_core.requests.items.batch_write_item import BatchWriteAnswer, BatchW
 from stator_core.requests.ranges import query, scan
 from stator_core.requests.ranges.read import RangeRead
 from stator_node.engine.commit.item_executor import Charge, ItemExecutor
+from stator_node.engine.commit.request_steps import STEP_BYTES, RequestSteps, in_steps
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import Walk
-from stator_node.pending import Pending, after, then
+from stator_node.engine.operations.write_portions import write_in_portions, write_portions
+from stator_node.pending import Pending, after, as_pending, then
 
 if TYPE_CHECKING:
     from stator_node.engine.operations.key_guard import KeyGuard
@@ -200,25 +203,40 @@ class ItemOperations:
             disk.need([("items", key) for wanted in stored_keys for key in wanted])
         if self._guard is not None:
             self._guard.check_all([key for wanted in stored_keys for key in wanted])
-        prefixes = [key[:PREFIX_BYTES] for wanted in stored_keys for key in wanted]
-        answer = partial(self._answer_batch_get, request, tables, stored_keys)
+        steps = self._answer_batch_get(request, tables, stored_keys)
         asked = zip(request.tables, tables, strict=True)
         strong = [table for wanted, table in asked if table.strong and wanted.consistent_read]
-        return self._caught_up(strong, partial(self._executor.read_durable, prefixes, answer))
+        return self._caught_up(strong, lambda: in_steps(steps))
 
     def _answer_batch_get(
         self, request: BatchGetItem, tables: list[Table], stored_keys: list[list[bytes]]
-    ) -> bytes:
+    ) -> RequestSteps[bytes]:
         try:
-            return self._batch_get(request, tables, stored_keys)
+            return (yield from self._batch_get(request, tables, stored_keys))
         except STORAGE_ERRORS as error:
             raise for_client(error, tables) from None
 
+    def _until_durable(self, stored_keys: list[list[bytes]]) -> RequestSteps[None]:
+        """Wait until what the store shows under these keys is durable."""
+        prefixes = [key[:PREFIX_BYTES] for wanted in stored_keys for key in wanted]
+        if isinstance(durable := self._executor.read_durable(prefixes, bytes), Pending):
+            yield durable
+            durable.result()
+
+    def _next_step(self, stored_keys: list[list[bytes]]) -> RequestSteps[None]:
+        """Let other requests run. A split may take keys away meanwhile: raises OutsideRange."""
+        yield None
+        yield from self._until_durable(stored_keys)
+        if self._guard is not None:
+            for key in chain.from_iterable(stored_keys):
+                self._guard.check_held(key)
+
     def _batch_get(
         self, request: BatchGetItem, tables: list[Table], stored_keys: list[list[bytes]]
-    ) -> bytes:
+    ) -> RequestSteps[bytes]:
         """Read the keys. Throttled ones become UnprocessedKeys; if all are, raise."""
-        answer = BatchGetAnswer(request)
+        yield from self._until_durable(stored_keys)
+        answer, step_bytes = BatchGetAnswer(request), 0
         throttled: list[DynamoDBError] = []
         read = item_format.payload_and_size
         # The bytes returned for each partition key, if they are limited.
@@ -230,7 +248,11 @@ class ItemOperations:
                 if answer.full:
                     answer.leave(table_number, key_number)
                     continue
+                if step_bytes >= STEP_BYTES:
+                    yield from self._next_step(stored_keys)
+                    step_bytes = 0
                 stored = self._executor.store.get(key)
+                step_bytes += len(stored or b"")
                 payload, size = (None, 0) if stored is None else read(key, stored)
                 if given and given[key[:PREFIX_BYTES]] + size > BATCH_GET_PARTITION_BYTES_MAX:
                     answer.leave(table_number, key_number)
@@ -264,7 +286,11 @@ class ItemOperations:
             disk.need([read for each in writes for read in self._executor.reads_of(*each)])
         if self._guard is not None:
             self._guard.check_all([keys.item_key(of, write.key_item()) for of, write in writes])
-        return then(self._executor.write_all(writes), partial(_batch_write_answer, request, tables))
+        if self._guard is None and len(write_portions(writes)) > 1:  # A gateway divides its own.
+            written = as_pending(in_steps(write_in_portions(self._executor, self._serving, writes)))
+        else:
+            written = self._executor.write_all(writes)
+        return then(written, partial(_batch_write_answer, request, tables))
 
 
 def _walks(read: RangeRead) -> list[Walk]:

@@ -14,15 +14,26 @@ from stator_core.model.tables.table import Table
 from stator_core.requests.partiql import single
 from stator_core.requests.partiql.batch import Batch, Request
 from stator_core.requests.partiql.forms import Body, Step
+from stator_core.requests.partiql.pages import PAUSE
 from stator_core.requests.partiql.plans import Plans
 from stator_core.requests.partiql.transaction import Transaction
 from stator_core.requests.partiql.writes import as_reported
+from stator_node.engine.commit.request_steps import STEP_BYTES, RequestSteps, in_steps
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.transactions import TransactionEngine
+from stator_node.engine.operations.write_portions import INDEX_BYTES, PORTION_BYTES
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, all_ended, then
 
 Execute = Callable[[str, Body, Caller], Answer]
+
+
+def _pause() -> Answer:
+    def steps() -> RequestSteps[bytes]:
+        yield None
+        return b""
+
+    return in_steps(steps())
 
 
 class StatementOperations:
@@ -59,7 +70,7 @@ class StatementOperations:
         while not isinstance(step, bytes):
             operation, body, take = step
             try:
-                found = self._execute(operation, body, caller)
+                found = self._execute(operation, body, caller) if operation != PAUSE else _pause()
             except DynamoDBError as error:
                 raise as_reported(operation, error) from None
             if isinstance(found, Pending):
@@ -82,10 +93,18 @@ class StatementOperations:
                 later.resolve(answer)
 
     def _batch(self, body: Body, caller: Caller) -> Answer:
-        """Begin all of a batch's requests at once, so that its writes share a sync."""
-        batch = Batch(body, self._plans)
+        return in_steps(self._batch_steps(Batch(body, self._plans), caller))
+
+    def _batch_steps(self, batch: Batch, caller: Caller) -> RequestSteps[bytes]:
+        """Begin a batch's requests without waiting for any, so that its writes share a sync."""
         waiting: list[tuple[Request, Pending[bytes]]] = []
+        read = written = 0  # bytes in this step
         for request in batch.requests:
+            if read >= STEP_BYTES or written >= PORTION_BYTES:
+                yield None
+                read = written = 0
+            if request.operation != "GetItem":
+                written += len(request.plan.table.indexes) * INDEX_BYTES
             try:
                 found = self._execute(request.operation, request.body, caller)
             except DynamoDBError as error:
@@ -95,18 +114,19 @@ class StatementOperations:
                 waiting.append((request, found))
             else:
                 batch.take(request, found)
-
-        def answer(_: None) -> bytes:
-            for request, found in waiting:
-                if isinstance(found.error, DynamoDBError):
-                    batch.fail(request, found.error)
-                else:
-                    batch.take(request, found.result())
-            return batch.answer()
-
-        return (
-            then(all_ended([found for _, found in waiting]), answer) if waiting else batch.answer()
-        )
+                read += len(found)
+        if waiting:
+            yield all_ended([found for _, found in waiting])
+        for request, ended in waiting:
+            if read >= STEP_BYTES:
+                yield None
+                read = 0
+            if isinstance(ended.error, DynamoDBError):
+                batch.fail(request, ended.error)
+            else:
+                batch.take(request, ended.result())
+                read += len(ended.result())
+        return batch.answer()
 
     def _transaction(self, engine: TransactionEngine, body: Body, caller: Caller) -> Answer:
         transaction = Transaction(body, self._plans)

@@ -38,10 +38,11 @@ from stator_core.requests.streams import (
 from stator_core.requests.streams.get_records import FeedPage, RecordsAnswer
 from stator_core.requests.streams.get_shard_iterator import Position, latest_position
 from stator_node.engine.commit.item_executor import ItemExecutor
+from stator_node.engine.commit.request_steps import RequestSteps, in_steps, portions
 from stator_node.engine.disk_reads.misses import Walk
 from stator_node.engine.operations.items import USUAL_ITEM_BYTES, Answer
 from stator_node.interfaces import ApiOperation, Caller, Clock
-from stator_node.pending import Tasks, as_pending, wait
+from stator_node.pending import Pending, Tasks
 
 
 class StreamSource(Protocol):
@@ -153,23 +154,29 @@ class StreamOperations:
         if (readers := self._readers) is not None:
             readers.note(shard.shard_id, iterator.reader, milliseconds_of(iterator.reader), now)
 
-        growing = RecordsAnswer(request, found, shard, position)
+        return in_steps(self._records(RecordsAnswer(request, found, shard, position), shard, now))
 
-        def take(page: FeedPage) -> bytes:
-            growing.take(page)
-            return orjson.dumps(growing.answer(now)) if growing.complete else b""
+    def _records(self, growing: RecordsAnswer, shard: Shard, now: int) -> RequestSteps[bytes]:
+        """Read pages of the feed until the answer is complete, and make their records in steps."""
+        pages: list[FeedPage] = []
 
-        def read_page() -> Answer:
-            return self._source.read(shard, growing.position, growing.wanted, take)
+        def keep(page: FeedPage) -> bytes:
+            pages.append(page)
+            return b""
 
-        async def complete(answer: Answer) -> bytes:
-            while not (whole := await wait(as_pending(answer))):
-                await asyncio.sleep(0)  # Other requests are served between two pages.
-                answer = read_page()
-            return whole
-
-        first = read_page()
-        return first if isinstance(first, bytes) and first else self._tasks.start(complete(first))
+        while True:
+            reading = self._source.read(shard, growing.position, growing.wanted, keep)
+            if isinstance(reading, Pending):
+                yield reading
+                reading.result()
+            page = pages.pop()
+            for part in portions([len(each.before) + len(each.after) for each in page.changes]):
+                more = page.more or part.stop is not None
+                growing.take(FeedPage(growing.position, page.changes[part], more, page.ended))
+                if growing.complete:
+                    return orjson.dumps(growing.answer(now))
+                # A reader that waited for the scheduler's slices could fall behind the writers.
+                yield self._tasks.start(asyncio.sleep(0))
 
     def _stream(self, arn: str) -> Stream:
         for each in self._source.streams(self._horizon(), arn.rpartition("/stream/")[0]):

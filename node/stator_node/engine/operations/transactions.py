@@ -16,6 +16,7 @@ from stator_core.model.tables.table import Table
 from stator_core.requests.references.resolver import is_foreign
 from stator_core.requests.transactions import transact_get_items, transact_write_items
 from stator_core.requests.transactions.actions import Action, Token, Written
+from stator_node.engine.commit.request_steps import RequestSteps, in_steps, portions
 from stator_node.engine.operations.items import Answer
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, then
@@ -56,7 +57,7 @@ class TransactionOperations:
     def _get(self, body: dict[str, Any], caller: Caller) -> Answer:
         request = transact_get_items.parse(body, partial(self._is_foreign, caller))
         found = self._engine.read(request.items(self._serving))
-        return request.answer(found.result()) if found.done else then(found, request.answer)
+        return in_steps(_answer_of_get(request, found))
 
     def _is_foreign(self, caller: Caller, arn: str) -> bool:
         """Return whether the ARN is another Region's: refused even where all Regions are one."""
@@ -67,3 +68,17 @@ class TransactionOperations:
             return self._serving(name)
         except ResourceNotFoundException:
             return None
+
+
+def _answer_of_get(
+    request: transact_get_items.TransactGetItems, reading: Pending[list[Found]]
+) -> RequestSteps[bytes]:
+    """Project large items in steps. They have all been read at one moment before."""
+    if not reading.done:
+        yield reading
+    found, responses = reading.result(), list[bytes]()
+    if len(parts := portions([len(each[0]) if each else 0 for each in found])) > 1:
+        for part in parts:
+            yield None
+            responses += request.responses(found, part)
+    return request.answer(found, responses)

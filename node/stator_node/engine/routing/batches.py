@@ -28,6 +28,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.operations.plain import is_plain_put, put_body
+from stator_node.engine.operations.write_portions import write_portions
 from stator_node.pending import Pending, Tasks, all_ended, failed, wait
 
 Body = dict[str, Any]
@@ -91,7 +92,7 @@ class Batches:
                 eventual=eventual[part[0].name],
             )
 
-        return self._tasks.start(self._in_parts(entries, send, left))
+        return self._tasks.start(self._in_parts([entries], send, left))
 
     def write(self, body: Body) -> Pending[bytes]:
         request = batch_write_item.parse(body)
@@ -118,15 +119,17 @@ class Batches:
                     return failed(_TooLargeAtOnce())
             return self._calls.send(first.table.identifier, places, code, data, is_write=True)
 
-        return self._tasks.start(self._in_parts(entries, send, left))
+        asked = zip(request.tables, tables, strict=True)
+        portions = write_portions([(table, each) for of, table in asked for each in of.writes])
+        return self._tasks.start(self._in_parts([entries[each] for each in portions], send, left))
 
     async def _in_parts(
         self,
-        entries: list[BatchEntry],
+        portions: list[list[BatchEntry]],
         send: Callable[[Part], Pending[bytes]],
         left: Callable[[Part], Body],
     ) -> bytes:
-        """Send a batch's entries to their partitions, and merge the answers.
+        """Send a batch's portions to their partitions, one after the other, and merge the answers.
 
         `left` reports entries as unprocessed: those that a transaction has locked, and those that
         were refused for now. If all were, the batch fails instead. A 503 promises that nothing was
@@ -135,12 +138,13 @@ class Batches:
         """
         answers: list[bytes] = []
         refused: list[BaseException] = []
-        parts = self._divide(entries)
-        singly: list[BatchEntry] = []
-        if sum(len(each.plain_put or b"") for each in entries) > PART_BYTES_MAX:
-            parts, singly = [], entries[::-1]
-        while parts or singly:
-            parts = parts or [[singly.pop()]]
+        parts: list[Part] = []
+        while parts or portions:
+            if not parts:
+                first, *others = portion = portions.pop(0)
+                if sum(len(each.plain_put or b"") for each in portion) > PART_BYTES_MAX:
+                    portion, portions = [first], [[each] for each in others] + portions
+                parts = self._divide(portion)
             calls = list(map(send, parts))
             await wait(all_ended(calls))
             sent, parts = parts, []
@@ -151,13 +155,16 @@ class Batches:
                     case Scattered():
                         parts += self._divide(part)
                     case _TooLargeAtOnce():
-                        singly += part
+                        portions += [[entry] for entry in part]
                     case TransactionConflictException() if len(part) > 1:
                         parts += [[entry] for entry in part]  # to find the locked ones
                     case TransactionConflictException():
                         answers.append(orjson.dumps(left(part)))
                     case _ if isinstance(error, (*THROTTLED, ServiceUnavailable)):
                         refused.append(error)
+                        if portions and isinstance(error, ServiceUnavailable):
+                            # Or each portion would wait its own seconds for the same partition.
+                            portions = [[entry for each in portions for entry in each]]
                         answers.append(orjson.dumps(left(part)))
                     case _:
                         raise error

@@ -146,6 +146,9 @@ class ClusterTableWork:
         """What the table's partitions have counted."""
         return self._view.statistics(table)
 
+    def when_counted(self, _table: Table, answer: Callable[[], bytes]) -> bytes:
+        return answer()
+
     def warming(self, table: Table) -> frozenset[int]:
         return self._supervisor.warming.unready(table)
 

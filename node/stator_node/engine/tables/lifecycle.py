@@ -98,6 +98,9 @@ class TableWork(Protocol):
     def statistics(self, table: Table) -> TableStatistics:
         """How many items a table has and how large it is, as far as it has been counted."""
 
+    def when_counted(self, table: Table, answer: Callable[[], bytes]) -> bytes | Pending[bytes]:
+        """Call `answer` once `statistics` is cheap for this table."""
+
     def warming(self, table: Table) -> frozenset[int]:
         """Return the identifiers of the table and indexes that lack partitions for their units."""
 
@@ -274,7 +277,8 @@ class TableLifecycle:
         table = self._reading.table(describe_table.parse(body).table_name)
         due = self._due.get(table.name)
         if due is None or not self._is_settling(table, due):
-            return self._reading.describe_table(body, caller)
+            answer = partial(self._reading.describe_table, body, caller)
+            return answer() if self.rules.count_seconds else self._work.when_counted(table, answer)
 
         async def when_settled() -> bytes:
             while self._is_settling(table, due):  # noqa: ASYNC110  # It also ends with time.

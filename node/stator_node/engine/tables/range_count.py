@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import NamedTuple
@@ -121,6 +121,15 @@ class CountedRange:
         """Sample the beginning of the range. Raises StorageFailed."""
         sampling = _Sampling(self, store, entries)
         for more in sampling.slices:
+            if sampling.add(more):
+                break
+        return sampling.result()
+
+    def sample_in_steps(self, store: ItemStore) -> Generator[Entries, None, Sample]:
+        """Like `sample`, but it yields each slice that it has read, so the caller may pause."""
+        sampling = _Sampling(self, store, SAMPLE_ENTRIES)
+        for more in sampling.slices:
+            yield more
             if sampling.add(more):
                 break
         return sampling.result()

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
 import orjson
@@ -20,8 +21,9 @@ from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
 from stator_core.model.tables.description import NOTHING_COUNTED, IndexStatistics, TableStatistics
 from stator_core.model.tables.table import Index, Table
+from stator_node.engine.commit.request_steps import STEP_BYTES, RequestSteps, in_steps
 from stator_node.engine.disk_reads import background
-from stator_node.engine.storage.worker.range_walks import Walker
+from stator_node.engine.storage.worker.range_walks import Entries, Walker
 from stator_node.engine.tables.quiet_start import QuietStart
 from stator_node.engine.tables.range_count import (
     CountedRange,
@@ -34,11 +36,14 @@ from stator_node.engine.tables.range_count import (
 )
 from stator_node.engine.tables.recount_budget import RecountBudget
 from stator_node.interfaces import Clock, ItemStore, StorageFailed, StorageLocked
+from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
 
 COUNTS_PREFIX = b"figures/"
 ROUND_SECONDS = 1.0
+ROUND_ENTRIES = 4_000  # A table whose samples have more entries skips rounds in proportion.
+ENTRY_BYTES = 1_024  # Sampling an entry takes about as long as this much of its value.
 
 Moment = tuple[Table, int]  # a table's descriptor, and the number of writes to it so far
 
@@ -53,6 +58,8 @@ class _Counted:
     sampled: Moment | None = None
     looked: Moment | None = None  # by the last round
     unreadable: Moment | None = None
+    rests_until: float = 0.0  # the earliest next samples of a round, in the loop's time
+    is_being_shown: bool = False  # `shown` was just sampled for the present request
     shown: TableStatistics = NOTHING_COUNTED
     budget: RecountBudget = field(default_factory=RecountBudget)
 
@@ -77,15 +84,28 @@ class TableCounter:
         If a new sample would wait for the disk, the last counts are returned while it is loaded.
         """
         counted = self._counted(table)
-        if self._moment(table) not in (counted.sampled, counted.unreadable):
-            walks = (_range_of(table, index).sample_walk() for index in (None, *table.indexes))
-            if counted.samples and background.loading(self._store, walks=walks) is not None:
-                return counted.shown
-            try:
-                self._sample(table, counted)
-            except StorageFailed as error:
-                self._give_up(table, counted, error)
+        if not counted.is_being_shown:
+            for _ in self._refresh(table, counted):
+                pass
         return counted.shown
+
+    def when_counted(self, table: Table, answer: Callable[[], bytes]) -> bytes | Pending[bytes]:
+        """Sample the table in steps, and then call `answer`, for which `statistics` is free."""
+
+        def steps() -> RequestSteps[bytes]:
+            counted, size = self._counted(table), 0
+            for entries in self._refresh(table, counted):
+                size += sum([ENTRY_BYTES + len(value) for _, value in entries])
+                if size >= STEP_BYTES:
+                    yield None
+                    size = 0
+            counted.is_being_shown = True
+            try:
+                return answer()
+            finally:
+                counted.is_being_shown = False
+
+        return in_steps(steps())
 
     def forget(self, table: Table) -> None:
         """Forget the counts of a deleted table. Raises StorageFailed."""
@@ -116,6 +136,8 @@ class TableCounter:
         moment = self._moment(table)
         is_busy = counted.looked not in (None, moment)
         if counted.looked != moment:
+            if (began := asyncio.get_running_loop().time()) < counted.rests_until:
+                return
             is_routine = counted.looked is not None and counted.looked[0] is table
             if is_routine and not counted.budget.allows(self._clock.monotonic(), moment[1]):
                 return
@@ -126,6 +148,8 @@ class TableCounter:
             self._show(table, counted, samples)
             counted.budget.charge(samples.values())
             counted.looked = counted.sampled = moment
+            rounds = sum(each.seen.entries for each in samples.values()) // ROUND_ENTRIES
+            counted.rests_until = began + rounds * ROUND_SECONDS
         if table.is_being_filled:
             return  # A restore or import would outdate a walk at once.
         for index in (None, *table.indexes):
@@ -155,13 +179,27 @@ class TableCounter:
         count = await self._walker.recent(walked.job(size_bytes))
         return Walk(count.found, sample.estimate, self._clock.now())
 
-    def _sample(self, table: Table, counted: _Counted) -> None:
-        samples = {
-            (index or table).identifier: _range_of(table, index).sample(self._store)
-            for index in (None, *table.indexes)
-        }
-        self._show(table, counted, samples)
-        counted.sampled = self._moment(table)
+    def _refresh(self, table: Table, counted: _Counted) -> Iterator[Entries]:
+        """Sample a table that has changed, and yield each slice that is read."""
+        if (moment := self._moment(table)) in (counted.sampled, counted.unreadable):
+            return
+        walks = (_range_of(table, index).sample_walk() for index in (None, *table.indexes))
+        if counted.samples and background.loading(self._store, walks=walks) is not None:
+            return
+        try:
+            own = yield from _range_of(table, None).sample_in_steps(self._store)
+            samples = {table.identifier: own}
+            for index in table.indexes:
+                sample = counted.samples.get(index.identifier)
+                # The counts of a large index are estimates anyway, so they are left to the rounds.
+                if sample is None or own.is_whole or index.identifier not in counted.walks:
+                    sample = yield from _range_of(table, index).sample_in_steps(self._store)
+                samples[index.identifier] = sample
+        except StorageFailed as error:
+            self._give_up(table, counted, error)
+        else:
+            self._show(table, counted, samples)
+            counted.sampled = moment
 
     def _show(self, table: Table, counted: _Counted, samples: dict[int, Sample]) -> None:
         counted.samples = samples

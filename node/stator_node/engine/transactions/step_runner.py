@@ -8,13 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
+from stator_core.capacity import read_units
 from stator_core.engine.partitions.partition import point_reads
 from stator_core.engine.throttling.bill import Bill
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_core.limits import TRANSACTION_BYTES_MAX
+from stator_core.limits import READ_UNIT_BYTES, TRANSACTION_BYTES_MAX
 from stator_core.model.formats import item_format
 from stator_core.model.formats.item_format import StoredItem
 from stator_core.model.formats.transaction_format import Attempt
@@ -79,6 +80,8 @@ def charge_reads(
         try:
             bill.read(table, key, item.size if item else 0)
             refusals.append(None)
+            if item and item.size > READ_UNIT_BYTES:
+                executor.on_large_read(key, read_units(item.size, True))
         except THROTTLED as error:
             refusals.append(error)
     bill.settle()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections import Counter
 from typing import Any
 
@@ -232,5 +233,26 @@ def test_a_batch_reads_a_number_in_two_spellings_as_one_process_does() -> None:
             wanted = {"Keys": [one, {"pk": {"N": "1.0"}}], "ConsistentRead": True}
             answer = await cluster.execute("BatchGetItem", RequestItems={"Music": wanted})
             assert answer["Responses"] == {"Music": [one, one]}
+
+    virtual_hosts.run(run())
+
+
+def test_large_items_are_written_in_portions_and_read_whole_through_a_split() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            items = [item(n) | {"text": {"S": "x" * 300_000}} for n in range(6)]
+            codes, puts = intercept(cluster), [{"PutRequest": {"Item": each}} for each in items]
+            answer = await cluster.execute(
+                "BatchWriteItem", RequestItems={"Music": puts}, **CAPACITY
+            )
+            assert codes == {OperationCode.BATCH_WRITE_ITEM: 3}
+            assert answer["ConsumedCapacity"][0]["CapacityUnits"] == 6 * 293
+            wanted = {"Keys": [{"pk": each["pk"]} for each in items], "ConsistentRead": True}
+            reading = cluster.execute("BatchGetItem", RequestItems={"Music": wanted})
+            answer, _ = await asyncio.gather(reading, cluster.split_in_two(child_id=9))
+            assert sorted(int(each["n"]["N"]) for each in answer["Responses"]["Music"]) == [
+                *range(6)
+            ]
 
     virtual_hosts.run(run())

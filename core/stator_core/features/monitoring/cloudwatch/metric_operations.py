@@ -57,8 +57,11 @@ def get_metric_statistics(body: Members, now: float) -> Work[Members]:
 
 def get_metric_data(body: Members, now: float) -> Work[Members]:
     """A page ends when it is full, or when its work is used up."""
+    yield None  # With 500 queries, each of the next two steps takes milliseconds.
     body = members.checked("GetMetricData", body)
+    yield None
     queries = Queries(body["MetricDataQueries"])
+    yield None
     computing = Computing(*statistics.span_of(body), now)
     first, first_line, last_given = members.place_of(body, "GetMetricData", 0, 0, _NONE_YET)
     room = min(body.get("MaxDatapoints", PAGE_POINTS_MAX), PAGE_POINTS_MAX)

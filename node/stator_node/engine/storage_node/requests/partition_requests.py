@@ -86,6 +86,7 @@ OF_BACKGROUND = frozenset(
     )
 )
 OF_PAGES = frozenset((OperationCode.QUERY, OperationCode.SCAN))
+READ_IN_STEPS = OF_PAGES | {OperationCode.BATCH_GET_ITEM}
 OfBytes = Callable[[bytes], Answer]
 
 
@@ -303,7 +304,7 @@ class PartitionRequests:
             disk.is_checking = False
         if isinstance(answer, bytes):
             request.answer(RESULT, answer)
-        elif request.operation in OF_PAGES:
+        elif request.operation in READ_IN_STEPS:
             answer.listen(partial(self._settle_page, hosted, hosted.raft, request))
         else:
             answer.listen(partial(self._settle, hosted, request))
@@ -345,8 +346,8 @@ class PartitionRequests:
     ) -> None:
         """Answer a page that took several turns. `raft` is what the replica had at the first.
 
-        A page of a local index reads the store anew in each slice. If the replica was destroyed or
-        given a snapshot meanwhile, the page may lack items, so it must be read again.
+        A batch, or a page of a local index, reads the store again in each slice. If the replica was
+        destroyed or given a snapshot meanwhile, items may be missing, so the read must be retried.
         """
         if hosted.raft is raft and not (hosted.has_ended or hosted.rebuilding):
             self._settle(hosted, request, page)
