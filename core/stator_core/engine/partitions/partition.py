@@ -170,10 +170,8 @@ def evaluate_write(
         flags = (_BY_SERVICE if by_service else 0) | (0 if is_recorded else _SILENT)
         if size >= PROJECTED_IMAGES_FROM_BYTES and _feeds_only_indexes(table):
             # Silent, because a trigger that is just being created may begin before this change.
-            images, flags = (
-                _projected_images(table, before, after, changes, images),
-                flags | _SILENT,
-            )
+            flags |= _SILENT
+            images = _projected_images(table, before, after, changes, images)
         beside.append(_change_write(table, view, key, timestamp, images, flags, versions))
     if versions:
         expired_at = timestamp if by_service else view.expired_at
@@ -187,19 +185,25 @@ def evaluate_write(
     if evaluated.attributes is not None:
         answer["Attributes"] = evaluated.attributes
     if report:
-        answer["ConsumedCapacity"] = capacity.consumed(
-            request.sent_name or request.table_name,
-            request.return_consumed_capacity,
-            capacity.write_units(before_size, evaluated.size),
-            *capacity.index_units(changes),
-            capacity.vector_write_bytes(changes),
-        )
+        answer["ConsumedCapacity"] = _consumed(request, before_size, evaluated.size, changes)
     if table.local_indexes:
         sizes = before_size, evaluated.size
         metrics = _grow_collection(table, request, view, changes, sizes, beside)
         if metrics is not None:
             answer["ItemCollectionMetrics"] = metrics
     return Evaluation(key, value, beside, orjson.dumps(answer), unchanged, size, changes)
+
+
+def _consumed(
+    request: WriteRequest, before_size: int, size: int, changes: list[IndexChange]
+) -> object:
+    return capacity.consumed(
+        request.sent_name or request.table_name,
+        request.return_consumed_capacity,
+        capacity.write_units(before_size, size),
+        *capacity.index_units(changes),
+        capacity.vector_write_bytes(changes),
+    )
 
 
 def evaluate_plain_put(

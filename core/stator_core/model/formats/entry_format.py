@@ -26,13 +26,14 @@ from enum import IntEnum
 from struct import Struct
 from typing import Final, Literal
 
+from stator_core.limits import ITEM_SIZE_BYTES_MAX
 from stator_core.model.formats import value_delta
-from stator_core.model.sizes import LARGE_VALUE_BYTES
 
 VERSION: Final = 1
 DELTAS_VERSION: Final = 2
 DELTAS_FORMAT_LEVEL: Final = 2
 DELTAS_FROM_BYTES: Final = 32 * 1024
+DELTAS_UP_TO_BYTES: Final = 4 * ITEM_SIZE_BYTES_MAX  # two images of text or binary data
 _IS_DELTA: Final = 0x80
 _HEADER = Struct(">BBQ")
 _WRITE = Struct(">BII")
@@ -105,7 +106,7 @@ def encode_with_deltas(timestamp: int, writes: Sequence[StoredWrite]) -> bytes |
             item = value or b""
         elif (
             value is not None
-            and DELTAS_FROM_BYTES <= len(value) <= 2 * LARGE_VALUE_BYTES
+            and DELTAS_FROM_BYTES <= len(value) <= DELTAS_UP_TO_BYTES
             and len(item) >= DELTAS_FROM_BYTES
             and len(delta := value_delta.encode(item, value)) < len(value)
         ):

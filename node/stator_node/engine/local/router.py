@@ -10,7 +10,7 @@ from __future__ import annotations
 import marshal
 from collections.abc import Mapping
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 from stator_core.errors import UnknownOperationException
 from stator_core.requests.references.members import STATEMENTS
@@ -45,8 +45,7 @@ class Router:
         self._items = ItemOperations(catalog.serving, executor).by_name()
         self._serving = catalog.serving
         self._executor = executor
-        assert isinstance(executor.commit, GroupCommit)
-        self._commit = executor.commit
+        self._commit = cast(GroupCommit, executor.commit)  # Only one process has this router.
         self._engine = engine = OneProcess(executor)
         self._others: dict[str, ApiOperation] = {
             **tables.operations(),
