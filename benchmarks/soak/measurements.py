@@ -6,7 +6,7 @@ import contextlib
 import os
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from pathlib import Path
 
 from soak.deployment import Deployment
@@ -17,6 +17,7 @@ from stator_node.interfaces import FAMILIES
 Figures = dict[str, float]
 MEGABYTE = 1e6
 NOT_THE_DATABASE = ("archive", "buckets")
+POOL_RECORDS = "records"  # of the archive; they are counted apart because they are kept longer
 # CloudWatch's minutes are thousands of records, among which a leak of the others would not show.
 MINUTES_PREFIX = ENCRYPTED + b"past/"
 
@@ -25,7 +26,7 @@ def of_processes(servers: Deployment) -> Figures:
     processes = [Path(f"/proc/{each}") for each in servers.process_ids]
     statuses = "".join((each / "status").read_text() for each in processes)
     kilobytes = sum(map(int, re.findall(r"RssAnon:\s+(\d+)", statuses)))
-    sizes = list(_file_sizes(servers.data))
+    sizes = list(_file_sizes(servers.data, without=NOT_THE_DATABASE))
     return {
         "memory, MB": kilobytes * 1024 / MEGABYTE,
         "file descriptors": sum(len(list((each / "fd").iterdir())) for each in processes),
@@ -36,13 +37,15 @@ def of_processes(servers: Deployment) -> Figures:
 
 def of_metrics_and_archive(servers: Deployment) -> Figures:
     """These are too expensive for every hour."""
-    series, objects = servers.metrics(), list(_file_sizes(servers.data / "archive"))
+    series, archive = servers.metrics(), servers.data / "archive"
+    objects = list(_file_sizes(archive, without=[POOL_RECORDS]))
     return {
         "metric series": len(series),
         "tasks": totals(series, "stator_loop_tasks").total(),
         "Python's memory blocks": totals(series, "stator_python_allocated_blocks").total(),
         "archive objects": len(objects),
         "archive, MB": sum(objects) / MEGABYTE,
+        "archived pool records": len(list(_file_sizes(archive / POOL_RECORDS))),
     }
 
 
@@ -69,12 +72,12 @@ def totals(series: Iterable[str], metric: str, label: str = "") -> Counter[str]:
     return found
 
 
-def _file_sizes(folder: Path | str) -> Iterator[int]:
+def _file_sizes(folder: Path | str, without: Container[str] = ()) -> Iterator[int]:
     """The server runs meanwhile, so any file or directory may disappear."""
     with contextlib.suppress(FileNotFoundError), os.scandir(folder) as entries:
         for entry in entries:
             if not entry.is_dir():
                 with contextlib.suppress(FileNotFoundError):
                     yield entry.stat().st_size
-            elif entry.name not in NOT_THE_DATABASE:
+            elif entry.name not in without:
                 yield from _file_sizes(entry.path)

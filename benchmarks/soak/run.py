@@ -32,7 +32,7 @@ ROUNDS = 12  # in a period
 LIFETIME_ROUNDS = 3
 SCRAPE_ROUNDS = 6
 TIMED_REQUESTS = 12  # of each kind, in a period
-REST_SECONDS = 4
+REST_SECONDS = 6
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,13 +141,12 @@ class Soak:
         return figures
 
     def _time_rest(self) -> float:
-        """Return the quieter half of some seconds. In the others, the last scrubs may go on."""
+        """Return the quietest of some seconds. In the others, the last hour's work may go on."""
         times = [self._servers.cpu_seconds()]
         for _ in range(REST_SECONDS):
             time.sleep(1)
             times.append(self._servers.cpu_seconds())
-        seconds = sorted(after - before for before, after in itertools.pairwise(times))
-        return 1000 * statistics.fmean(seconds[: REST_SECONDS // 2])
+        return 1000 * min(after - before for before, after in itertools.pairwise(times))
 
 
 def run(folder: Path, plan: Plan) -> Result:
