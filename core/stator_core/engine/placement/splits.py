@@ -145,6 +145,10 @@ def _is_small_and_cold(left: Partition, right: Partition, view: ClusterView) -> 
         return False
     if any(_rests(side, view, limits.merge_rest_seconds) for side in (left, right)):
         return False
+    # A node that restarts forgets its traffic and its splits, so all would look cold and old.
+    leaders = [side.leader for side in (left, right) if side.leader is not None]
+    if any(view.now - each.started_at < limits.merge_rest_seconds for each in leaders):
+        return False
     small = left.size_bytes + right.size_bytes <= limits.merge_fraction * _split_bytes(left, view)
     heat = view.heat[left.partition_id] + view.heat[right.partition_id]
     return small and heat <= limits.merge_fraction

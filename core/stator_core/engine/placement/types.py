@@ -83,7 +83,8 @@ class ReplicaReport:
     Read units count where they were read, write units at the leader; both per second over a recent
     window. `hot_key_share`: the part (0 to 1) of that traffic which one key takes. The medians are
     hashes that cut the partition's bytes or traffic in halves; None where nothing does.
-    `range_since`: when (seconds) the range last changed; 0 if that was long ago.
+    `range_since`: when (seconds) the range last changed; 0 if that was before `started_at`, which
+    is when the node's process started.
     `is_rebuilding`: it waits for a snapshot or receives one, so it is no copy whatever its indexes.
     """
 
@@ -103,6 +104,7 @@ class ReplicaReport:
     range_since: float = 0.0
     receiving: Receiving | None = None
     is_rebuilding: bool = False
+    started_at: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)

@@ -65,6 +65,7 @@ class ReportedReplica:
             range_since=0.0 if since is None else self.started_at + since / 1000,
             receiving=Receiving(**said["receiving"]) if "receiving" in said else None,
             is_rebuilding=said.get("rebuilding", False),
+            started_at=self.started_at,
         )
 
     @cached_property

@@ -166,6 +166,18 @@ def test_a_neighbour_that_is_big_warm_or_new_does_not_merge(changes: dict[str, o
     assert planned(world) == ()
 
 
+@pytest.mark.parametrize("uptime, merges", [(40.0, 0), (4_000.0, 1)])
+def test_a_restart_does_not_undo_splits(uptime, merges):
+    world = World(THREE)
+    world.table("a1 b1 c1", "b1 c1 a1")
+    seen = world.observation()
+    reports = tuple(replace(each, started_at=world.now - uptime) for each in seen.replicas)
+
+    actions = plan(world.specification(), replace(seen, replicas=reports), world.now)
+
+    assert [type(each) for each in actions] == [MergePartitions] * merges
+
+
 def test_a_table_keeps_the_partitions_that_it_was_made_with() -> None:
     world = World(THREE)
     world.table("a1 b1 c1", "b1 c1 a1", partitions_on_creation=2)

@@ -48,6 +48,7 @@ def test_the_planner_reads_numbers_and_hashes() -> None:
 
 def test_a_range_that_has_just_changed_rests_and_one_from_before_a_restart_does_not() -> None:
     assert of_node("n2", REPLICA).planned_by.range_since == 970.0
+    assert of_node("n2", REPLICA).planned_by.started_at == 940.0
     assert of_node("n2", {**REPLICA, "range_since": None}).planned_by.range_since == 0.0
 
 
