@@ -25,10 +25,11 @@ WALK_ENTRIES: Final = 100  # how many entries `RocksCursor.__iter__` fetches at 
 GAVE_UP: Final = "Result incomplete"  # how the status begins after too many skipped keys
 REVERSE_SKIPS_MAX: Final = 24
 PROBE_SKIPS_MAX: Final = 128
-SEEK_SECONDS: Final = 40e-6  # A read is slow if it takes more than this,
-ENTRY_SECONDS: Final = 2e-6  # and this for each entry.
+SEEK_SECONDS: Final = 80e-6  # A read is slow if it takes more than this,
+ENTRY_SECONDS: Final = 6e-6  # and this for each entry.
 PROBE_AFTER_SECONDS: Final = 0.001  # that slow reads have lost together
-PROBE_MARGIN: Final = 4
+PROBE_BACKOFF_SECONDS: Final = 0.005  # more, after a probe that found no deleted keys
+PROBE_MARGIN: Final = 2
 
 
 class ReadFailures:
@@ -77,6 +78,8 @@ class ColumnReader:
         if is_within or (reverse and self._meets_deleted_keys(start, end, entries, reverse=True)):
             with self.writing:
                 self.empty.extend(start, start)  # The next cursor from here finds out how far.
+        else:
+            self._lost_seconds = -PROBE_BACKOFF_SECONDS
 
     def _meets_deleted_keys(self, start: bytes, end: bytes, entries: int, *, reverse: bool) -> bool:
         """Repeat a read. Its blocks are cached by now, and only CPU time counts.
@@ -177,9 +180,7 @@ class RocksCursor:
                 if bytes_max <= 0:
                     break
             self._must_step, self._position = must_step, at
-            if (lost := perf_counter() - began - SEEK_SECONDS) > 0 and (
-                lost := lost - len(found) * ENTRY_SECONDS
-            ) > 0:
+            if (lost := perf_counter() - began - SEEK_SECONDS - len(found) * ENTRY_SECONDS) > 0:
                 self._column.note_slow(position, at, len(found) + 1, lost)
         except Exception as error:
             raise self._column.failures(error) from error

@@ -30,7 +30,7 @@ def test_a_reverse_read_does_not_run_through_what_was_deleted_below_it(store, it
     if is_flushed:
         store.flush()
 
-    found = store.cursor("items", key(2, 0), key(3, 0), reverse=True).take(100)
+    found = store.cursor("items", b"\2", b"\3", reverse=True).take(100)
 
     assert [each for each, _ in found] == [key(2, each) for each in reversed(range(items))]
     assert counted(store) < 300

@@ -38,6 +38,7 @@ def test_batches_pass_at_the_rate_of_the_slowdown_however_often_they_are_offered
             time.sleep(next(pauses))
 
     assert time.monotonic() - began > 0.25
+    assert 0 < store.throttle.stalls <= 4
     assert caplog.text.count("RocksDB slows writes to") == 1
 
 

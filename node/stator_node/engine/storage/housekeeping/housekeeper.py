@@ -29,6 +29,7 @@ SETTLE_SECONDS: Final = 2.0  # Deletions come in bursts, and one round should se
 ROUND_SECONDS_MIN: Final = 0.2  # between two rounds for slow reads
 HOUR_SECONDS: Final = 3_600.0
 SURVEY_SHARE: Final = 0.01  # of a core, because a survey holds the GIL
+WARNING_SECONDS: Final = 600.0
 FEW_DELETIONS: Final = 256
 LOG_ALONE: Final[tuple[Family, ...]] = ("log",)
 
@@ -51,7 +52,8 @@ class Housekeeper:
         # Until one of the backlog's counts reaches these, no round could find enough to do.
         self._small_until_bytes = self._small_until_deletions = 0
         self._reclaimed: dict[Family, int] = {}  # the counts of deletions at the last `reclaim`
-        self._has_failed = False
+        self._has_failed = False  # Then the next hour tries again, even without a write.
+        self._warn_at = 0.0
         self._is_hour_over = False
         self._woken = asyncio.Event()
 
@@ -127,10 +129,10 @@ class Housekeeper:
         except (StorageFailed, OSError) as error:
             self._note_failure(error)
         else:
-            self._reclaimed, self._has_failed = deletions, False
+            self._reclaimed = deletions
 
     async def _compact_for_reads(self, survey: Survey, mode: Mode) -> bool:
-        """Return whether anything was compacted. One range a round, so the survey stays true."""
+        """Compact one range that has cost reads enough, and return whether there was one."""
         for (name, start, end), seconds in self._backlog.slow.items():
             column = survey.columns[name]
             planned = column.steps_for_reads(start, end, seconds) if self._is_sound(column) else []
@@ -151,6 +153,7 @@ class Housekeeper:
         for count, (step, name) in enumerate(sorted(planned, key=lambda it: it[0].written_bytes)):
             if mode is not Mode.SHORT_OF_SPACE:
                 if count:
+                    await self._compact_for_reads(survey, mode)  # A large table takes many steps.
                     await self._pace.rest()
                 await self._pace.slot()
             if self._is_undone(step) and self._is_sound(survey.columns[name]):
@@ -215,7 +218,8 @@ class Housekeeper:
             backlog.on_slow_read = backlog.on_deletion = None
 
     def _note_failure(self, error: Exception) -> None:
-        if not self._has_failed:
+        if (now := asyncio.get_running_loop().time()) >= self._warn_at:
+            self._warn_at = now + WARNING_SECONDS
             logger.warning("the space of deleted data cannot be freed now: %s", error)
         self._has_failed = True
 

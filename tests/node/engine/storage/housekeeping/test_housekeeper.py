@@ -109,9 +109,9 @@ def test_tombstones_that_cover_nothing_are_removed_before_a_scan_meets_them(stor
 
 def test_a_few_tombstones_are_removed_if_reads_keep_skipping_them(store):
     def poll_behind_a_stuck_job():
-        put(store, 1, range(1_000))
-        delete(store, 1, range(1, 999))
-        for _ in range(300):
+        put(store, 1, range(1_900))
+        delete(store, 1, range(1, 1_899))
+        for _ in range(400):
             store.cursor("items", b"\1", b"\2").take(2)
 
     keep_house_during(store, poll_behind_a_stuck_job)
