@@ -23,7 +23,7 @@ def main() -> int:
     length = parser.add_mutually_exclusive_group()
     length.add_argument("--days", type=int, default=30)
     length.add_argument("--real-hours", type=float, help="run for so long, with nothing sped up")
-    said = "send requests to three zones in every minute, instead of every fifth; this is slower"
+    said = "send requests in every minute instead of every fifth, which takes over an hour"
     parser.add_argument("--every-minute", action="store_true", help=said)
     said = "add the figures to OUTPUT.json, and draw them in OUTPUT.svg (.bench/soak)"
     parser.add_argument("--output", type=Path, default=".bench/soak", help=said)

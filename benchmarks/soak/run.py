@@ -33,6 +33,7 @@ LIFETIME_ROUNDS = 3
 SCRAPE_ROUNDS = 6
 TIMED_REQUESTS = 12  # of each kind, in a period
 REST_SECONDS = 6
+STEP_SECONDS_MIN = 0.08  # of real time, or the clock would outrun maintenance that waits for a disk
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,18 +65,20 @@ class Plan:
 
     @property
     def step_seconds(self) -> int:
-        """A step costs three zones five times as much, so their clients act every fifth minute.
+        """Requests come together every fifth minute, because each step has a cost of its own.
 
-        No maintenance is left out by that: between their requests, none is due.
+        Trims and CloudWatch's minutes follow from requests, so none is due between the steps.
         """
         if not self.is_sped_up:
             return 2 if self.is_busy else self.round_seconds
-        return 60 if self.zones == 1 or self.every_minute else 300
+        return 60 if self.every_minute else 300
 
     @property
     def turns(self) -> int:
-        """How many applications act at each step."""
-        return 2 if self.is_busy and self.step_seconds > 60 else 1
+        """How many applications act at each step: one a minute, or fewer on three zones."""
+        if self.step_seconds <= 60:
+            return 1
+        return self.step_seconds // 60 if self.zones == 1 else 2 if self.is_busy else 1
 
 
 class Soak:
@@ -120,11 +123,12 @@ class Soak:
         return figures | {name: statistics.fmean(each) for name, each in levels.items()}
 
     def _step(self) -> None:
+        time.sleep(max(0.0, self._step_at - time.monotonic()))
         if self._plan.is_sped_up:
+            self._step_at = time.monotonic() + STEP_SECONDS_MIN
             self._servers.advance_clock(self._plan.step_seconds)
         else:
             self._step_at += self._plan.step_seconds
-            time.sleep(max(0.0, self._step_at - time.monotonic()))
         for request in itertools.chain(*itertools.islice(self._turns, self._plan.turns)):
             request()
         self._servers.wait_until_idle(with_nodes=False)
