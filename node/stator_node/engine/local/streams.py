@@ -16,6 +16,7 @@ whose table is gone stays until its last record is trimmed.
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -62,6 +63,7 @@ STREAM_PREFIX = b"stream/"
 STREAM_END = b"stream0"  # the byte after "/"
 FEED_VERSION = 1
 KEEP_SECONDS = 1.0  # between checks for shards to roll and feeds to trim
+FEEDS_PER_STEP = 50  # checked in one iteration of the event loop
 
 
 @dataclass(frozen=True, slots=True)
@@ -274,7 +276,8 @@ class LocalStreams:
                 if not begun:
                     self.begin()
                     begun = True
-                self.keep()
+                for _ in self._keep_in_steps():
+                    await asyncio.sleep(0)
             except StorageFailed as error:
                 logger.error("streams wait for storage: %s", error)
                 self._commit.storage_failed(error)
@@ -292,12 +295,19 @@ class LocalStreams:
 
     def keep(self) -> None:
         """Roll, trim and forget what is due by now. Raises StorageFailed."""
-        if self._commit.failed is not None:
-            return
-        now = self._milliseconds()
-        for feed in list(self.feeds.values()):
-            with suppress(StorageLocked):  # It is trimmed when its key is back.
-                self._keep_one(feed, now)
+        for _ in self._keep_in_steps():
+            pass
+
+    def _keep_in_steps(self) -> Iterator[None]:
+        """Yield after each feed that was rolled or trimmed, because that has waited for syncs."""
+        for count, identifier in enumerate(tuple(self.feeds), 1):
+            if self._commit.failed is not None:
+                return
+            if (feed := self.feeds.get(identifier)) is not None:
+                with suppress(StorageLocked):  # It is trimmed when its key is back.
+                    self._keep_one(feed, self._milliseconds())
+            if self.feeds.get(identifier) is not feed or count % FEEDS_PER_STEP == 0:
+                yield
 
     def _keep_one(self, feed: Feed, now: int) -> None:
         if feed_retention.is_roll_due(feed.shards, now):

@@ -469,3 +469,20 @@ def test_each_trim_deletes_from_where_the_last_one_ended() -> None:
         assert list(store.cursor("changes", b"", b"\xff")) == []
 
     run(story())
+
+
+def test_requests_are_served_between_the_synced_trims_of_many_tables():
+    async def story():
+        node = Node()
+        for number in range(20):
+            await node.create({**table_body(), **STREAM, "TableName": f"Music{number}"})
+            await node.call("PutItem", TableName=f"Music{number}", Item=item())
+        node.clock.advance(25 * HOUR)
+        keeping, trimmed = asyncio.create_task(node.streams.run()), set()
+        for _ in range(30):
+            await asyncio.sleep(0)
+            trimmed.add(sum(each.trimmed > 0 for each in node.streams.feeds.values()))
+        keeping.cancel()
+        assert trimmed == set(range(1, 21))
+
+    run(story())
