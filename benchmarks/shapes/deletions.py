@@ -35,11 +35,12 @@ def newest_first(run: Run) -> Iterator[Figure]:
 
 
 def queue(run: Run) -> Iterator[Figure]:
-    yield _poll_after(run, run.scaled(1_000_000), is_index=False)
+    """`--scale 5` passes a million jobs, which takes minutes of CPU time."""
+    yield _poll_after(run, run.scaled(200_000), is_index=False)
 
 
 def sparse_index(run: Run) -> Iterator[Figure]:
-    yield _poll_after(run, run.scaled(50_000), is_index=True)
+    yield _poll_after(run, run.scaled(20_000), is_index=True)
 
 
 def _poll_after(run: Run, jobs: int, *, is_index: bool) -> Figure:
