@@ -1,6 +1,6 @@
 """Converts metric families for OpenTelemetry's SDK, and renders its Prometheus page.
 
-For pods and the operator alike. Importing this loads the SDK: a tenth of a second and 9 MB. The
+Pods use it to push, and the operator for its page. Importing it takes 0.1 s and 9 MB. The
 SDK has no observable histogram, and recording each request would cost a fifth of a GetItem, so
 readers get finished points from a `MetricProducer`.
 """

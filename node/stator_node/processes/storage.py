@@ -74,7 +74,7 @@ logger = logging.getLogger(__name__)
 MOVER_SCRATCH = "snapshot-worker"
 MOVER_IDLE_SECONDS = 30.0  # It makes the files of restores too, which come many seconds apart.
 MOVER_READ_AHEAD_BYTES = 512 << 10
-LEFTOVER_SECONDS = 0.25
+LEFTOVER_SECONDS = 0.5
 PROBE_SECONDS = 5.0  # An idle node syncs this often, to find a hanging disk before a client does.
 LAST_SYNC_SECONDS = 15.0
 # Peers and gateways find a storage pod also while it is not ready, so this takes no service away.
@@ -319,8 +319,9 @@ def _watch_space(node: Node, volume: Volume, housekeeper: Housekeeper) -> None:
 async def _sync_leftovers(store: QueuedStore, node: Node) -> None:
     """Sync what was applied last, so that after a restart it is served without any leader."""
     while True:
+        begun = node.host.sync.times.begun
         await periodic.tick(LEFTOVER_SECONDS)
-        if store.has_unsynced:
+        if store.has_unsynced and node.host.sync.times.begun == begun:  # Else more may follow.
             node.host.sync.append((), lambda: None)
 
 

@@ -18,7 +18,7 @@ from stator_core.engine.transactions.steps import ATTEMPT_SPAN
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.transactions.recovery import LOCK_SECONDS_MAX, ROUND_SECONDS
-from stator_node.engine.transport.links import SILENT_SWEEPS_MAX, SWEEP_SECONDS
+from stator_node.engine.transport.pings import SILENT_SWEEPS_MAX, SWEEP_SECONDS
 from stator_node.interfaces import StorageDamaged
 
 ANY = ""

@@ -365,17 +365,18 @@ class ClusterView:
         while True:
             seconds = min(len(self.nodes) / REPORTS_PER_SECOND - POLL_SECONDS, HELD_SECONDS_MAX)
             if seconds > 0 and self._is_informed():
-                self._combine()
-                for node in self.nodes.values():
-                    if not node.holds_report:
-                        self._ask_to_hold(node, seconds)
+                self.long_poll(seconds)
             else:
                 await self.poll()
             await periodic.tick(POLL_SECONDS)
 
+    def long_poll(self, seconds: float) -> None:
+        self._combine()
+        for node in [each for each in self.nodes.values() if not each.holds_report]:
+            self._ask_to_hold(node, seconds)
+
     async def poll(self, *, eagerly: bool = False) -> None:
         """Ask every pod once and combine the reports; with `eagerly`, after each answer."""
-
         is_informed, answered = self._is_informed(), list[NodeView]()
 
         async def ask(node: NodeView) -> None:

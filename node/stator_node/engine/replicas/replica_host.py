@@ -64,6 +64,7 @@ TOO_LARGE_RETRY_MILLISECONDS = 3_000  # Each try reads and encodes the entry aga
 CATCH_UP_SECONDS = 0.5  # A follower may learn of a commit only by the next heartbeat.
 CATCH_UP_LOOKS = 25
 TICK_SECONDS = 0.02
+LATE_TICK_SECONDS = 0.25
 TICK_SECONDS_EACH = 0.002  # for each partition that is awake
 STARVED_TICK_SECONDS_MAX = 0.5  # below the election timeout of a peer that gives no grace
 FROM_LEADERS = AppendEntries | Heartbeat | InstallSnapshot
@@ -127,6 +128,8 @@ class ReplicaHost:
         # idle pod may have thousands. `guard` puts a partition back whenever it does any work.
         self._timed: set[int] = set()
         self._is_asleep = False  # No tick is scheduled, because all partitions are quiet.
+        self._late_tick: asyncio.TimerHandle | None = None  # for followers, while `_is_asleep`
+        links.is_idle = lambda: self._is_asleep
         self._gone_quiet: set[int] = set()  # since `take_active`
         self._scheduled = False
         self._peer_nodes: dict[int, dict[int, str]] = defaultdict(dict)  # by partition, replica
@@ -398,6 +401,8 @@ class ReplicaHost:
             hosted = self.lifecycle.begin_empty(partition_id, decoded.receiver)
         self._peer_nodes[partition_id][decoded.sender] = node_id
         if hosted.replica_id == decoded.receiver:
+            if self._is_asleep and type(decoded) is AppendEntries:
+                self._tick_late(partition_id)
             self.guard(hosted, hosted.step, decoded)
             if type(decoded) is Quiesce and not self.links.is_up(node_id):
                 hosted.raft.wake(self.now())  # The link is down already, so no event will wake it.
@@ -496,6 +501,21 @@ class ReplicaHost:
         assert record is not None
         hosted.stop(record)
 
+    def _tick_late(self, partition_id: int) -> None:
+        """Stay asleep for a follower that has just heard its leader: it has no deadline soon."""
+
+        def tick() -> None:
+            self._late_tick = None
+            if self._is_asleep:
+                self._is_asleep = False
+                self._tick()
+
+        self._timed.add(partition_id)
+        if self._late_tick is None:
+            self._late_tick = self.loop.call_later(
+                periodic.seconds_to_tick(LATE_TICK_SECONDS), tick
+            )
+
     @periodic.timer
     def _tick(self) -> None:
         if self._stopped:
@@ -534,7 +554,11 @@ class ReplicaHost:
             self._retry_held(hosted, now - held_since)
         if deadline is not None and deadline <= now:
             self.guard(hosted, hosted.tick, int(self.links.grace_seconds * 1000))
-        elif deadline is None and held_since is None:
+            if hosted.raft.quiesced:
+                self._dirty.pop(hosted.partition_id, None)
+                self.guard(hosted, hosted.process)  # Done later, it would cause another tick.
+                deadline = hosted.deadline()
+        if deadline is None and held_since is None:
             self._timed.discard(hosted.partition_id)
             self._gone_quiet.add(hosted.partition_id)
 

@@ -1,9 +1,9 @@
 """Holds back a report that would tell no news, for as long as its asker allows.
 
-In a large pool every gateway asks every pod. So gateways ask to be answered when a leader, a range
-or a table has changed, or else after some seconds. A pool at rest then sends few reports, and news
-is no later than with frequent polling. Invariant: each request is answered once, at most
-LOOK_SECONDS after its deadline.
+In a large pool every gateway asks every pod. So gateways ask to be answered when a leader, a range,
+a table or a problem has changed, or else after some seconds. So does the supervisor of a calm pool.
+A pool at rest then sends few reports, and news is no later than with frequent polling.
+Invariant: each request is answered once, at most LOOK_SECONDS after its deadline.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from stator_node.engine.cluster_client.view import HELD_SECONDS_MAX, POLL_SECOND
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.replica_reports import ReplicaReports, Version
 
-LOOK_SECONDS: Final = POLL_SECONDS / 2
+LOOK_SECONDS: Final = POLL_SECONDS
 
 
 class Held(NamedTuple):
@@ -32,26 +32,38 @@ class HeldReports:
         self._host = host
         self._reports = reports
         self._held: list[Held] = []
+        self._is_looking = False
+        host.problems.listen(self._problems_changed)
 
     def hold(self, known: Version, seconds: float, answer: Callable[[], None]) -> None:
         """Call `answer` when there is news since version `known`, or after `seconds`."""
         if self._reports.has_news(known):
             answer()
             return
-        if not self._held:
-            self._host.loop.call_later(LOOK_SECONDS, self._answer_some)
+        if not self._is_looking:
+            self._is_looking = True
+            self._host.loop.call_later(periodic.seconds_to_tick(LOOK_SECONDS), self._answer_some)
         until = self._host.clock.monotonic() + min(seconds, HELD_SECONDS_MAX)
         self._held.append(Held(known, until, answer))
+
+    def _problems_changed(self) -> None:
+        self._reports.note_news()
+        held, self._held = self._held, []
+        for each in held:
+            self._host.loop.call_soon(each.answer)
 
     @periodic.timer
     def _answer_some(self) -> None:
         held, self._held = self._held, []
-        self._reports.look_unless_within(POLL_SECONDS)
+        self._reports.look_unless_within(LOOK_SECONDS / 2)
         now = self._host.clock.monotonic()
         for each in held:
-            if each.until <= now or self._reports.has_news(each.known):
+            if each.until <= now or self._host.is_ending or self._reports.has_news(each.known):
                 each.answer()
             else:
                 self._held.append(each)
+        self._is_looking = bool(self._held)
         if self._held:
-            self._host.loop.call_later(LOOK_SECONDS, self._answer_some)
+            latest = min(each.until for each in self._held) + LOOK_SECONDS / 2 - now
+            seconds = min(periodic.seconds_to_tick(LOOK_SECONDS), latest)
+            self._host.loop.call_later(seconds, self._answer_some)

@@ -14,10 +14,12 @@ from __future__ import annotations
 import asyncio
 import itertools
 import logging
+import math
 import os
 from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -65,7 +67,8 @@ RESAMPLE_SECONDS_MIN, RESAMPLE_SECONDS_MAX = 4.0, 60.0
 # Among more than MANY_REPLICAS, up to FEW_ENTRIES log entries wait before they cause a sample: at a
 # follower, whose figures stand in only for a lost leader's, and where the number of items is level.
 MANY_REPLICAS, FEW_ENTRIES = 32, 16
-FOLLOWER_SECONDS, LEVEL_SECONDS = 300.0, 60.0
+FEW_ENTRIES_SECONDS = 300.0
+ALL_SECONDS = 20.0  # between two looks at one of many replicas that applies nothing
 SLIGHT_RATE = 0.5  # Among as many, fewer operations a second cause no report of their own.
 WALK_RESTS = 2  # the rest between two walks of a partition, as a multiple of a walk's time
 FILLING_WALK_RESTS = 100  # the same while a restore or a new index outdates each walk at once
@@ -104,6 +107,7 @@ class Load:
     budget: RecountBudget = field(default_factory=RecountBudget)
     all_writes: int = 0  # of items, while this replica led
     sampled_at: float = 0.0  # by `maintenance.now`
+    sampled_writes: int = 0  # `all_writes` at that time
     is_level: bool = False  # The last two samples found the same number of items, and not none.
     walk: Walk | None = None
     walked_index: int = 0
@@ -152,7 +156,9 @@ class PartitionLoads:
         self._quiet = QuietStart(clock)
         self._clock = clock
         self._folder = folder
-        self._holds_many, self._round_at = False, 0.0  # as of the last round of samples
+        self._holds_many, self._round_at = False, 0.0  # as of the last look at all replicas
+        self._settled: dict[int, int] = {}  # by partition: an applied index that needs no sample
+        self._walked: set[int] = set()  # the partitions that have needed no walk since
         self.measured: set[int] = set()  # the partitions whose figures may be new to the reports
         self._loads: dict[int, Load] = {}
         self.on_damage: Callable[[HostedReplica, StorageDamaged], None] = lambda *_: None
@@ -262,24 +268,38 @@ class PartitionLoads:
         """Measure sizes, forever. A long walk keeps no partition from being sampled."""
         sampling = itertools.chain(FIRST_SAMPLES_SECONDS, itertools.repeat(SAMPLE_ROUND_SECONDS))
 
-        def changed() -> Iterable[HostedReplica]:
-            self._holds_many, self._round_at = (
-                len(partitions) > MANY_REPLICAS,
-                maintenance.now(self._clock),
-            )
-            return itertools.filterfalse(self._is_sampled, partitions.values())
-
         def largest_first() -> list[HostedReplica]:  # They may be waiting to be split.
-            return sorted(
-                filter(self._may_need_walk, partitions.values()), key=self.size_bytes, reverse=True
-            )
+            unknown = (it for key, it in partitions.items() if key not in self._walked)
+            due = list(filter(self._may_need_walk, unknown))
+            self._walked = partitions.keys() - {each.partition_id for each in due}
+            return sorted(due, key=self.size_bytes, reverse=True)
 
         await asyncio.gather(
-            periodic.restarting(self._rounds, partitions, changed, sampling, self._sample_and_keep),
+            periodic.restarting(
+                self._rounds,
+                partitions,
+                partial(self._to_sample, partitions),
+                sampling,
+                self._sample_and_keep,
+            ),
             periodic.restarting(
                 self._rounds, partitions, largest_first, itertools.repeat(ROUND_SECONDS), self._walk
             ),
         )
+
+    def _to_sample(self, partitions: dict[int, HostedReplica]) -> list[HostedReplica]:
+        """Return the replicas that need a sample. Unchanged ones are examined only at times."""
+        self._holds_many, now = len(partitions) > MANY_REPLICAS, maintenance.now(self._clock)
+        if not self._holds_many or now - self._round_at > ALL_SECONDS:
+            self._settled, self._walked, self._round_at = {}, set(), now
+        settled, due = self._settled, []
+        for hosted in [it for key, it in partitions.items() if settled.get(key) != it.log.applied]:
+            self._walked.discard(hosted.partition_id)
+            if self._is_sampled(hosted):
+                settled[hosted.partition_id] = hosted.log.applied
+            else:
+                due.append(hosted)
+        return due
 
     def _is_sampled(self, hosted: HostedReplica) -> bool:
         """Return whether the last sample is stored, and what was applied since can wait."""
@@ -292,7 +312,8 @@ class PartitionLoads:
         if not self._holds_many or state is None or hosted.log.applied - index > FEW_ENTRIES:
             return False
         is_same = before.descriptor is state.descriptor and before.table is state.table
-        seconds = LEVEL_SECONDS * load.is_level if hosted.raft.leads else FOLLOWER_SECONDS
+        is_level = load.is_level and load.all_writes - load.sampled_writes <= FEW_ENTRIES
+        seconds = FEW_ENTRIES_SECONDS if is_level or not hosted.raft.leads else -math.inf
         return is_same and self._round_at < load.sampled_at + seconds and not state.is_being_filled
 
     def _may_need_walk(self, hosted: HostedReplica) -> bool:
@@ -426,7 +447,7 @@ class PartitionLoads:
         load.local_samples, load.is_kept = _by_name(local, others), False
         load.update_local()
         load.is_level = 0 < entries == load.figures.entries
-        load.sampled_at = maintenance.now(self._clock)
+        load.sampled_at, load.sampled_writes = maintenance.now(self._clock), load.all_writes
         if not sample.is_whole and not _is_being_filled(hosted):
             rest = min(load.figures.entries * RESAMPLE_SECONDS_PER_ENTRY, RESAMPLE_SECONDS_MAX)
             load.sample_at = self._clock.monotonic() + max(rest, RESAMPLE_SECONDS_MIN)

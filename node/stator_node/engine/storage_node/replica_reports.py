@@ -90,6 +90,10 @@ class ReplicaReports:
         if self._host.now() - self._looked_at >= seconds * 1000:
             self._look(at_all_figures=False)
 
+    def note_news(self) -> None:
+        """Note that the pod has other news than of its replicas."""
+        self._version = self._news = self._version + 1
+
     def has_news(self, known: Version) -> bool:
         """Whether a look has found more than figures changed since that version."""
         return known[0] != self._name or known[1] < self._news

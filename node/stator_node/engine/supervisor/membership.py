@@ -112,6 +112,8 @@ class Membership:
         if node.node_id in self.replaced:
             return NodeState.DEAD
         silent = float("inf") if node.heard_at is None else self._clock.monotonic() - node.heard_at
+        if node.holds_report and (link := self._view.links.route(node.node_id)) is not None:
+            silent = min(silent, self._clock.monotonic() - link.answered_at)
         silent -= self._view.links.grace_seconds
         if silent > DEAD_SECONDS:
             return NodeState.DEAD

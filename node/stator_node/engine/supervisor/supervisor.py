@@ -78,8 +78,10 @@ IDLE_SECONDS_EACH_REPLICA = 0.02
 WAITING_SECONDS_EACH_REPLICA = 0.002
 IDLE_SECONDS_MAX = 10.0
 # While no partition is near a split, a plan is put off for as long as nothing has changed.
-CALM_SECONDS_MAX = 30.0
+CALM_SECONDS_MAX = 60.0
 CALM_REPLICAS_MIN = 100  # With fewer, a plan costs too little to matter.
+CALM_AFTER_SECONDS = 10.0  # without a change, before reports are long-polled
+CALM_HOLD_SECONDS = 1.7
 NEAR_SPLIT_PART = 0.5
 # From this size on, a thread makes the plan, because it may take longer than the supervisor's
 # lease.
@@ -137,10 +139,10 @@ class Supervisor:
 
     async def run(self) -> None:
         """Run rounds until cancelled."""
+        self._view.links.is_idle = self._is_calm
         while True:
             try:
-                await self._view.poll()
-                await self.round()
+                await self._poll_and_round()
             except StoreAway:
                 pass  # The next round says so.
             except Exception:
@@ -148,6 +150,23 @@ class Supervisor:
                 logger.exception("a round of the supervisor failed")
             # Hurry while a partition is frozen, because its clients wait.
             await periodic.tick(HURRIED_SECONDS if self.merges.any_frozen else ROUND_SECONDS)
+
+    async def _poll_and_round(self) -> None:
+        """Run a round. In a calm cluster the nodes hold their reports until they have news."""
+        view = self._view
+        if not self._is_calm():
+            await view.poll()
+        else:
+            has_reports = not all(each.holds_report for each in view.nodes.values())
+            view.long_poll(CALM_HOLD_SECONDS)
+            if not has_reports and self._facts() == self._idle_with:
+                return
+        await self.round()
+
+    def _is_calm(self) -> bool:
+        return (
+            self._calm_until > 0 and self._clock.monotonic() - self._changed_at > CALM_AFTER_SECONDS
+        )
 
     async def stop(self) -> None:
         """Cancel the actions under way. The next leader plans them again."""
@@ -211,7 +230,8 @@ class Supervisor:
         wishes = set(record.leaving), set(self.membership.replaced), len(self._in_flight)
         # A snapshot that has arrived makes room for the next move.
         copied = [node.report.get("rebuilding") for node in self._view.nodes.values()]
-        return self._view.changes, self.membership.states(), tables, wishes, copied
+        causes = [[it.cause for it in node.problems] for node in self._view.nodes.values()]
+        return self._view.changes, self.membership.states(), tables, wishes, copied, causes
 
     def _plan(self) -> None:
         """Run the planner and begin its actions. With thousands of partitions this is slow."""

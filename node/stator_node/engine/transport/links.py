@@ -54,6 +54,7 @@ from stator_node.engine.transport.large_messages import (
     takes_compressed,
 )
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
+from stator_node.engine.transport.pings import SWEEP_SECONDS, Pings
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending, wait_until_set
 
@@ -62,15 +63,11 @@ logger = logging.getLogger(__name__)
 CONNECT_SECONDS = 2.0  # from the first packet to the HELLO of the other side
 RECONNECT_SECONDS_MIN = 0.05
 RECONNECT_SECONDS_MAX = 2.0
-SWEEP_SECONDS = 0.25
 FOLLOW_UP_SECONDS = 0.1  # after a sweep, if a link is down or a request is about to be overdue
 # More links than this take turns, so that an idle pool's PINGs per process do not grow. But each
 # pings often enough that the other side keeps refusing a second process with its id (`server.py`).
 PINGS_PER_SWEEP = 25
 SWEEPS_PER_PING_MAX = 4
-# A connection is dropped after this many sweeps without a byte since a PING. A Raft leader that
-# hears nobody steps down earlier (after 1.1 s), so it can still send its last messages.
-SILENT_SWEEPS_MAX = 5
 
 
 class Answer(NamedTuple):
@@ -108,12 +105,11 @@ class Link:
         self.has_failed = False  # a connection has ended, or was not made
         self.peer: Hello | None = None  # the other side's latest HELLO
         self.answered_at = -math.inf  # when the latest PING was sent that has been answered
-        self.peak_seconds = 0.0  # the longest recent round trip of a PING
+        self.pings = Pings()
         self.refused: str | None = None  # the other side's last refusal
         self.links = links
         self._attempt = _Attempt(self)
         self._requests: dict[int, tuple[Answered, float]] = {}  # with their deadlines
-        self._unanswered: int | None = None  # sweeps since a PING after which nothing came
         self._woken = asyncio.Event()
         self._task = periodic.start(self._keep_up)
 
@@ -135,7 +131,7 @@ class Link:
         """Other nodes can stand in for a slow node, but a slow supervisor must be waited for."""
         if self.peer is None or not self.peer.epoch:
             return self.links.grace_seconds
-        return max(self.links.grace_seconds, starvation.grace_seconds([self.peak_seconds]))
+        return max(self.links.grace_seconds, starvation.grace_seconds([self.pings.peak_seconds]))
 
     def send(self, kind: Kind, head: bytes, body: bytes) -> bool:
         """Send a frame if the link is up and has room. Raises TooLarge."""
@@ -175,23 +171,19 @@ class Link:
         for number in [it for it, (_, deadline) in self._requests.items() if deadline <= now]:
             self._settle(number, *LOST)
 
-    def sweep(self, now: float, *, pings: bool) -> None:
+    def sweep(self, now: float, *, pings: bool, may_skip: bool = False) -> None:
         """End overdue requests, drop a silent connection, and send a PING if `pings`."""
         if self._requests:
             self.end_overdue(now)
         connection = self._attempt.connection
-        if not self.is_up or connection is None or not (pings or self._unanswered is not None):
+        if not self.is_up or connection is None or not (pings or self.pings.unanswered is not None):
             return
         is_silent = connection.silent_for() > 0
-        if self._unanswered is not None and is_silent:
-            self._unanswered += 1
-        else:
-            self._unanswered = 0 if pings else None
-        sweeps_max = SILENT_SWEEPS_MAX + int(self.grace_seconds / SWEEP_SECONDS)
-        if (self._unanswered or 0) >= sweeps_max and not connection.is_peer_busy:
-            seconds = sweeps_max * SWEEP_SECONDS * self.links.patience
+        is_sent = self.pings.sweep(is_due=pings, is_silent=is_silent, may_skip=may_skip)
+        if self.pings.is_lost(self.grace_seconds) and not connection.is_peer_busy:
+            seconds = (self.pings.unanswered or 0) * SWEEP_SECONDS * self.links.patience
             connection.abort(f"silent for {seconds:g} s")
-        elif pings:
+        elif is_sent:
             self._ping(now)
 
     def _ping(self, now: float) -> None:
@@ -298,7 +290,7 @@ class Link:
         """Note which PING this PONG answers, and the time that it tells. Raises struct.error."""
         self.answered_at = CLOCK.unpack_from(payload)[0] / 1000
         round_trip = self.links.clock.monotonic() - self.answered_at
-        self.peak_seconds = starvation.next_peak(self.peak_seconds, round_trip)
+        self.pings.peak_seconds = starvation.next_peak(self.pings.peak_seconds, round_trip)
         if self.links.on_time is not None:
             told = payload[CLOCK.size + len(ASKS_TIME) :]
             self.links.on_time(self.node_id, self.answered_at, told)
@@ -399,6 +391,7 @@ class Links:
         `patience` multiplies the times for connecting and for silence, where peers are far away.
         """
         self.patience = patience
+        self.is_idle: Callable[[], bool] = bool  # whether every second PING may be skipped
         self.grace_seconds = 0.0  # added to timeouts while most peers are slow: `starvation.py`
         self.hello = hello
         self.format_level = FIRST  # the cluster's, as far as this process has learned it
@@ -576,14 +569,18 @@ class Links:
                 connection.abort("closed")
 
     async def _sweep(self) -> None:
+        loop = asyncio.get_running_loop()
         for sweep in itertools.count():
             await periodic.tick(SWEEP_SECONDS * self.patience)
             now, links = self.clock.monotonic(), tuple(self._links.values())
-            if self.patience == 1 and (peaks := [it.peak_seconds for it in links if it.is_up]):
+            if self.patience == 1 and (
+                peaks := [it.pings.peak_seconds for it in links if it.is_up]
+            ):
                 self.grace_seconds = starvation.grace_seconds(peaks)
             turns = min(-(-len(links) // PINGS_PER_SWEEP), SWEEPS_PER_PING_MAX)
+            may_skip = turns == 1 and round(loop.time() / SWEEP_SECONDS) % 2 == 1 and self.is_idle()
             for number, link in enumerate(links, sweep):
-                link.sweep(now, pings=number % turns == 0)
+                link.sweep(now, pings=number % turns == 0, may_skip=may_skip)
             self._detours.sweep(now)
             if any(it.needs_follow_up(now) for it in links):
                 await asyncio.sleep(FOLLOW_UP_SECONDS)

@@ -276,3 +276,12 @@ def test_ranges_that_are_recorded_are_not_made_again_beside() -> None:
     (second,) = planned(world)
     assert isinstance(second, CreatePartition)
     assert second.descriptor.range == HashRange(2**63, HASH_SPACE)
+
+
+def test_of_many_new_tables_only_some_are_begun_at_a_time():
+    world = World(THREE)
+    for number in range(1, 101):
+        world.tables[number] = TableSpecification(f"Table{number}", number, "CREATING")
+
+    assert [each.table_identifier for each in planned(world)] == list(range(1, 49))
+    assert texts(world).count("waits until other tables have their partitions") == 52

@@ -13,7 +13,7 @@ from stator_node.engine.feeds.index_feeder import SAVE_SECONDS
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from support import virtual_hosts
 from support.engine.scripted_links import LoopClock
-from support.small_cluster import SmallCluster
+from support.small_cluster import QuietCluster, SmallCluster
 from support.storage.noted_ranges import RangeNotingStore
 from support.table_bodies import attributes, index
 
@@ -87,7 +87,7 @@ def test_a_stream_is_trimmed_after_a_day_on_every_replica() -> None:
 
 def test_a_feed_that_indexes_alone_follow_is_trimmed_once_their_cursors_are_saved() -> None:
     async def run() -> None:
-        async with SmallCluster() as cluster:
+        async with QuietCluster() as cluster:
             await cluster.create_table(
                 AttributeDefinitions=attributes(pk="S", genre="S"),
                 GlobalSecondaryIndexes=[index("by-genre", "genre")],

@@ -29,7 +29,7 @@ from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.movable_clock import MovableClock
 from stator_node.pending import Pending
 from support import virtual_hosts
-from support.small_cluster import SmallCluster
+from support.small_cluster import QuietCluster, SmallCluster
 from support.table_bodies import attributes, index
 
 HALF = HASH_SPACE // 2
@@ -101,7 +101,7 @@ def leading(cluster: SmallCluster, identifier: int) -> list[HostedReplica]:
 
 def test_an_index_follows_puts_changes_and_deletes() -> None:
     async def run() -> None:
-        async with SmallCluster() as cluster:
+        async with QuietCluster() as cluster:
             await cluster.create_table(**BY_GENRE)
             await put(cluster, *(song(number) for number in range(40)))
             await put(cluster, *(song(number, 1) for number in range(0, 40, 2)))

@@ -2,9 +2,11 @@
 
 import asyncio
 
+from stator_core.engine.placement.types import NodeState
+from stator_core.problems import Cause
 from support import virtual_hosts
 from support.engine.report_reader import Reader
-from support.small_cluster import SmallCluster
+from support.small_cluster import QuietCluster, SmallCluster
 
 
 def test_a_held_report_comes_with_news_or_else_in_its_time() -> None:
@@ -27,5 +29,38 @@ def test_a_held_report_comes_with_news_or_else_in_its_time() -> None:
             assert await held == [1]
             assert time() - began < 0.7
             assert not reader.replicas[1]["leads"]
+
+    virtual_hosts.run(run())
+
+
+def test_a_calm_cluster_does_little_and_still_notices_trouble_at_once():
+    calls = []
+
+    def count(owner, name):
+        work = getattr(owner, name)
+        setattr(owner, name, lambda *of, **named: calls.append(name) or work(*of, **named))
+
+    async def run():
+        async with QuietCluster() as cluster:
+            await asyncio.gather(*(cluster.create_table(f"Table{number}") for number in range(34)))
+            await asyncio.sleep(40)
+            pod, states = cluster.pods[0], cluster.supervisor.membership.states
+            count(pod.node.host, "_tick")
+            count(pod.node.requests._reports, "since")
+            count(pod.node.requests._reports, "_look_at")
+            count(cluster.supervisor, "_plan")
+            for _ in range(100):
+                await asyncio.sleep(0.1)
+                assert set(states().values()) == {NodeState.ALIVE}
+            most = {"_tick": 50, "since": 6, "_look_at": 150, "_plan": 1}
+            assert not {it: calls.count(it) for it in most if calls.count(it) > most[it]}
+
+            pod.node.host.problems.set(Cause.FILE_DAMAGED, "A file is damaged.")
+            await asyncio.sleep(0.3)
+            assert cluster.view.nodes[pod.node_id].problems
+            await asyncio.sleep(20)
+            await cluster.pods[1].kill()
+            await asyncio.sleep(1.51)
+            assert states()[cluster.pods[1].node_id] is NodeState.SUSPECT
 
     virtual_hosts.run(run())

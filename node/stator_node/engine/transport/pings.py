@@ -1,0 +1,36 @@
+"""Decides at each sweep whether a link sends a PING, and whether its peer counts as lost.
+
+Silence is counted in sweeps and not in seconds, so that a process that was paused blames no peer.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stator_core.engine.starvation import PROMPT_SECONDS
+
+SWEEP_SECONDS: Final = 0.25
+# A connection is dropped after this many sweeps without a byte since a PING. A Raft leader that
+# hears nobody steps down earlier (after 1.1 s), so it can still send its last messages.
+SILENT_SWEEPS_MAX: Final = 5
+
+
+class Pings:
+    def __init__(self) -> None:
+        self.peak_seconds = 0.0  # the longest recent round trip
+        self.unanswered: int | None = None  # sweeps since a PING after which nothing came
+
+    def sweep(self, *, is_due: bool, is_silent: bool, may_skip: bool) -> bool:
+        """Return whether to send a PING.
+
+        With `may_skip`, a peer that answers promptly is spared it. Its silence counts as if the
+        PING had been sent, so a lost peer is detected no later.
+        """
+        if self.unanswered is not None and is_silent:
+            self.unanswered += 1
+            return is_due
+        self.unanswered = 0 if is_due else None
+        return is_due and not (may_skip and not is_silent and self.peak_seconds < PROMPT_SECONDS)
+
+    def is_lost(self, grace_seconds: float) -> bool:
+        return (self.unanswered or 0) >= SILENT_SWEEPS_MAX + int(grace_seconds / SWEEP_SECONDS)
