@@ -167,7 +167,7 @@ async def test_an_abandoned_transaction_on_large_items_is_aborted(cluster):
 async def test_a_batch_beyond_what_may_be_uncommitted_is_not_written_in_part():
     async with TwoTables(settings=replace(FAST, uncommitted_bytes_max=2 << 20)) as cluster:
         await cluster.create_table(HOME)
-        items = [{"pk": {"S": name}, "v": {"S": "\0" * 200_000}} for name in "abcd"]
+        items = [{"pk": {"S": name}, "v": {"S": "\0" * 190_000}} for name in "abcd"]
         puts = {HOME: [{"PutRequest": {"Item": each}} for each in items]}
         await cluster.execute("BatchWriteItem", RequestItems=puts, ReturnConsumedCapacity="TOTAL")
         assert (await cluster.execute("Scan", **STRONG))["Count"] == 4

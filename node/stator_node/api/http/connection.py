@@ -18,11 +18,12 @@ from typing import Protocol, cast
 
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_node.api.http.admission import Admission, Queue, UnderWay
-from stator_node.api.http.codings import accepted_coding, compress
+from stator_node.api.http.codings import compress
 from stator_node.api.http.cors import REFUSED, Cors
 from stator_node.api.http.limits import (
     GZIP_ANSWER_BYTES_MIN,
     GZIP_IN_THREAD_BYTES,
+    LONG_READ_BYTES,
     PARSE_SLICE_BYTES,
     QUEUED_REQUEST_BYTES,
     STALLED_SECONDS,
@@ -31,10 +32,10 @@ from stator_node.api.http.limits import (
 from stator_node.api.http.parser import Phase, Refused, RequestParser
 from stator_node.api.http.read_batch import ANSWER_BYTES_MAX, ReadBatch
 from stator_node.api.http.request import (
-    STREAMS_TARGET_PREFIX,
     ForAnotherService,
     NotAnOperation,
     RequestReader,
+    coding_of_answer,
 )
 from stator_node.api.http.response import (
     CONTINUE,
@@ -162,6 +163,10 @@ class HttpConnection(asyncio.Protocol):
         server = self._server
         if len(data) > PARSE_SLICE_BYTES or self._paused or self._unparsed:
             self._parse_slices(self._unparsed + data)
+            if len(data) >= LONG_READ_BYTES and not self._paused and self._transport is not None:
+                self._paused = True  # until the loop's next iteration
+                self._transport.pause_reading()
+                self._work_soon()
         elif server.admission.is_refusing and (queue := self._full_queue(parser, data)):
             self._busy, self._headers = True, SKIMMED_HEADERS
             server.admission.turn_away(queue, self._not_admitted)
@@ -394,7 +399,7 @@ class HttpConnection(asyncio.Protocol):
             or self._closing
             or self._peer.receipt.request_id
             or b"origin" in headers
-            or (len(body) >= GZIP_ANSWER_BYTES_MIN and _coding_of_answer(headers))
+            or (len(body) >= GZIP_ANSWER_BYTES_MIN and coding_of_answer(headers))
         ):
             self._answer(Answer(200, body))
             return
@@ -439,7 +444,7 @@ class HttpConnection(asyncio.Protocol):
     def _answer(self, answer: Answer) -> None:
         answer = self._as_asked(answer)
         body = answer.body
-        coding = _coding_of_answer(self._headers) if len(body) >= GZIP_ANSWER_BYTES_MIN else None
+        coding = coding_of_answer(self._headers) if len(body) >= GZIP_ANSWER_BYTES_MIN else None
         if coding is None:
             self._write(answer)
             return
@@ -590,11 +595,3 @@ class HttpConnection(asyncio.Protocol):
         self._count_held()
         if server.held_bytes > server.limits.held_bytes_max:
             server.make_room()
-
-
-def _coding_of_answer(headers: Headers) -> bytes | None:
-    """How a large answer to this request is compressed, if at all."""
-    coding = accepted_coding(headers.get(b"accept-encoding"))
-    if coding and headers.get(b"x-amz-target", b"").startswith(STREAMS_TARGET_PREFIX.encode()):
-        return None  # The Java SDK's check of the CRC-32 fails on compressed answers of streams.
-    return coding

@@ -17,6 +17,9 @@ from stator_core import limits
 # only those that came in several.
 PARSE_SLICE_BYTES: Final = 16 * 1024
 
+# After a read of this size other connections come first. libuv would go on for up to 8 MB.
+LONG_READ_BYTES: Final = 192 * 1024
+
 # What a waiting request costs beside its body: its headers and the objects that hold them.
 QUEUED_REQUEST_BYTES: Final = 2_048
 

@@ -20,7 +20,7 @@ from stator_core.errors import (
     UnknownOperationException,
 )
 from stator_node.api.http import json_tokens
-from stator_node.api.http.codings import InflatedTooLarge, inflate
+from stator_node.api.http.codings import InflatedTooLarge, accepted_coding, inflate
 from stator_node.api.http.limits import VERIFY_FIRST_BODY_BYTES, HttpLimits
 from stator_node.api.http.response import JSON_TYPE, PLAIN_JSON_TYPE, TEXT_TYPE, Answer, error_body
 from stator_node.api.invocations import INVOCATION_ID, with_invocation
@@ -201,3 +201,11 @@ def preflight(headers: Headers) -> Answer:
             assert not any(byte in value for byte in _LINE_ENDS)  # The parser refused them.
             lines.append(b"%b: %b\r\n" % (allowed, value))
     return Answer(200, content_type=TEXT_TYPE, headers=b"".join(lines))
+
+
+def coding_of_answer(headers: Headers) -> bytes | None:
+    """How a large answer to this request is compressed, if at all."""
+    coding = accepted_coding(headers.get(b"accept-encoding"))
+    if coding and headers.get(b"x-amz-target", b"").startswith(STREAMS_TARGET_PREFIX.encode()):
+        return None  # The Java SDK's check of the CRC-32 fails on compressed answers of streams.
+    return coding

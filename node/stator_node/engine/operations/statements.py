@@ -21,7 +21,7 @@ from stator_core.requests.partiql.writes import as_reported
 from stator_node.engine.commit.request_steps import STEP_BYTES, RequestSteps, in_steps
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.transactions import TransactionEngine
-from stator_node.engine.operations.write_portions import INDEX_BYTES, PORTION_BYTES
+from stator_node.engine.operations.write_portions import INDEX_BYTES, UNDIVIDED_BYTES
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, all_ended, then
 
@@ -100,7 +100,7 @@ class StatementOperations:
         waiting: list[tuple[Request, Pending[bytes]]] = []
         read = written = 0  # bytes in this step
         for request in batch.requests:
-            if read >= STEP_BYTES or written >= PORTION_BYTES:
+            if read >= STEP_BYTES or written >= UNDIVIDED_BYTES:
                 yield None
                 read = written = 0
             if request.operation != "GetItem":

@@ -20,7 +20,8 @@ from stator_node.engine.commit.item_executor import WRITTEN_IN_PART, ItemExecuto
 from stator_node.engine.commit.request_steps import RequestSteps, portions
 from stator_node.pending import Pending, begun
 
-PORTION_BYTES: Final = 768 * 1024
+UNDIVIDED_BYTES: Final = 768 * 1024  # Each further portion costs the client another sync.
+PORTION_BYTES: Final = 384 * 1024
 INDEX_BYTES: Final = 5 * 1024  # An index entry takes about as long as this much of an item.
 
 Writes = Sequence[tuple[Table, WriteRequest]]
@@ -32,7 +33,7 @@ def write_portions(writes: Writes) -> list[slice]:
         len(table.indexes) * INDEX_BYTES + (write.item_size if type(write) is PutItem else 0)
         for table, write in writes
     ]
-    return portions(weights, PORTION_BYTES)
+    return [slice(0, None)] if sum(weights) <= UNDIVIDED_BYTES else portions(weights, PORTION_BYTES)
 
 
 def write_in_portions(

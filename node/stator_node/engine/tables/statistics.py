@@ -43,7 +43,7 @@ logger = logging.getLogger(__name__)
 COUNTS_PREFIX = b"figures/"
 ROUND_SECONDS = 1.0
 ROUND_ENTRIES = 4_000  # A table whose samples have more entries skips rounds in proportion.
-ENTRY_BYTES = 1_024  # Sampling an entry takes about as long as this much of its value.
+ENTRY_BYTES = 2_048  # Sampling an entry takes about as long as this much of its value.
 
 Moment = tuple[Table, int]  # a table's descriptor, and the number of writes to it so far
 

@@ -39,7 +39,7 @@ Entry = tuple[bytes, bytes]
 # How the keys of one item collection begin, plain and stored, and its key set.
 Collection = tuple[bytes, bytes, DataKeySet]
 
-COLLECTIONS_MAX: Final = 16_384  # that are kept: up to 9 MB
+COLLECTIONS_MAX: Final = 16_384  # that are kept: up to 9 MB, and 7 MB for local indexes
 KEPT_KEY_BYTES_MAX: Final = 128
 _SKIP: Final = len(ENCRYPTED)
 _TOKEN_AT: Final = _SKIP + PREFIX_BYTES  # in the stored key of an item
@@ -53,7 +53,9 @@ class Entries:
         self._of_partition = owners.of_partition
         self._collections: dict[bytes, Collection] = {}  # of "items", by anchor: the recent ones
         self._ciphers: dict[bytes, AESGCM] = {}  # by the name of their data key
+        self._index_beginnings: dict[bytes, bytes] = {}  # recent ones of "indexes": plain by stored
         key_sets.on_removal += self._collections.clear, self._ciphers.clear
+        key_sets.on_removal.append(self._index_beginnings.clear)
 
     def collection(self, family: Family, key: bytes) -> Collection | None:
         """None: the key holds no whole partition key, or nothing of its table was encrypted."""
@@ -159,16 +161,25 @@ class Entries:
             known = self._collections.get(stored[_SKIP : _SKIP + PREFIX_BYTES])
             if known is not None and stored.startswith(known[1]):
                 return known[0], known[1]
+        if family in ("items", "indexes") and len(stored) > _TOKEN_AT + 1:
             # What follows for any family, with fewer calls: a Scan or a snapshot pays for each key.
+            beginning = stored[: _TOKEN_AT + 2 + (stored[_TOKEN_AT] << 8 | stored[_TOKEN_AT + 1])]
+            recent = self._index_beginnings if family == "indexes" else None
+            if recent and (plain := recent.get(beginning)) is not None:
+                return plain, beginning
             anchor = stored[_SKIP:_TOKEN_AT]
             key_set = self._open.get(int.from_bytes(anchor[:IDENTIFIER_BYTES], "big"))
-            if key_set is not None and len(stored) > _TOKEN_AT + 1:
-                end = _TOKEN_AT + 2 + (stored[_TOKEN_AT] << 8 | stored[_TOKEN_AT + 1])
+            if key_set is not None:
                 try:
-                    partition_key = key_set.partition_key(stored[_TOKEN_AT:end], anchor)
-                    return anchor + partition_key, stored[:end]
+                    plain = anchor + key_set.partition_key(beginning[_TOKEN_AT:], anchor)
                 except (InvalidTag, ValueError):
                     pass
+                else:
+                    if recent is not None and len(plain) <= KEPT_KEY_BYTES_MAX:
+                        if len(recent) >= COLLECTIONS_MAX:
+                            recent.clear()
+                        recent[beginning] = plain
+                    return plain, beginning
         key = stored[_SKIP:]
         if not (at := anchor_end(family, key)):
             return None

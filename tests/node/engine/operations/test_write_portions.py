@@ -15,7 +15,7 @@ def batch(length):
     return {"RequestItems": {"Music": [{"PutRequest": {"Item": each}} for each in items]}}
 
 
-@pytest.mark.parametrize("length, indexes, commits", [(5_000, 5, 1), (100_000, 1, 4), (1, 20, 4)])
+@pytest.mark.parametrize("length, indexes, commits", [(5_000, 5, 1), (100_000, 1, 9), (1, 20, 9)])
 def test_bytes_and_indexes_divide_a_batch(length, indexes, commits):
     async def story():
         node, groups = Node(), []
@@ -36,6 +36,6 @@ def test_the_portions_after_the_disk_has_filled_up_are_unprocessed():
         writing = node.send("BatchWriteItem", batch(100_000))
         node.commit.space = max(Space)
         left = orjson.loads(await wait(writing))["UnprocessedItems"]["Music"]
-        assert [int(each["PutRequest"]["Item"]["sk"]["S"]) for each in left] == [*range(7, 25)]
+        assert [int(each["PutRequest"]["Item"]["sk"]["S"]) for each in left] == [*range(3, 25)]
 
     run(story())

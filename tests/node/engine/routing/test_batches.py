@@ -246,7 +246,7 @@ def test_large_items_are_written_in_portions_and_read_whole_through_a_split() ->
             answer = await cluster.execute(
                 "BatchWriteItem", RequestItems={"Music": puts}, **CAPACITY
             )
-            assert codes == {OperationCode.BATCH_WRITE_ITEM: 3}
+            assert codes == {OperationCode.BATCH_WRITE_ITEM: 6}
             assert answer["ConsumedCapacity"][0]["CapacityUnits"] == 6 * 293
             wanted = {"Keys": [{"pk": each["pk"]} for each in items], "ConsistentRead": True}
             reading = cluster.execute("BatchGetItem", RequestItems={"Music": wanted})
