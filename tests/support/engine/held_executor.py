@@ -32,6 +32,7 @@ class HeldExecutor:
             charge=lambda *cost: self.charged.append(cost[2]),
         )
         self.meters = SimpleNamespace(of=lambda _: meter)
+        self.on_large_read = lambda _key, _units: None
 
     def write_view(self):
         commit = self.commit

@@ -164,7 +164,8 @@ class Link:
     def needs_follow_up(self, now: float) -> bool:
         if (connection := self._attempt.connection) is None or not connection.is_open:
             return True
-        return any(deadline <= now + FOLLOW_UP_SECONDS for _, deadline in self._requests.values())
+        soon = now + FOLLOW_UP_SECONDS * self.links.patience
+        return any(deadline <= soon for _, deadline in self._requests.values())
 
     def end_overdue(self, now: float) -> None:
         now -= self.grace_seconds
@@ -583,7 +584,7 @@ class Links:
                 link.sweep(now, pings=number % turns == 0, may_skip=may_skip)
             self._detours.sweep(now)
             if any(it.needs_follow_up(now) for it in links):
-                await asyncio.sleep(FOLLOW_UP_SECONDS)
+                await asyncio.sleep(FOLLOW_UP_SECONDS * self.patience)
                 for link in links:
                     link.end_overdue(self.clock.monotonic())
                 self._detours.try_needed(self.clock.monotonic())

@@ -11,6 +11,7 @@ import orjson
 import pytest
 
 from stator_core.engine.partitions.changes import split_body
+from stator_core.engine.transactions.messages import step_body
 from stator_core.errors import (
     ConditionalCheckFailedException,
     ServiceUnavailable,
@@ -390,7 +391,8 @@ async def test_a_request_that_meets_a_lock_asks_its_primary_once(
     pod.hosted.commit.open.locks[key] = False
     pod.node.items._lock_resolver.settle = lambda it: asked.append(it) or as_pending(is_settled)
     answer_with(pod, OperationCode[name], lambda guard: guard.check(key))
-    assert (status(pod.ask(OperationCode[name], b"", flags=flags)), len(asked)) == (answer, asks)
+    body = step_body(lock_on(key).attempt) if name == "PREPARE" else b""
+    assert (status(pod.ask(OperationCode[name], body, flags=flags)), len(asked)) == (answer, asks)
 
 
 @pytest.mark.parametrize(

@@ -21,10 +21,15 @@ def test_after_a_split_the_half_that_has_gone_gets_no_checkpoint_and_no_slice():
             async def ask(code, *body):
                 return await cluster.ask(cluster.leader().node_id, 1, code, body)
 
+            def is_balanced():
+                are_led = cluster.has_leader(1) and cluster.has_leader(2)
+                return are_led and cluster.leader(1) is not cluster.leader(2)
+
             await cluster.create_table()
             it = ArchivedTable(cluster)
             await it.archive_manager.set_recovery(it.table, 1)
             await cluster.split_in_two()
+            await cluster.until(is_balanced)
             timeline, first = it.table.archive_timeline, place_key(it.table.identifier, 0).hex()
 
             assert (
