@@ -77,7 +77,7 @@ class Signer:
     def headers(self, operation: str, payload: bytes) -> dict[str, str]:
         moment = datetime.now(UTC).strftime("%Y%m%dT%H%M%SZ")
         scope = f"{moment[:8]}/{self.region}/dynamodb/aws4_request"
-        target = TARGET_PREFIX + operation
+        target = operation if "." in operation else TARGET_PREFIX + operation
         canonical = (
             f"POST\n/\n\ncontent-type:{CONTENT_TYPE}\nhost:{HOST}\nx-amz-date:{moment}\n"
             f"x-amz-target:{target}\n\n{self.SIGNED}\n{hashlib.sha256(payload).hexdigest()}"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 
-from harness.calls import until
+from harness.calls import Json, until
 from soak.applications import Application, Load, Shop, definition, key, text
 from soak.deployment import Deployment
 
@@ -76,7 +76,6 @@ class Administrator(Application):
 
     def set_up(self) -> None:
         self._cloudwatch = self.servers.service("cloudwatch")
-        self._streams = self.servers.service("dynamodbstreams")
         self._stream = {"StreamArn": self.until_active()["LatestStreamArn"]}
         self._backup: str | None = None
         self._cloudwatch.put_metric_alarm(
@@ -107,12 +106,13 @@ class Administrator(Application):
         self._backup = self.call("CreateBackup", BackupName="daily")["BackupDetails"]["BackupArn"]
 
     def _read_stream(self) -> None:
-        shards = self._streams.describe_stream(**self._stream)["StreamDescription"]["Shards"]
-        shard = shards[:2][-1]["ShardId"]  # The oldest may expire meanwhile.
-        found = self._streams.get_shard_iterator(
-            **self._stream, ShardId=shard, ShardIteratorType="TRIM_HORIZON"
-        )
-        self._streams.get_records(ShardIterator=found["ShardIterator"], Limit=5)
+        def call(operation: str, **members: object) -> Json:
+            return self.servers.call(f"DynamoDBStreams_20120810.{operation}", **members)
+
+        shards = call("DescribeStream", **self._stream)["StreamDescription"]["Shards"]
+        shard = self._stream | {"ShardId": shards[:2][-1]["ShardId"]}  # The oldest may expire now.
+        iterator = call("GetShardIterator", **shard, ShardIteratorType="TRIM_HORIZON")
+        call("GetRecords", **iterator, Limit=5)
 
     def _read_dashboard(self) -> None:
         now = int(self.servers.now())

@@ -25,7 +25,7 @@ from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
 from stator_core.problems import Cause, PartProblem
-from stator_node import periodic
+from stator_node import maintenance, periodic
 from stator_node.engine.object_store.bucket import Objects, StoreFailed
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive.management.compaction import Compaction
@@ -44,7 +44,7 @@ from stator_node.features.backups.archive.partitions import Partitions, Progress
 from stator_node.features.backups.archive.problems import NoArchive, Problem
 from stator_node.features.backups.archive.writing.pool_watermark import PoolWatermark
 from stator_node.interfaces import Clock, ItemStore
-from stator_node.pending import Tasks, rest, wait_until_set
+from stator_node.pending import Tasks, wait_until_set
 
 logger = logging.getLogger(__name__)
 
@@ -437,7 +437,7 @@ class ArchiveManager:
                         self._take_up()
                         is_taken_up = True
                     pause = await self._round() if self._record.owner else IDLE_SECONDS
-                await rest(shared.news, pause)
+                await maintenance.rest(shared.news, pause)
         finally:
             self._tasks.cancel()
             self._partitions.stop()
