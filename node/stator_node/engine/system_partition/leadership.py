@@ -53,6 +53,10 @@ class Leadership:
         """Return why nothing can be changed now, or None."""
         return None
 
+    def is_committed(self) -> bool:
+        """Return whether no answer is waiting for the commit of a write."""
+        return True
+
     async def confirm(self) -> None:
         """Wait until it is safe to tell others than nodes of the records. Raises StoreAway."""
 

@@ -65,6 +65,9 @@ class ReplicatedLeadership(Leadership):
     def why_away(self) -> str | None:
         return self.store.why_away()
 
+    def is_committed(self) -> bool:
+        return self.store.is_committed
+
     async def confirm(self) -> None:
         await (self.store.confirm() if self._has_rivals else self.store.committed())
 
