@@ -16,12 +16,14 @@ from pathlib import Path
 from pages import sizing
 from pages.performance_page import Figures, milliseconds, page, text_table, whole
 from pages.shapes_table import shapes_table
+from pages.soak_table import soak_table
 from pages.speed_picture import picture
 from shapes.figures import read as read_shapes
+from soak.verdict import results_in
 
 ROOT = Path(__file__).resolve().parents[1]
 FIGURES, README, SIZING = "docs/performance.json", "README.md", "docs/production/sizing.md"
-SHAPES = "docs/shapes.json"
+SHAPES, SOAKS = "docs/shapes.json", "docs/soak.json"
 
 
 def main() -> None:
@@ -34,9 +36,10 @@ def main() -> None:
 
 def write(figures: Figures, folder: Path) -> None:
     parts = (f"{json.dumps(name)}: {json.dumps(part)}" for name, part in figures.items())
+    shapes, soaks = shapes_table(read_shapes(ROOT / SHAPES)), soak_table(results_in(ROOT / SOAKS))
     texts = {
         FIGURES: "{\n" + ",\n".join(parts) + "\n}\n",
-        "docs/performance.md": page(figures, shapes_table(read_shapes(ROOT / SHAPES))),
+        "docs/performance.md": page(figures, shapes, soaks),
         "docs/performance.svg": picture(figures["speed"]["servers"], figures["origin"]["clients"]),
         README: with_blocks(README, {"summary": summary(figures)}),
         SIZING: with_blocks(SIZING, sizing.blocks(figures)),

@@ -46,7 +46,7 @@ OVERLOAD = {
 }
 
 
-def page(figures: Figures, shapes: str) -> str:
+def page(figures: Figures, shapes: str, soaks: str) -> str:
     template = Path(__file__).with_name("performance.template").read_text(encoding="utf-8")
     origin, failovers = figures["origin"], figures["failover"]
     return Template(template).substitute(
@@ -61,6 +61,7 @@ def page(figures: Figures, shapes: str) -> str:
         longest_failover=f"{max(failovers):.1f}",
         copies=copies_table(figures),
         shapes=shapes,
+        soaks=soaks,
         fixture=fixture_table(figures["fixture"]),
     )
 
