@@ -1,4 +1,4 @@
-"""Use a server for 30 days within minutes, and fail if any of its costs has grown."""
+"""Use a server for 30 days of a moved clock, and fail if any of its costs has grown."""
 
 from __future__ import annotations
 
