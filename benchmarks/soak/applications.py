@@ -76,7 +76,7 @@ class Application:
         self.numbers = itertools.count()
 
     def set_up(self) -> None:
-        raise NotImplementedError
+        """Create the table and fill `requests`. Temporary tables need neither."""
 
     def call(self, operation: str, **members: object) -> Json:
         return self.servers.call(operation, TableName=self.table, **members)
