@@ -202,3 +202,23 @@ def test_a_process_that_ends_leaves_no_task_behind_that_python_complains_of() ->
         tasks.clear()
         gc.collect()
     assert not caught
+
+
+def test_a_killed_task_cleans_up_when_its_world_ends_and_not_when_garbage_is_collected():
+    cleaned = []
+
+    async def work():
+        try:
+            await asyncio.Event().wait()
+        finally:
+            cleaned.append(True)
+            await asyncio.sleep(1)  # This raises, because no loop runs.
+
+    world, node = one_node(lambda node: node.loop.create_task(work()))
+    world.run(1.0)
+    node.kill()
+    gc.collect()
+    assert not cleaned
+
+    world.end()
+    assert cleaned

@@ -12,6 +12,7 @@ A frozen node's loop stands still: timers and data pile up until it goes on, as 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import inspect
 from collections import deque
 from collections.abc import Callable, Coroutine, Generator
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 # From one turn to the next.
 TURN_NANOSECONDS_MIN, TURN_NANOSECONDS_MAX = 5_000, 60_000
 TURN_BITS = (TURN_NANOSECONDS_MAX - TURN_NANOSECONDS_MIN).bit_length()
+CLOSE_ATTEMPTS = 10
 
 
 class VirtualHandle:
@@ -64,6 +66,14 @@ def forget(task: asyncio.Task[Any]) -> None:
     if inspect.iscoroutine(body) and inspect.getcoroutinestate(body) == inspect.CORO_CREATED:
         for each in filter(inspect.iscoroutine, (*inspect.getcoroutinelocals(body).values(), body)):
             each.close()  # Or Python warns that it, or the work it was given, was never awaited.
+
+
+def close_killed(task: asyncio.Task[Any]) -> None:
+    """Run a killed task's `finally` blocks. They may raise or wait, because their node is gone."""
+    for _ in range(CLOSE_ATTEMPTS):
+        with contextlib.suppress(Exception, asyncio.CancelledError, BaseExceptionGroup):
+            task.get_coro().close()
+            return
 
 
 class NodeLoop(asyncio.AbstractEventLoop):
@@ -191,6 +201,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
         self._ready.clear()
         for task in self._tasks:
             forget(task)
+        self.world.killed_tasks += [task for task in self._tasks if not task.done()]
         self._tasks.clear()
 
     # Futures, tasks, threads.

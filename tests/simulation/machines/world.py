@@ -16,6 +16,7 @@ the last events.
 
 from __future__ import annotations
 
+import asyncio
 import hashlib
 import random
 from collections import deque
@@ -26,7 +27,7 @@ from typing import Any
 from simulation.machines.clocks import NANOSECONDS, NodeClock
 from simulation.machines.disk import DiskSettings, SimulatedDisk
 from simulation.machines.network import LinkSettings, Network
-from simulation.machines.virtual_loop import NodeLoop
+from simulation.machines.virtual_loop import NodeLoop, close_killed
 
 EVENTS_MAX = 50_000_000  # of one run: a world that goes in circles ends
 TRACE_LINES = 200  # kept for the message of a failure
@@ -56,6 +57,8 @@ class World:
         self.now = 0
         self.events = 0
         self.nodes: dict[str, Node] = {}
+        # Kept until the end, or the garbage collector would run their cleanup at any moment.
+        self.killed_tasks: list[asyncio.Task[Any]] = []
         self.trace: deque[str] = deque(maxlen=None if keep_trace else TRACE_LINES)
         self.network = Network(self, links)
         self._heap: list[tuple[int, int, Callable[..., Any], tuple[Any, ...]]] = []
@@ -133,6 +136,8 @@ class World:
         """Nothing runs here any more; what was about to is forgotten without a complaint."""
         for node in self.nodes.values():
             node.loop.die()
+        while self.killed_tasks:
+            close_killed(self.killed_tasks.pop())
 
     def _do(self, action: Callable[..., Any], args: tuple[Any, ...]) -> None:
         try:
