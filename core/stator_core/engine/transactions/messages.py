@@ -67,11 +67,20 @@ class Finish(NamedTuple):
     resolution: int
 
 
-def step_body(attempt: Attempt, actions: Sequence[Action] = (), votes: Votes = NO_VOTES) -> bytes:
+def step_body(
+    attempt: Attempt,
+    actions: Sequence[Action] = (),
+    votes: Votes = NO_VOTES,
+    *,
+    is_alone: bool = False,
+) -> bytes:
+    """`is_alone`: the attempt has no locks beside this step's. Releases ignore that."""
     told = votes.answers, [each.hex() for each in votes.anchors], votes.stamp, votes.all_agree
     sent, sizes = [each.sent for each in actions], [each.size for each in actions]
     named = [*map(bytes.hex, attempt)]
-    return orjson.dumps({"attempt": named, "sent": sent, "votes": told, "sizes": sizes})
+    return orjson.dumps(
+        {"attempt": named, "sent": sent, "votes": told, "sizes": sizes, "alone": is_alone}
+    )
 
 
 def read_step(body: bytes) -> tuple[Attempt, list[Write], Votes]:
@@ -83,9 +92,10 @@ def read_step(body: bytes) -> tuple[Attempt, list[Write], Votes]:
     return Attempt(*map(bytes.fromhex, members["attempt"])), writes, votes
 
 
-def attempt_of(body: bytes) -> Attempt:
-    """Return the attempt of a `step_body`."""
-    return Attempt(*map(bytes.fromhex, orjson.loads(body)["attempt"]))
+def attempt_of(body: bytes) -> tuple[Attempt, bool]:
+    """Return the attempt of a `step_body`, and whether the step is alone."""
+    members = orjson.loads(body)
+    return Attempt(*map(bytes.fromhex, members["attempt"])), members.get("alone", False)
 
 
 def read_verdict(body: bytes) -> Verdict:

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 import orjson
@@ -226,7 +227,7 @@ class AttemptRun:
                 OperationCode.PREPARE,
                 sorted(numbers),
                 self._key,
-                lambda part: step_body(self._attempt, self._some(part)),
+                partial(self._prepare_body, len(numbers)),
                 self._seconds(),
             )
             numbers = [each for part, answer in answers for each in self._note(part, answer)]
@@ -240,6 +241,10 @@ class AttemptRun:
                 return True
             await asyncio.sleep(SAME_TOKEN_SECONDS)
         raise TransactionInProgressException(steps.IN_PROGRESS)
+
+    def _prepare_body(self, count: int, part: list[int]) -> bytes:
+        is_alone = len(part) == count and not self.anchors
+        return step_body(self._attempt, self._some(part), is_alone=is_alone)
 
     def _note(self, part: list[int], answer: bytes | DynamoDBError) -> list[int]:
         """Record a partition's vote. Return the actions that must be sent again."""
@@ -269,7 +274,7 @@ class AttemptRun:
         and may have cancellation reasons of its own.
         """
         votes = Votes(self._answers, list(self.anchors), self._stamp, not any(self.reasons))
-        body = step_body(self._attempt, self._some(numbers), votes)
+        body = step_body(self._attempt, self._some(numbers), votes, is_alone=not self.anchors)
         keys = [self._attempt.primary, *map(self._key, numbers)]
         answer = fan_out.send(self._calls, OperationCode.DECIDE, keys, body, self._seconds())
         try:

@@ -6,7 +6,7 @@ cancellations leave little time for the transaction that holds the lock. So an i
 
 A waiting request has begun nothing, and is handled from the start afterwards. To the protocol that
 is a slow network, so waiting cannot affect safety. An attempt waits only for older ones, which
-prevents deadlocks, and no request waits for longer than WAIT_SECONDS_MAX.
+prevents deadlocks, and every wait is bounded.
 """
 
 from __future__ import annotations
@@ -32,6 +32,8 @@ from stator_node.engine.transport.server import Request
 
 # An attempt may wait to prepare and again to decide, before its other locks count as abandoned.
 WAIT_SECONDS_MAX: Final = 0.4 * QUICK_LOCK_SECONDS
+# A request that holds no locks waits so many times as long, provided that its queue keeps moving.
+LONE_WAITS_MAX: Final = 8
 CONTENDED_SECONDS: Final = 1.0
 CONTENDED_ITEMS_MAX: Final = 1_024
 WAITING_BYTES_MAX: Final = 16 << 20
@@ -46,6 +48,8 @@ class _Waiter:
     request: Request
     order: bytes  # an attempt's id, which sorts by age
     deadline: float
+    waits_left: int
+    has_moved: bool = False  # A lock of its item has ended during this wait.
     timer: asyncio.TimerHandle = field(init=False)
 
 
@@ -70,9 +74,9 @@ class LockQueues:
 
     def add(self, request: Request, locks: Sequence[Lock]) -> bool:
         """Queue a write that has met these locks. Return False if it must not wait."""
-        key = locks[0].item_key
+        key, is_alone = locks[0].item_key, True
         if request.operation in OF_ATTEMPTS:
-            attempt, was_contended = attempt_of(request.body), self.is_contended((key,))
+            (attempt, is_alone), was_contended = attempt_of(request.body), self.is_contended((key,))
             self._note_contention(key)
             if not (was_contended and all(_may_wait(attempt, it.attempt) for it in locks)):
                 return False
@@ -82,15 +86,17 @@ class LockQueues:
         else:
             return False
         deadline = self._loop.time() + WAIT_SECONDS_MAX
+        waits_left = LONE_WAITS_MAX - 1 if is_alone else 0
         if request.flags & HAS_QUEUED:
             if self._woken is None or self._woken.request is not request:
                 return False
-            deadline = self._woken.deadline  # It has met the lock of another of its items.
+            # It has met the lock of another of its items.
+            deadline, waits_left = self._woken.deadline, self._woken.waits_left
         if self._waiting_bytes >= WAITING_BYTES_MAX:
             return False
         request.flags |= HAS_QUEUED
-        waiter = _Waiter(request, order, deadline)
-        waiter.timer = self._loop.call_at(deadline, self._release, key, waiter)
+        waiter = _Waiter(request, order, deadline, waits_left)
+        waiter.timer = self._loop.call_at(deadline, self._time_out, key, waiter)
         insort(self._queues.setdefault(key, []), waiter, key=attrgetter("order"))
         self._waiting_bytes += len(request.body) + WAITER_BYTES
         return True
@@ -99,6 +105,9 @@ class LockQueues:
         """Note that the end of an item's lock is staged. The next lock can share its log entry."""
         if key in self._queues:
             self._unlocked.append((commit, key))
+            self._note_contention(key)
+            for waiter in self._queues[key]:
+                waiter.has_moved = True
 
     def wake(self) -> None:
         """Call this when the request that has ended locks returns, before another can take them."""
@@ -117,6 +126,15 @@ class LockQueues:
             finally:
                 self._woken = None
         self._loop.call_soon(self._wake, commit, key)
+
+    def _time_out(self, key: bytes, waiter: _Waiter) -> None:
+        if waiter.has_moved and waiter.waits_left:
+            waiter.has_moved = False
+            waiter.waits_left -= 1
+            waiter.deadline += WAIT_SECONDS_MAX
+            waiter.timer = self._loop.call_at(waiter.deadline, self._time_out, key, waiter)
+        else:
+            self._release(key, waiter)
 
     def _release(self, key: bytes, waiter: _Waiter) -> None:
         waiter.timer.cancel()

@@ -81,3 +81,17 @@ async def test_neither_an_older_transaction_nor_a_retry_of_the_holder_waits(clus
         assert await codes_of(older) == CONFLICT
         with pytest.raises(TransactionInProgressException):
             await order(cluster, "holder", ClientRequestToken="t")
+
+
+@on_two_tables
+async def test_transactions_without_other_locks_wait_longer_in_a_queue_that_moves(cluster):
+    await contend(cluster)
+    calls = asyncio.gather(*(order(cluster, name) for name in "bcdef"))
+    for _ in range(5):
+        await asyncio.sleep(WAIT_SECONDS_MAX / 2)
+        cluster.go_on()
+        await cluster.stop_before(OperationCode.DECIDE, None)
+    cluster.go_on()
+
+    await calls
+    assert await cluster.count(AWAY) == 6
