@@ -102,6 +102,7 @@ class ReplicaHost:
         self.sync = sync
         self.links = links
         self.clock = clock
+        self.started_at = self.now()
         self.loop = loop
         self.settings = settings
         self.random_below = random_below

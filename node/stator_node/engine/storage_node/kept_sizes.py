@@ -35,6 +35,7 @@ class Sizes(NamedTuple):
     figures: RangeSize
     local: dict[str, list[int]]
     local_walks: Mapping[str, Walk] = {}  # Records of 0.3.0 have none.
+    exact_at: int | None = None  # the log's newest timestamp, if the walk saw all entries
 
 
 class KeptSizes:
@@ -62,6 +63,7 @@ class KeptSizes:
                 name: Walk(RangeSize(*found), then and RangeSize(*then), 0.0)
                 for name, (found, then) in record.get("local_walks", {}).items()
             },
+            record.get("exact_at"),
         )
 
     def keep(self, hosted: HostedReplica, sizes: Sizes | None) -> None:
@@ -97,4 +99,5 @@ def _record(hosted: HostedReplica, sizes: Sizes) -> Record:
         "figures": list(sizes.figures),
         "local": sizes.local,
         **({"local_walks": local_walks} if local_walks else {}),
+        **({"exact_at": sizes.exact_at} if sizes.exact_at else {}),
     }

@@ -111,6 +111,7 @@ class Load:
     is_level: bool = False  # The last two samples found the same number of items, and not none.
     walk: Walk | None = None
     walked_index: int = 0
+    exact_at: int | None = None  # of the sizes that were stored before the start
     walk_at: float = 0.0  # the earliest next walk (monotonic)
     round_index: int | None = None  # the applied index at the last round of walks
     is_busy: bool = False  # entries were applied between the last two rounds
@@ -304,6 +305,8 @@ class PartitionLoads:
     def _is_sampled(self, hosted: HostedReplica) -> bool:
         """Return whether the last sample is stored, and what was applied since can wait."""
         load = self._loads.get(hosted.partition_id)
+        if load is not None and _is_as_stored(hosted, load):
+            return True
         if load is None or load.sampled is None or not load.is_kept or hosted.rebuilding:
             return False
         (before, index), state = load.sampled, hosted.state
@@ -375,7 +378,7 @@ class PartitionLoads:
             load.walk = Walk(kept.found, kept.estimate, self._clock.monotonic())
             load.walked_index, load.size_bytes = kept.walked_index, kept.size_bytes
             load.byte_median, load.figures, load.local = kept.byte_median, kept.figures, kept.local
-            load.local_walks = dict(kept.local_walks)
+            load.local_walks, load.exact_at = dict(kept.local_walks), kept.exact_at
             load.is_spared = not self._quiet.admits(kept.size_bytes)
             return
         sample = counted.sample(self._store, SHORT_SAMPLE_ENTRIES)
@@ -412,6 +415,8 @@ class PartitionLoads:
             sizes = Sizes(
                 *walked, load.size_bytes, load.byte_median, figures, load.local, load.local_walks
             )
+            if load.walked_index == hosted.log.applied:
+                sizes = sizes._replace(exact_at=hosted.log.newest_timestamp)
         self._kept.keep(hosted, sizes)
 
     async def _sample(self, hosted: HostedReplica, load: Load) -> None:
@@ -423,7 +428,7 @@ class PartitionLoads:
         if load.counted is None and hosted.range_since is None and not hosted.rebuilding:
             self._take_up(hosted, load)
         is_spared = load.is_spared and self.is_spared(hosted)
-        if is_spared or load.sampled == (state, hosted.log.applied):
+        if is_spared or _is_as_stored(hosted, load) or load.sampled == (state, hosted.log.applied):
             return
         if self._clock.monotonic() < load.sample_at and load.sampled and load.sampled[0] == state:
             return
@@ -534,6 +539,13 @@ class PartitionLoads:
         return load.lacks_local_walk() or is_walk_due(
             load.walk, load.sample, changes, now, is_busy=load.is_busy, writes=load.unwalked_writes
         )
+
+
+def _is_as_stored(hosted: HostedReplica, load: Load) -> bool:
+    """Whether the stored sizes are still exact. A new leader's empty entry has no timestamp."""
+    if hosted.range_since is not None or hosted.rebuilding or load.was_being_filled:
+        return False
+    return load.sample is None and load.exact_at == hosted.log.newest_timestamp
 
 
 def _is_being_filled(hosted: HostedReplica) -> bool:

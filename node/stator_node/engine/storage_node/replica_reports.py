@@ -236,7 +236,7 @@ class ReplicaReports:
         }
 
     def _describe(self, hosted: HostedReplica, of_state: Members) -> Members:
-        raft = hosted.raft
+        raft, since = hosted.raft, hosted.range_since
         members: Members = {
             **of_state,
             "replica_id": hosted.replica_id,
@@ -249,7 +249,7 @@ class ReplicaReports:
             "quiet": raft.quiesced,
             "scrubbed": None if hosted.scrubbed is None else asdict(hosted.scrubbed),
             "read": self._positions.report(hosted.partition_id),
-            "range_since": hosted.range_since,
+            "range_since": None if since is None else since - self._host.started_at,
             "is_durably_frozen": hosted.applying.is_durably_frozen,
             **self._loads.of(hosted),
         }

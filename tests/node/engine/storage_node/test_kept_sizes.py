@@ -34,7 +34,7 @@ def held(partition_id, start, end, replica_id=1, range_since=None):
         partition_id=partition_id,
         replica_id=replica_id,
         state=PartitionState(partition(table, partition_id, start, end), table),
-        log=SimpleNamespace(applied=1),
+        log=SimpleNamespace(applied=1, newest_timestamp=0),
         range_since=range_since,
         stopped=False,
         rebuilding=False,
@@ -58,6 +58,7 @@ class Pod:
         self.store.write([("items", key, STORED) for key in keys], sync=True)
         for each in self.partitions.values():
             each.log.applied += 1
+            each.log.newest_timestamp += count
 
     async def start(self, seconds):
         if self.running is not None:
@@ -115,6 +116,20 @@ def test_a_restart_reads_no_item_and_tells_what_it_told_before():
         await asyncio.sleep(10)
         assert not pod.loads.is_spared(pod.partitions[1])
         assert sum(pod.told("item_count")) == 2 * ITEMS + 400, "what has grown much does not wait"
+
+    run(story())
+
+
+def test_a_partition_is_not_counted_again_after_restarts_until_it_is_written_to():
+    async def story():
+        pod = await counted_pod()
+        for _ in range(2):
+            await pod.start(3 * QUIET_SECONDS)
+            assert pod.reads.entries == 0
+
+        pod.put(10)
+        await asyncio.sleep(QUIET_SECONDS)
+        assert sum(pod.told("item_count")) == ITEMS + 10
 
     run(story())
 

@@ -44,7 +44,7 @@ class Held:
         self.received = None
         self.range_since: int | None = 0
         self.state: PartitionState | None = PartitionState(partition(table, 1, start, end), table)
-        self.log = SimpleNamespace(applied=1)
+        self.log = SimpleNamespace(applied=1, newest_timestamp=0)
         self.raft = SimpleNamespace(leads=True)
         self.on_stored: dict[str, Any] = {}
 

@@ -15,7 +15,7 @@ from stator_node.engine.storage_node.replica_reports import ReplicaReports, know
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
 from support.engine.report_reader import Reader
-from support.small_cluster import FAST, SmallCluster
+from support.small_cluster import FAST, LoopClock, SmallCluster
 
 QUIETING = replace(FAST, quiesce_after=200)
 
@@ -198,5 +198,23 @@ def test_a_request_that_cannot_be_read_is_answered_with_why() -> None:
             answer = await cluster.ask("n0", 0, OperationCode.REPORT, {"book": 7})
             assert answer.status is Status.UNAVAILABLE
             assert b"since" in answer.body
+
+    virtual_hosts.run(run())
+
+
+def test_the_planner_learns_when_a_process_started_and_not_when_its_machine_did():
+    async def run():
+        await asyncio.sleep(5_000)
+        async with SmallCluster() as cluster:
+            began = LoopClock().now()
+            await cluster.create_table()
+            await asyncio.sleep(5)
+            await cluster.split_in_two()
+            await asyncio.sleep(1)
+
+            seen = [it for node in cluster.view.nodes.values() for it in node.replicas.values()]
+            planned = seen[-1].planned_by
+            assert planned.started_at == pytest.approx(began, abs=2)
+            assert planned.range_since == pytest.approx(began + 6, abs=2)
 
     virtual_hosts.run(run())

@@ -193,7 +193,7 @@ class NodeRequests:
             "problems": problems.to_json(self._host.problems),
             NOTES: self._notes.report(),
             "free_bytes": self._loads.free_bytes(),
-            "life": self._host.now(),
+            "life": self._host.now() - self._host.started_at,
             "rebuilding": [hosted.partition_id for hosted in copied],
             "empty": [
                 {"partition_id": hosted.partition_id, "replica_id": hosted.replica_id}
