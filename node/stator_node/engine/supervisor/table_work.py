@@ -63,10 +63,10 @@ class ClusterTableWork:
         A table that ever had a stream gives up only its items and its name. Its partitions stay for
         the stream's readers, until all shards are trimmed.
         """
+        # The client is answered after the commit, and the table must serve for a moment after that.
         if not (leadership := self._supervisor.leadership).is_committed():
-            # The client has no answer yet, and the table must serve for a moment after that.
             await leadership.confirm()
-            await asyncio.sleep(LOOK_SECONDS)
+        await asyncio.sleep(LOOK_SECONDS)
         await self._supervisor.let_go(table)
         indexes = {index.identifier for index in table.global_indexes}
         if table.latest_stream_label is None:
