@@ -129,3 +129,31 @@ def test_an_updates_entry_has_the_item_once_after_the_upgrade_is_finalized(level
             assert [len(record) // ITEM_BYTES for _, record in feed] == [1, 2]
 
     virtual_hosts.run(scenario())
+
+
+def test_entries_with_deltas_outlive_a_lost_zone_and_a_power_cut():
+    async def scenario():
+        async with SmallCluster() as cluster:
+            stream = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
+            await cluster.create_table(StreamSpecification=stream)
+            await cluster.execute("PutItem", TableName="Music", Item=item("a"))
+            for pod in cluster.pods:
+                pod.node.links.format_level = 2
+            await (lost := cluster.leader()).kill()
+            await cluster.until(cluster.has_leader)
+            for _ in range(3):
+                await cluster.execute("UpdateItem", **add("Music")["Update"])
+            assert items_in_log(cluster.leader()) < 6, "whole images would make ten or more"
+            written = list(cluster.leader().store.cursor("changes", b"", b"\xff"))
+
+            for pod in cluster.pods:
+                if pod is not lost:
+                    await pod.kill()
+                await pod.start()
+            await asyncio.sleep(5)
+
+            assert len(written) == 4
+            for pod in cluster.pods:
+                assert list(pod.store.cursor("changes", b"", b"\xff")) == written
+
+    virtual_hosts.run(scenario())
