@@ -33,6 +33,8 @@ COMPACTED_BYTES_PER_SECOND: Final = 400 * MIB
 RESTS_PER_STEP: Final = 4
 SLOT_SECONDS: Final = 2.0
 SLOT_OPEN_SECONDS: Final = 1.25  # The rest of a slot lets the last step end.
+LARGE_STEP_BYTES: Final = 64 * MIB  # On a slow disk, writing more would outlast two slots.
+LARGE_STEP_SLOTS: Final = 5
 
 
 class Mode(Enum):
@@ -283,12 +285,16 @@ def rest_seconds(step_seconds: float, *, beside_clients: bool) -> float:
     return RESTS_PER_STEP * step_seconds if beside_clients else 0.0
 
 
-def seconds_until_slot(now: float, zone: str, zones: Collection[str]) -> float:
+def seconds_until_slot(
+    now: float, zone: str, zones: Collection[str], written_bytes: int = 0
+) -> float:
     """Return how long a node waits before a step, so that the zones compact one after another.
 
     `now` is the cluster's agreed time. No message is needed, so a lost zone holds up no other.
     """
     ranked = sorted({zone, *zones})
-    period = len(ranked) * SLOT_SECONDS
-    since_opened = (now - ranked.index(zone) * SLOT_SECONDS) % period
-    return 0.0 if len(ranked) == 1 or since_opened < SLOT_OPEN_SECONDS else period - since_opened
+    slots = LARGE_STEP_SLOTS if written_bytes > LARGE_STEP_BYTES else 1
+    period = len(ranked) * slots * SLOT_SECONDS
+    since_opened = (now - ranked.index(zone) * slots * SLOT_SECONDS) % period
+    is_open = len(ranked) == 1 or since_opened < slots * SLOT_OPEN_SECONDS
+    return 0.0 if is_open else period - since_opened

@@ -298,8 +298,8 @@ def _keep_house(
     folder = database.path.parent
     damage = _damage_watch(node, folder)
     database.failures.on_damage = node.host.on_damage = damage.met
-    database.pace.seconds_until_slot = lambda: seconds_until_slot(
-        clock.now(), settings.zone, [each.zone for each in node.view.nodes.values()]
+    database.pace.seconds_until_slot = lambda written: seconds_until_slot(
+        clock.now(), settings.zone, [each.zone for each in node.view.nodes.values()], written
     )
     housekeeper = Housekeeper(database, damage.files)
     node.run(housekeeper.run)

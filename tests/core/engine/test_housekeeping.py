@@ -75,3 +75,11 @@ def test_no_two_zones_may_begin_a_step_at_once_and_none_waits_long():
             assert wait < 5
             assert housekeeping.seconds_until_slot(now + wait, zone, ZONES) == 0
         assert housekeeping.seconds_until_slot(now, "a", []) == 0
+
+
+@pytest.mark.parametrize("megabytes", [1, 64, 65, 300])
+def test_a_step_ends_before_the_third_zone_begins_it_on_a_disk_of_25_mb_a_second(megabytes):
+    for now in (1_800_000_000 + eighth / 8 for eighth in range(300)):
+        waits = [housekeeping.seconds_until_slot(now, it, ZONES, megabytes << 20) for it in ZONES]
+
+        assert min(waits) + megabytes / 25 < max(waits)

@@ -100,7 +100,7 @@ class Housekeeper:
             columns = [each for each in COLUMNS if each != "log" or mode is not Mode.BUSY]
             if flushed := _to_flush(survey, columns, mode, has_dropped=has_dropped):
                 await self._pace.rest()
-                await self._pace.slot()
+                await self._pace.slot(0)  # A flush only writes, and is short.
                 self._check_room(sum(survey.columns[each].buffer.size for each in flushed), mode)
                 await steps.flush(self.database, flushed)
                 survey = await self._survey()
@@ -140,7 +140,7 @@ class Housekeeper:
                 await self._pace.rest()
                 written = step.written_bytes + column.buffer.size
                 if written > housekeeping.SMALL_COLUMN_BYTES:  # Else waiting would cost more.
-                    await self._pace.slot()
+                    await self._pace.slot(written)
                 self._check_room(written, mode)
                 await steps.compact(self.database, name, step.first, step.last)
             if planned:
@@ -155,7 +155,7 @@ class Housekeeper:
                 if count:
                     await self._compact_for_reads(survey, mode)  # A large table takes many steps.
                     await self._pace.rest()
-                await self._pace.slot()
+                await self._pace.slot(step.written_bytes)
             if self._is_undone(step) and self._is_sound(survey.columns[name]):
                 self._check_room(step.written_bytes, mode)
                 await steps.compact(self.database, name, step.first, step.last)

@@ -14,7 +14,7 @@ class Pace:
     """Steps run one at a time, rest while clients are served, and keep to their zone's slots."""
 
     def __init__(self) -> None:
-        self.seconds_until_slot: Callable[[], float] = lambda: 0.0
+        self.seconds_until_slot: Callable[[int], float] = lambda _: 0.0
         self.seconds = 0.0  # that all steps have taken
         self.is_running = False
         # Whoever needs the set of table files to stay as it is for a moment may hold this too.
@@ -31,8 +31,8 @@ class Pace:
         rest = rest_seconds(worked, beside_clients=clients is not None and clients.are_served)
         await asyncio.sleep(max(0.0, self._ended_at + rest - now))
 
-    async def slot(self) -> None:
-        await asyncio.sleep(self.seconds_until_slot())
+    async def slot(self, written_bytes: int) -> None:
+        await asyncio.sleep(self.seconds_until_slot(written_bytes))
 
     @asynccontextmanager
     async def step(self) -> AsyncIterator[None]:

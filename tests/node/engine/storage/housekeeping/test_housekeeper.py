@@ -182,7 +182,7 @@ def test_a_column_with_a_damaged_file_is_not_compacted(store):
 
 def test_nothing_is_flushed_or_compacted_before_the_slot_of_the_zone(store):
     fill(store)
-    store.pace.seconds_until_slot = lambda: 20
+    store.pace.seconds_until_slot = lambda _: 20
 
     keep_house_during(store, lambda: store.delete_range("items", b"\2", b"\3"))
 
