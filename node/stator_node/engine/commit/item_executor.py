@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Protocol
 
@@ -46,7 +47,7 @@ from stator_core.requests.ranges.read import RangeRead
 from stator_node.engine.commit.group_commit import STORAGE_FAILED, Commit, Group
 from stator_node.engine.commit.page_cursors import LocalIndexScan, page_cursor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
-from stator_node.engine.disk_reads.misses import PointRead
+from stator_node.engine.disk_reads.misses import Further, PointRead
 from stator_node.engine.disk_reads.waiting import disk_reads_of
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import TAKE_BYTES, Clock, Cursor, Operation
@@ -59,6 +60,7 @@ SLICE_BYTES = 256 * 1024
 STEP_ENTRIES = 25  # The rest of a page, and all of a Scan's, is read in steps of this size.
 STEP_TERMS = 5_000  # Long expressions shorten a step, so that it evaluates about this many terms.
 FETCHED_ITEMS = 1_000  # preloaded for a page of a local index: 1 MB of items of 1 KB
+FETCH_ROUNDS = (2, 30, FETCHED_ITEMS)  # the most that are preloaded together
 
 # Once a batch has replaced this much of large items, its other writes are left unprocessed.
 BATCH_READ_BYTES_MAX = 4 * STEP_BYTES_MAX
@@ -173,14 +175,25 @@ class ItemExecutor:
         key = keys.item_key(table, request.key_item())
         return point_reads(table, request, key, needs_item=self.meters.of(table).enforces)
 
-    def fetched_by(self, read: RangeRead) -> list[PointRead]:
-        """Return the items that a page of a local index is likely to fetch, from its entries."""
-        count = min(read.limit or FETCHED_ITEMS, FETCHED_ITEMS)
-        try:
-            payloads, _ = contents_of(page_cursor(self.store, read).take(count, SLICE_BYTES))
-        except STORAGE_ERRORS:
-            return []  # Reading the page will meet the same error, and report it.
-        return [("items", read.base_key(each)) for each in payloads]
+    def fetched_by(self, read: RangeRead) -> Further:
+        """Yield the items that a page of a local index is likely to fetch, from its entries.
+
+        An entry does not tell its item's size, so the last item of each round stands for the next.
+        """
+        entries, bytes_left = min(read.limit or FETCHED_ITEMS, FETCHED_ITEMS), read.page_bytes_max
+        with suppress(*STORAGE_ERRORS):  # Reading the page will meet the same error, and report it.
+            payloads, _ = contents_of(page_cursor(self.store, read).take(entries, SLICE_BYTES))
+            size = 1
+            for most in FETCH_ROUNDS:
+                count = min(most, 1 + bytes_left // size)
+                item_keys, payloads = [*map(read.base_key, payloads[:count])], payloads[count:]
+                yield [("items", each) for each in item_keys]
+                if count < most or not payloads:
+                    return
+                if (stored := self.store.get(item_keys[-1])) is not None:
+                    size = max(1, payload_and_size(item_keys[-1], stored)[1])
+                if (bytes_left := bytes_left - size * count) <= 0:
+                    return
 
     def write_all(
         self, writes: Sequence[tuple[Table, WriteRequest]], *, is_free: bool = False

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import NamedTuple, Protocol
 
 from stator_node.interfaces import Family
 
 PointRead = tuple[Family, bytes]
-# Names the keys that a request reads after its walks. It may read what those have loaded.
-Further = Callable[[], Iterable[PointRead]]
+# Yields the keys that a request reads after its walks, in rounds. It may read what is loaded.
+Further = Iterator[Iterable[PointRead]]
 
 
 class Miss(NamedTuple):

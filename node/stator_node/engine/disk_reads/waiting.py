@@ -16,6 +16,7 @@ from stator_node.engine.disk_reads.background import BackgroundReads
 from stator_node.engine.disk_reads.loads import Loads
 from stator_node.engine.disk_reads.misses import (
     Further,
+    Miss,
     Misses,
     NotInMemory,
     PointRead,
@@ -123,8 +124,11 @@ class ThreadedReads(DiskReads):
         self.is_checking = False
         if misses := misses_of(self._misses, reads, walks):
             raise NotInMemory(misses, further)
-        if further is not None:
-            self.need(further())
+        if further is not None and (misses := self._next_misses(further)):
+            raise NotInMemory(misses, further)
+
+    def _next_misses(self, further: Further) -> list[Miss]:
+        return next(filter(None, map(self._misses.of_keys, further)), [])
 
     def load(
         self, missing: NotInMemory, size: int = 0, *, is_background: bool = False
@@ -135,8 +139,8 @@ class ThreadedReads(DiskReads):
             return loaded
 
         def load_further() -> Pending[None] | None:
-            misses = self._misses.of_keys(further())
-            return loads.for_request(misses, size) if misses else None
+            misses = self._next_misses(further)
+            return after(loads.for_request(misses, size), load_further) if misses else None
 
         return after(loaded, load_further)
 

@@ -159,7 +159,7 @@ class ItemOperations:
         return self._page(read, self._admitted(read, operation, b"", goes_on=goes_on))
 
     def _need_page(self, read: RangeRead) -> None:
-        fetched = partial(self._executor.fetched_by, read) if read.fetch_base else None
+        fetched = self._executor.fetched_by(read) if read.fetch_base else None
         self._executor.disk_reads.need((), _walks(read), fetched)
 
     def _admitted(

@@ -15,6 +15,7 @@ from stator_node.engine.commit.item_executor import SLICE_ENTRIES
 from stator_node.pending import Pending, wait
 from support.one_node import Node, item, key, table_body
 from support.storage.slow_disk import SlowDisk
+from support.storage.slow_reads import SlowReads
 from support.table_bodies import index
 from support.virtual_time import run
 
@@ -262,6 +263,25 @@ def test_a_local_index_is_read_alone_and_fetches_what_it_does_not_hold() -> None
             f"{number:05}" for number in reversed(range(SLICE_ENTRIES + 5))
         ]
         assert all(one["v"] == {"S": "fetched"} for one in fetched["Items"])
+
+    run(story())
+
+
+@pytest.mark.parametrize("size, page_items", [(10, 70), (20_000, 53), (300_000, 4)])
+def test_a_local_index_preloads_only_the_items_of_its_page(size, page_items):
+    async def story():
+        slow, store = SlowReads(asyncio.get_running_loop()), SlowDisk()
+        slow.disk_reads.serve(store)
+        node = Node(store)
+        await node.create(table_body(**LOCAL))
+        await put_many(node, 70, a="x", v="v" * size)
+        slow.loaded.clear()
+
+        members = {"TableName": "Music", "IndexName": "by-a", "Select": "ALL_ATTRIBUTES"}
+        page = await node.call("Query", **members, **orjson.loads(orjson.dumps(OF_PK_A)))
+
+        assert page["Count"] == page_items
+        assert sum(family == "items" for family, *_ in slow.loaded) == page_items
 
     run(story())
 
