@@ -51,6 +51,10 @@ class Sink(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     wbufsize = -1  # The head and the body leave together.
 
+    def handle(self) -> None:
+        with contextlib.suppress(ConnectionError):  # The restarted copies are killed.
+            super().handle()
+
     def do_POST(self) -> None:
         self.rfile.read(int(self.headers["Content-Length"]))
         self.send_response(HTTPStatus.OK)

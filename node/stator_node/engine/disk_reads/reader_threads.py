@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import itertools
 import resource
 import threading
 import time
@@ -102,10 +101,12 @@ class ReaderThreads:
     def _wake_for_old_reads(self) -> None:
         self._timer, long_ago = None, time.monotonic() - QUEUED_SECONDS
         asleep = self._count_max - len(self._awake)
-        # A copy, because threads take from the queue meanwhile.
-        for _, since in list(itertools.islice(self._queued, asleep)):
-            if since <= long_ago:
-                self._wake_one()
+        old = 0
+        with contextlib.suppress(IndexError):  # Threads take reads meanwhile, so do not iterate.
+            while old < asleep and self._queued[old][1] <= long_ago:
+                old += 1
+        for _ in range(old):
+            self._wake_one()
         self._look_later()
 
     def _run(self) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
+from collections import deque
 
 from stator_node.engine.disk_reads.misses import Miss
 from stator_node.engine.disk_reads.reader_threads import THREADS_MAX, ReaderThreads
@@ -53,5 +54,27 @@ def test_a_read_that_is_queued_behind_reads_that_hang_gets_a_thread_of_its_own()
         finally:
             free.set()
             threads.close()
+
+    asyncio.run(main())
+
+
+def test_old_reads_are_woken_although_a_thread_takes_one_amid_the_look_at_the_queue():
+    class Raced(deque):
+        def __iter__(self):
+            iterator = super().__iter__()
+            self.popleft()
+            return iterator
+
+        def __getitem__(self, at):
+            self.popleft()
+            return super().__getitem__(at)
+
+    async def main():
+        threads = ReaderThreads(asyncio.get_running_loop(), lambda *_: None)
+        threads._queued = Raced([(Miss(int, ()), 0.0)] * 6)
+        threads._wake_for_old_reads()
+        woken = len(threads._threads)
+        threads.close()
+        assert woken
 
     asyncio.run(main())
