@@ -9,6 +9,7 @@ from shapes.client import increment, item, table
 from shapes.figures import Figure
 from shapes.quiet import cpu_at_pace
 from shapes.subjects import Run, Subject
+from stator_node.engine.tables.quiet_start import QUIET_SECONDS
 
 UPDATES_A_SECOND = 20
 SETTLE_SECONDS = 15
@@ -63,7 +64,8 @@ def few_keys(run: Run) -> Iterator[Figure]:
     write(range(count // 4))
     time.sleep(COUNT_SECONDS / 3)
     write(range(count // 4, count))
-    subject.upgrade()
+    if subject.upgrade():
+        time.sleep(QUIET_SECONDS)  # A process that has just started shows the stored counts.
     for number in range(COUNT_SECONDS * 4):  # Counts may lag behind the writes.
         time.sleep(0.25)
         write(range(1), number)
