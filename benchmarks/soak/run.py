@@ -32,7 +32,7 @@ ROUNDS = 12  # in a period
 LIFETIME_ROUNDS = 3
 SCRAPE_ROUNDS = 6
 TIMED_REQUESTS = 12  # of each kind, in a period
-REST_SECONDS = 6
+REST_SECONDS = 4
 STEP_SECONDS_MIN = 0.08  # of real time, or the clock would outrun maintenance that waits for a disk
 
 
@@ -147,7 +147,7 @@ class Soak:
     def _time_rest(self) -> float:
         """Return the quietest of some seconds. In the others, the last hour's work may go on."""
         times = [self._servers.cpu_seconds()]
-        for _ in range(REST_SECONDS):
+        for _ in range(REST_SECONDS if self._plan.is_sped_up else 2 * REST_SECONDS):
             time.sleep(1)
             times.append(self._servers.cpu_seconds())
         return 1000 * min(after - before for before, after in itertools.pairwise(times))
