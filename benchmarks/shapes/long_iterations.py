@@ -1,7 +1,8 @@
 """The longest iteration of any event loop during the heaviest requests of each operation.
 
 A figure is CPU time, less what orjson takes to parse and write the request and its answer. It is
-the least of a few rounds, because background work falls into some of them.
+the least of a few rounds, because background work falls into some of them. The first round does not
+count, because its writes replace no items and are therefore cheaper.
 """
 
 from __future__ import annotations
@@ -23,9 +24,11 @@ from shapes.client import Client, filler, increment, item, query, table
 from shapes.figures import Figure
 from shapes.subjects import Run, Subject
 
-ROUNDS = 3
+ROUNDS = 5  # or fewer, once one has reached the aim
 AIM_MILLISECONDS = 10
 SETTLE_SECONDS = 0.15  # for the probes to start, and for followers and indexes to catch up
+SETTLE_TIMES_MAX = 20
+RESTING_SHARE = 0.3  # of a core, for all processes and their probes
 STREAM: Json = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
 
 
@@ -52,22 +55,39 @@ class Probe:
         return self.of_call(f"{operation}, {what}", partial(self.client.call, operation), body)
 
     def of_call(
-        self, what: str, call: Callable[..., Json], body: Json | Callable[[], Json]
+        self,
+        what: str,
+        call: Callable[..., Json],
+        body: Json | Callable[[], Json],
+        times: int = ROUNDS,
     ) -> Figure:
         rounds = []
-        for _ in range(ROUNDS):
+        for _ in range(times):
             request = body() if callable(body) else body
             self._log.write_text("")
             time.sleep(SETTLE_SECONDS)
             self._log.write_text("")
             answer = call(**request)
-            time.sleep(SETTLE_SECONDS)
+            self._await_rest()
             longest = max(map(float, self._log.read_text().split()), default=0.0)
             self._log.unlink()
             rounds.append((longest, _json_seconds([request, answer])))
-        longest, own = (1_000 * min(each) for each in zip(*rounds, strict=True))
+            if (
+                len(rounds) > 1
+                and 1_000 * (longest - min(it for _, it in rounds)) < AIM_MILLISECONDS
+            ):
+                break
+        longest, own = (1_000 * min(each) for each in zip(*rounds[1:], strict=True))
         what = f"longest loop iteration beyond {own:.0f} ms of JSON: {what}"
         return Figure(what, max(0.0, longest - own), AIM_MILLISECONDS, "ms")
+
+    def _await_rest(self) -> None:
+        """Wait for followers and indexes, or their work would fall into the next round."""
+        for _ in range(SETTLE_TIMES_MAX):
+            began = self._subject.cpu_seconds()
+            time.sleep(SETTLE_SECONDS)
+            if self._subject.cpu_seconds() - began < RESTING_SHARE * SETTLE_SECONDS:
+                return
 
 
 def _json_seconds(document: object) -> float:
@@ -116,6 +136,20 @@ def pages(run: Run) -> Iterator[Figure]:
     for columns in ("*", "v, a.b"):
         statement = f"SELECT {columns} FROM Tiny WHERE pk IN ['a', 'b']"
         yield probe.of("ExecuteStatement", f"SELECT {columns}", {"Statement": statement})
+
+    def after_a_deletion() -> Json:
+        """Deleting an absent item leaves a tombstone too. Each round has its own collection."""
+        collection = filler(8)
+        probe.client.call("PutItem", TableName="Deleted", Item=item(collection, 2 * count))
+        for first in range(0, count, 25):
+            keys = (item(collection, first + each) for each in range(25))
+            deletions = [{"DeleteRequest": {"Key": each}} for each in keys]
+            probe.client.call("BatchWriteItem", RequestItems={"Deleted": deletions})
+        return query("Deleted", collection)
+
+    probe.client.create(table("Deleted"))
+    what, call = f"Query, just after {count:,} deletions", partial(probe.client.call, "Query")
+    yield probe.of_call(what, call, after_a_deletion, 2)
 
 
 def large_reads(run: Run) -> Iterator[Figure]:
