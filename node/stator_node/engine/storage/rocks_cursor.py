@@ -7,6 +7,8 @@ RocksDB steps over tombstones one by one inside a single call, and rocksdict hol
   spare iterator of the same moment then finds the range's first key, and goes no further than that.
 - Reads are timed. Some of the slow ones are repeated to see whether deleted keys were the cause.
   If so, housekeeping hears of the range, and cursors seek past its empty start (`empty_ranges.py`).
+- Before a request reads a range that begins with thousands of tombstones, a thread finds their end
+  in short steps (`rocks_misses.py`), so that the first cursor seeks past them too.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from typing import Any, Final
 
 from rocksdict import RdictIter, ReadOptions
 
+from stator_node.engine.storage.deleted_samples import DeletedSamples
 from stator_node.engine.storage.empty_ranges import EmptyRanges
 from stator_node.interfaces import TAKE_BYTES, StorageDamaged, StorageFailed
 
@@ -30,6 +33,8 @@ ENTRY_SECONDS: Final = 6e-6  # and this for each entry.
 PROBE_AFTER_SECONDS: Final = 0.001  # that slow reads have lost together
 PROBE_BACKOFF_SECONDS: Final = 0.005  # more, after a probe that found no deleted keys
 PROBE_MARGIN: Final = 2
+LONG_RUN_SAMPLES: Final = 8  # A range with fewer samples of deleted keys is simply read.
+STEP_SAMPLES: Final = 3
 
 
 class ReadFailures:
@@ -61,6 +66,7 @@ class ColumnReader:
         self.failures = failures
         self.writing = writing
         self.empty = EmptyRanges()
+        self.deleted = DeletedSamples()
         self._on_slow = on_slow
         self._lost_seconds = 0.0
 
@@ -80,6 +86,30 @@ class ColumnReader:
                 self.empty.extend(start, start)  # The next cursor from here finds out how far.
         else:
             self._lost_seconds = -PROBE_BACKOFF_SECONDS
+
+    def begins_with_tombstones(self, start: bytes, end: bytes) -> bool:
+        """Return whether a cursor over [start, end) may first meet thousands of them."""
+        if self.deleted.after(start, LONG_RUN_SAMPLES, end) == end:
+            return False
+        with self.writing:
+            known = self.empty.end_from(start) or start
+        if self.deleted.after(known, LONG_RUN_SAMPLES, end) == end:
+            return False
+        options = read_options(end, skips_max=PROBE_SKIPS_MAX)
+        iterator = self.family.iter(options)
+        iterator.seek(known)
+        return _has_given_up(iterator)
+
+    def skip_some_tombstones(self, start: bytes, end: bytes) -> bool:
+        """Extend the empty range at `start` by one step. Return whether more may follow."""
+        with self.writing:
+            if (known := self.empty.end_from(start) or start) >= end:
+                return False
+            bound = self.deleted.after(known, STEP_SAMPLES, end)
+            options = read_options(bound)
+            first = _first_key(self.family.iter(options), known, bound)
+            self.empty.extend(start, first)
+        return first == bound < end
 
     def _meets_deleted_keys(self, start: bytes, end: bytes, entries: int, *, reverse: bool) -> bool:
         """Repeat a read. Its blocks are cached by now, and only CPU time counts.

@@ -29,6 +29,9 @@ NO_WAIT: Final[int] = getattr(os, "RWF_NOWAIT", 0)  # Only Linux has it.
 LISTING_SHARE: Final = 0.01
 LISTING_SECONDS_MIN: Final = 0.1
 CHECKED_BYTES_MAX: Final = 32 * 1024
+COPIED_BYTES_MAX: Final = 2 << 20
+SKIPPING_PAUSE_SECONDS: Final = 0.000_2
+SKIPPING_SECONDS_MAX: Final = 0.8  # A longer load would be taken for a hanging disk.
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -70,8 +73,15 @@ class RocksMisses:
         self._list_if_changed()
 
     def of_keys(self, reads: Iterable[PointRead]) -> list[Miss]:
-        store = self._store
-        return [Miss(store.load, read) for read in reads if not store.is_in_memory(*read)]
+        """Return the misses. Checking copies a value, so threads check the rest of a large read."""
+        store, misses, copied = self._store, [], 0
+        for read in reads:
+            size = store.bytes_in_memory(*read) if copied < COPIED_BYTES_MAX else None
+            if size is None:
+                misses.append(Miss(store.load, read))
+            else:
+                copied += size
+        return misses
 
     def of_walk(self, walk: Walk) -> list[Miss]:
         """Return a walk's misses. Files newer than the last listing are taken to be cached."""
@@ -79,7 +89,20 @@ class RocksMisses:
             return []
         self._list_if_changed()
         files = (run.first_of(walk) for run in self._runs.get(COLUMN_OF[walk.family], ()))
-        return [miss for file in files if file and (miss := self._miss_in(file, walk))]
+        misses = [miss for file in files if file and (miss := self._miss_in(file, walk))]
+        # With a miss, looking for tombstones would itself wait for the disk.
+        reader = None if misses else self._store.reader_of(walk.family)
+        if reader is not None and reader.begins_with_tombstones(walk.start, walk.end):
+            return [Miss(self._skip_tombstones, (walk.family, walk.start, walk.end))]
+        return misses
+
+    def _skip_tombstones(self, family: Family, start: bytes, end: bytes) -> None:
+        """Each step holds the GIL and the lock of writes, so a pause lets the event loop run."""
+        ends_at = time.monotonic() + SKIPPING_SECONDS_MAX
+        while time.monotonic() < ends_at and (reader := self._store.reader_of(family)):
+            if not reader.skip_some_tombstones(start, end):
+                return
+            time.sleep(SKIPPING_PAUSE_SECONDS)
 
     def _miss_in(self, file: _File, walk: Walk) -> Miss | None:
         """Return a walk's miss in one file, or None if its bytes are cached or unknown.

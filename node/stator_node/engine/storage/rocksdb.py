@@ -280,13 +280,13 @@ class RocksItemStore:
             raise StorageFailed(CLOSED)
         return _get_of(self._families[family].get, self.failures)(key)
 
-    def is_in_memory(self, family: Family, key: bytes) -> bool:
-        """Whether a read of the key needs no block that RocksDB's cache lacks."""
+    def bytes_in_memory(self, family: Family, key: bytes) -> int | None:
+        """Return the size of a key's value, or None if a read needs a block that is not cached."""
         if self._database is None:
-            return True
+            return 0
         may_exist, value = self._families[family].key_may_exist(key, True)
         # Where a partition of the index is not in the cache, RocksDB gives an empty value.
-        return not may_exist or bool(value)
+        return len(value) if value else None if may_exist else 0
 
     def load(self, family: Family, key: bytes) -> None:
         """Bring a key's blocks into the cache. Call this in a thread: it releases the GIL."""
@@ -303,6 +303,10 @@ class RocksItemStore:
             return kind(self._readers[family], start, end, self.read_ahead_bytes)
         except Exception as error:
             raise self.failures(error) from error
+
+    def reader_of(self, family: Family) -> ColumnReader | None:
+        """Return None while the database is closed. Keeping the result keeps it from reopening."""
+        return None if self._database is None else self._readers.get(family)
 
     def forget_empty_ranges(self) -> None:
         """Spare puts the look at ranges that may no longer be read."""
@@ -386,6 +390,7 @@ class RocksItemStore:
                     readers[family].empty.note_put(key)
         for family, keys in deleted.items():
             self.backlog.note_keys(COLUMN_OF[family], len(keys), keys[-1])
+            readers[family].deleted.note(keys)
         return batch
 
     def _delete(self, family: Family, start: bytes, end: bytes, options: WriteOptions) -> bool:

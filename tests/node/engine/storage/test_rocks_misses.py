@@ -183,3 +183,9 @@ def test_an_ingested_file_is_known_by_its_family(store, tmp_path):
 
     assert [file.path for run in runs["expiries"] for file in run.files] == [str(store.path / name)]
     assert not any(file.path.endswith(name) for run in runs["items"] for file in run.files)
+
+
+def test_threads_check_what_follows_the_first_megabytes_of_a_read(store):
+    store.write([("items", key(number), bytes(400_000)) for number in range(9)], sync=False)
+
+    assert len(listed(store).of_keys(("items", key(number)) for number in range(9))) == 3
