@@ -128,6 +128,14 @@ def after(pending: Pending[T], go_on: Callable[[], U | Pending[U]]) -> Pending[U
     return made
 
 
+def after_others(work: Callable[..., T | Pending[T]], *arguments: object) -> Pending[T]:
+    """Call `work` once the event loop has polled its sockets again, and return its answer."""
+    polled: Pending[None] = Pending()
+    call_soon = asyncio.get_running_loop().call_soon
+    call_soon(call_soon, polled.resolve, None)
+    return after(polled, partial(work, *arguments))
+
+
 def all_ended(several: Sequence[Pending[Any]]) -> Pending[None]:
     """Resolved when each of at least one has its value or its error."""
     ended: Pending[None] = Pending()

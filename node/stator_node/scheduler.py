@@ -45,6 +45,7 @@ class Scheduler:
         # While these are served and those are long, the processors are left to other processes.
         self.clients: Clients | None = None
         self.waits: ProcessorWaits | None = None
+        self.cpu_time: Callable[[], float] = float  # the loop's thread's, in a server process
         self._began_at = self._ends_at = 0.0
         self._steps_left = 0  # none between slices
         self._seconds = dict.fromkeys(WorkClass, 0.0)

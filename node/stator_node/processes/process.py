@@ -56,7 +56,8 @@ def run(serve: Coroutine[Any, Any, int]) -> int:
 
 async def _with_scheduler(serve: Coroutine[Any, Any, int]) -> int:
     # The loop's own time counts whole milliseconds, which is too coarse for a slice.
-    scheduler_of(asyncio.get_running_loop(), time.perf_counter).waits = ProcessorWaits()
+    scheduler = scheduler_of(asyncio.get_running_loop(), time.perf_counter)
+    scheduler.waits, scheduler.cpu_time = ProcessorWaits(), time.thread_time
     return await serve
 
 

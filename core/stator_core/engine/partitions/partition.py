@@ -34,12 +34,14 @@ from stator_core.model.replicas.versions import following, tombstone_writes, ver
 from stator_core.model.tables.replication import region_number
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item
+from stator_core.model.values.partial_item import PARTIAL_FROM_BYTES, parse_for
 from stator_core.requests.items.delete_item import DeleteItem
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.items.put_item import PutItem
 from stator_core.requests.items.update_item import UpdateItem
 
 WriteRequest = PutItem | UpdateItem | DeleteItem
+IndexWork = tuple[list[IndexChange], list[StoredWrite]]  # and the entries stored with the item
 GIGABYTE = 1024**3
 PROJECTED_IMAGES_FROM_BYTES = 4_096  # Projecting a smaller item costs more than storing it.
 
@@ -59,6 +61,8 @@ class View:
       it.
     - `arrived` is the version of a write from another Region, and `expired_at` the timestamp at
       which time to live made it there.
+    - `index_work`, if set, keeps each item's index entries for a second evaluation of the same
+      write. Its owner must remove those of an item or a table that has changed since.
     """
 
     item: Callable[[bytes], bytes | None]
@@ -70,6 +74,7 @@ class View:
     record: Callable[[bytes], bytes | None] = lambda _: None
     arrived: Version | None = None
     expired_at: int = 0
+    index_work: dict[bytes, IndexWork] | None = None
 
 
 @dataclass(slots=True)
@@ -141,7 +146,7 @@ def evaluate_write(
     if stored is not None:
         before_payload, before_size = item_format.payload_and_size(key, stored)
         if needs_item:
-            before = orjson.loads(before_payload)
+            before = _old_item(table, request, before_payload)
     evaluated = request.evaluate(table, before, before_size)
     after, versions, stamp, region = evaluated.item, None, timestamp, 0
     if table.replication is not None:
@@ -161,9 +166,7 @@ def evaluate_write(
     changes: list[IndexChange] = []
     beside: list[StoredWrite] = []
     if table.indexes:
-        changes = index_changes(table, before, after)
-        at_once = [each for each in changes if not (view.feeds_indexes and each.index.is_global)]
-        beside = index_writes(at_once, timestamp)
+        changes, beside = _index_work(table, view, key, (before, after), timestamp)
     images = before_payload, after_payload
     is_recorded = _is_recorded(table, view, images, changes)
     if is_recorded or versions:
@@ -192,6 +195,39 @@ def evaluate_write(
         if metrics is not None:
             answer["ItemCollectionMetrics"] = metrics
     return Evaluation(key, value, beside, orjson.dumps(answer), unchanged, size, changes)
+
+
+def _old_item(table: Table, request: WriteRequest, payload: bytes) -> Item:
+    """Parse the stored item. Of a large one, only what evaluating the write examines is parsed."""
+    if (
+        len(payload) < PARTIAL_FROM_BYTES
+        or request.return_values_on_condition_check_failure != "NONE"
+        or any(each.projection.type == "ALL" or each.vector for each in table.indexes)
+        # An update measures the whole item again if that may have a vector.
+        or (isinstance(request, UpdateItem) and b':{"L":[{"N"' in payload)
+    ):
+        item: Item = orjson.loads(payload)
+        return item
+    names = {*table.names_in_indexes, table.expires_by or ""}
+    if request.condition is not None:
+        names |= request.condition.top_level_names
+    if isinstance(request, UpdateItem) and request.update is not None:
+        names |= request.update.top_level_names
+    return parse_for(payload, names)
+
+
+def _index_work(
+    table: Table, view: View, key: bytes, items: tuple[Item | None, Item | None], timestamp: int
+) -> IndexWork:
+    if view.index_work is not None and key in view.index_work:
+        changes, writes = view.index_work[key]
+        return changes, [*writes]
+    changes = index_changes(table, *items)
+    at_once = [each for each in changes if not (view.feeds_indexes and each.index.is_global)]
+    writes = index_writes(at_once, timestamp)
+    if view.index_work is not None:
+        view.index_work[key] = changes, [*writes]
+    return changes, writes
 
 
 def _consumed(
@@ -350,7 +386,7 @@ def answer_get(request: GetItem, key: bytes, stored: bytes | None) -> bytes:
         size = found.size
         payload = found.payload
         if request.projection is not None:
-            payload = orjson.dumps(request.projection.project(orjson.loads(payload)))
+            payload = request.projection.project_json(payload)
         body = b'"Item":' + payload
     if request.return_consumed_capacity == "NONE":
         return b"{" + body + b"}"

@@ -17,9 +17,9 @@ from stator_core.engine.throttling.meter import Meter
 from stator_core.errors import DynamoDBError, TransactionConflictException
 from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.formats.transaction_format import (
+    DIVIDED_LOCK_SECONDS,
     LOCK,
     NO_DIGEST,
-    QUICK_LOCK_SECONDS,
     Attempt,
     Lock,
     read_lock,
@@ -86,7 +86,7 @@ def try_actions(
         return written[key] if key in written else below.index(key)
 
     view = View(below.item, index, below.partition_id, below.feeds_indexes, commit_time)
-    view.record = below.record
+    view.record, view.index_work = below.record, below.index_work
     for action in actions:
         lock = write_view.lock(action.key)
         try:
@@ -100,7 +100,7 @@ def try_actions(
         except DynamoDBError as error:
             trial.reasons.append(reason_of(error))
             evaluation = None
-        if write_view.is_step_full() and attempt.lock_seconds == QUICK_LOCK_SECONDS:
+        if write_view.is_step_full() and attempt.lock_seconds <= DIVIDED_LOCK_SECONDS:
             return ActionResults(is_too_slow=True)
         if evaluation is None:
             continue

@@ -127,3 +127,37 @@ def keys_body(keys: Sequence[bytes]) -> bytes:
 
 def read_keys(body: bytes) -> list[bytes]:
     return list(map(bytes.fromhex, orjson.loads(body)))
+
+
+class Seen(NamedTuple):
+    """READ_TOGETHER's answer for a key. `version` is None if it is locked, `item` if absent."""
+
+    version: object
+    item: bytes | None = None  # its JSON
+    size: int = 0
+
+
+def seen_body(seen: Sequence[Seen]) -> bytes:
+    """Return a JSON list with each item on a line of its own, so that no gateway has to parse it.
+
+    Earlier releases send no line feeds, and read these as the whitespace that they are.
+    """
+    pieces: list[bytes] = []
+    for version, item, size in seen:
+        line = b"null" if item is None else item.replace(b"\n", b" ")
+        pieces += b",", b"[%b,\n" % orjson.dumps(version), line, b"\n,%d]" % size
+    return b"".join([b"[", *pieces[1:], b"]"])
+
+
+def read_seen(body: bytes) -> list[Seen]:
+    """Parse a `seen_body`."""
+    lines, start = [], 0
+    while (end := body.find(b"\n", start)) >= 0:  # `split` is many times slower on long lines.
+        lines.append(body[start:end])
+        start = end + 1
+    rows = orjson.loads(b"null".join([*lines[::2], body[start:]]))
+    items = lines[1::2] or [orjson.dumps(item) for _, item, _ in rows]
+    return [
+        Seen(version, None if item == b"null" else item, size)
+        for (version, _, size), item in zip(rows, items, strict=True)
+    ]

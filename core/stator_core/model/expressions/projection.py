@@ -11,6 +11,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
+import orjson
+
 from stator_core.errors import ValidationException
 from stator_core.limits import ATTRIBUTE_NAME_BYTES_MAX
 from stator_core.model.expressions.cache import ExpressionCache
@@ -20,6 +22,7 @@ from stator_core.model.expressions.substitutions import Substitutions
 from stator_core.model.expressions.syntax import Elements, Path, placeholders
 from stator_core.model.expressions.tokens import END
 from stator_core.model.values.item import AttributeValue, Item
+from stator_core.model.values.partial_item import parse_for
 from stator_core.model.values.rules import INVALID, LONG_NAME
 
 PARAMETER: Final = "ProjectionExpression"
@@ -66,6 +69,10 @@ class Projection:
                 if part is not None:
                     projected[name] = part
         return projected
+
+    def project_json(self, payload: bytes) -> bytes:
+        """Like `project`, from a stored item's JSON to JSON."""
+        return orjson.dumps(self.project(parse_for(payload, self.top_level_names)))
 
 
 def _part(value: AttributeValue, wanted: _Wanted) -> AttributeValue | None:

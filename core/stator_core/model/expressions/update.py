@@ -80,6 +80,7 @@ class Template:
     write_order: tuple[int, ...]  # positions in `actions`
     targets: Projection
     target_names: frozenset[str]
+    operand_names: frozenset[str]
     nested_names: frozenset[str]
     given: Mapping[str, str]  # attribute -> the placeholder that stands for its whole value
     checks: tuple[Check, ...]
@@ -102,6 +103,11 @@ class Update:
         self._values = values
         self.nested_names = template.nested_names
         self.target_names = template.target_names
+
+    @property
+    def top_level_names(self) -> frozenset[str]:
+        """The attributes that it reads or changes."""
+        return self.target_names | self._template.operand_names
 
     def check_keys(self, key_names: Iterable[str]) -> None:
         """Refuse to change an attribute of the table's key. Raises ValidationException."""
@@ -249,6 +255,7 @@ def template_of(
         write_order=tuple(sorted(range(len(paths)), key=lambda each: order(paths[each]))),
         targets=Projection(paths),
         target_names=frozenset(action.name for action in compiled),
+        operand_names=frozenset(str(each.elements[0]) for each in reads),
         nested_names=frozenset(str(path[0]) for path in nested),
         given=_given(ordered),
         checks=tuple(update_checks(ordered)),

@@ -17,7 +17,7 @@ from binascii import a2b_base64
 from collections.abc import Callable
 from typing import Any, TypeAlias
 
-from stator_core.limits import ATTRIBUTE_NAME_BYTES_MAX, NESTING_LEVELS_MAX
+from stator_core.limits import ATTRIBUTE_NAME_BYTES_MAX, NESTING_LEVELS_MAX, NUMBER_DIGITS_MAX
 from stator_core.model.values import number
 from stator_core.model.values.number import NumberRefused, canonical
 from stator_core.model.values.rules import check_names, check_types, check_value, normalise
@@ -117,10 +117,13 @@ def _accept(value: Any, depth: int) -> int:
 
 
 def _accept_string(_value: AttributeValue, content: Any, _depth: int) -> int:
-    return utf8_length(content)
+    return len(content) if content.isascii() else len(content.encode())
 
 
 def _accept_number(value: AttributeValue, content: Any, _depth: int) -> int:
+    is_integer = content.isdecimal() and content[0] != "0" and content.isascii()
+    if is_integer and len(content) <= NUMBER_DIGITS_MAX:  # The usual number takes no further call.
+        return (len(content.rstrip("0")) + 3) >> 1
     text = canonical(content)
     if text is not content:
         value["N"] = text
@@ -163,7 +166,11 @@ def _accept_list(_value: AttributeValue, content: Any, depth: int) -> int:
     size = _COLLECTION_BYTES + len(content)
     depth += 1
     for element in content:
-        size += _accept(element, depth)
+        ((kind, inner),) = element.items()
+        if kind == "M" and type(inner) is dict and depth < NESTING_LEVELS_MAX - 1:
+            size += _COLLECTION_BYTES + len(inner) + _accept_members(inner, depth + 1)
+        else:
+            size += _ACCEPT[kind](element, inner, depth)
     return size
 
 

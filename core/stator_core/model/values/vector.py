@@ -50,4 +50,4 @@ def packed(digits: str) -> bytes:
 
 def may_be_vector(value: AttributeValue) -> bool:
     elements = value.get("L")
-    return bool(elements and "N" in elements[0])
+    return bool(type(elements) is list and elements and "N" in elements[0])

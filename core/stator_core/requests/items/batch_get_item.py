@@ -108,7 +108,7 @@ class TableKeys:
         """The JSON of a found item as the caller asked for it."""
         if self.projection is None:
             return payload
-        return orjson.dumps(self.projection.project(orjson.loads(payload)))
+        return self.projection.project_json(payload)
 
 
 @dataclass(slots=True)

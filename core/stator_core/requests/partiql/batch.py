@@ -68,8 +68,9 @@ class Batch:
         plan = request.plan
         if answer == b"{}":
             return
-        if isinstance(plan, Select) and self._mode == NONE and not plan.statement.selected:
-            request.response["Item"] = orjson.Fragment(answer[len(b'{"Item":') : -1])
+        if isinstance(plan, Select) and self._mode == NONE:
+            if (row := plan.row_json(answer[len(b'{"Item":') : -1])) != b"{}":
+                request.response["Item"] = orjson.Fragment(row)
             return
         told = orjson.loads(answer)
         item = plan.row(told.get("Item", {})) if isinstance(plan, Select) else None

@@ -21,6 +21,7 @@ from stator_core.model.keys import keys
 from stator_core.model.keys.rules import check_key_value
 from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.item import Item, compare
+from stator_core.model.values.partial_item import parse_for
 from stator_core.requests.partiql.branches import Branch, Splitting
 from stator_core.requests.partiql.forms import Body, Form
 from stator_core.requests.partiql.key_tests import (
@@ -80,6 +81,7 @@ class Select:
         )
         # Whether a row is more than a projection of whole attributes.
         self.renames = any(path[1:] for path in statement.selected.values())
+        self._selected_names = {str(path[0]) for path in statement.selected.values()}
         self._branches: list[Branch] | None = None
         self._only_read: list[Read] | None = None  # Fifty would be too heavy to keep.
 
@@ -105,7 +107,9 @@ class Select:
 
     def row_json(self, item: bytes) -> bytes:
         """The same from JSON to JSON."""
-        return orjson.dumps(self.row(orjson.loads(item))) if self.statement.selected else item
+        if not self._selected_names:
+            return item
+        return orjson.dumps(self.row(parse_for(item, self._selected_names)))
 
     def _split(self, values: Values) -> list[Branch]:
         statement, operands = self.statement, self.statement.operands

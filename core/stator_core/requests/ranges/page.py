@@ -26,6 +26,7 @@ from stator_core.limits import PAGE_BYTES_MAX
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
 from stator_core.model.values.item import Item
+from stator_core.model.values.partial_item import PARTIAL_FROM_BYTES, parse_for
 from stator_core.requests.ranges.read import RangeRead
 
 _ITEMS = b'"Items":['
@@ -208,7 +209,12 @@ class PageReader:
 
     def _evaluate(self, payload: bytes) -> None:
         """Filter and project one entry."""
-        item: Item = orjson.loads(payload)
+        item: Item
+        if len(payload) < PARTIAL_FROM_BYTES:
+            item = orjson.loads(payload)
+        else:
+            used = [each for each in (self._filter, self._projection) if each is not None]
+            item = parse_for(payload, {name for each in used for name in each.top_level_names})
         if self._filter is not None and not self._filter.matches(item):
             return
         self.count += 1

@@ -10,6 +10,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
+import orjson
+
 from stator_core.limits import (
     GET_RECORDS_BYTES_MAX,
     GET_RECORDS_LIMIT_MAX,
@@ -23,6 +25,7 @@ from stator_core.requests.members.shapes import INTEGER, STRING, Structure, chec
 
 # A few milliseconds of the loop; the next page comes after what waits meanwhile.
 PAGE_RECORDS: Final = 200
+LARGE_IMAGES_BYTES = 16 * 1024
 SHAPE = Structure("GetRecordsInput", {"ShardIterator": STRING, "Limit": INTEGER})
 
 
@@ -88,6 +91,9 @@ class RecordsAnswer:
             if self._records and (is_full or self._size > GET_RECORDS_BYTES_MAX):
                 self._more = self.complete = True
                 return
+            if len(change.before) + len(change.after) > LARGE_IMAGES_BYTES:
+                # Serialized now, or the last step would serialize and free all records at once.
+                shown["dynamodb"] = orjson.Fragment(orjson.dumps(shown["dynamodb"]))
             self._records.append(shown)
             self.position = change.stamp + 1
         self.complete = not self._more or len(self._records) == self._request.limit

@@ -34,8 +34,8 @@ class ListStreams:
     limit: int
     exclusive_start_stream_arn: str | None
 
-    def answer(self, streams: Iterable[Stream]) -> dict[str, Any]:
-        """One page of the streams, in the order of their ARNs; the start need not exist."""
+    def candidates(self, streams: Iterable[Stream]) -> list[Stream]:
+        """Return the streams of the page, and the one that follows them."""
         start = self.exclusive_start_stream_arn
         found = sorted(
             (
@@ -46,6 +46,11 @@ class ListStreams:
             ),
             key=lambda stream: stream.arn,
         )
+        return found[: self.limit + 1]
+
+    def answer(self, streams: Iterable[Stream]) -> dict[str, Any]:
+        """One page of the streams, in the order of their ARNs; the start need not exist."""
+        found = self.candidates(streams)
         page: dict[str, Any] = {
             "Streams": [
                 {

@@ -15,6 +15,7 @@ import orjson
 
 from stator_core.errors import DynamoDBError
 from stator_core.model.tables.table import Table
+from stator_core.model.values.partial_item import parse_for
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.transactions import members, units
@@ -60,7 +61,7 @@ def _response(get: GetItem, found: tuple[bytes, int] | None) -> bytes:
         return b"{}"
     if get.projection is None:
         return b'{"Item":' + found[0] + b"}"
-    item = get.project(orjson.loads(found[0]))
+    item = get.project(parse_for(found[0], get.projection.top_level_names))
     return orjson.dumps({"Item": item} if item else {})
 
 

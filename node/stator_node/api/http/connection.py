@@ -50,7 +50,7 @@ from stator_node.api.http.skimmer import Skimmer
 from stator_node.api.origins import Peer
 from stator_node.api.sigv4_claim import Body, Headers
 from stator_node.interfaces import CachePort, Executor, RefusalCallback
-from stator_node.pending import Pending
+from stator_node.pending import Pending, after_others
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS, Begun
 
 TOO_SLOW = Answer(408, content_type=b"")
@@ -341,7 +341,10 @@ class HttpConnection(asyncio.Protocol):
         operation, began = "", slow.begin()
         try:
             operation, document, caller = server.reader.read(method, url, headers, body, self._peer)
-            result = server.executor.execute(operation, document, caller)
+            if len(body) <= LONG_READ_BYTES:
+                result = server.executor.execute(operation, document, caller)
+            else:  # Parsing it was a long step already.
+                result = after_others(server.executor.execute, operation, document, caller)
             if not isinstance(result, Pending):
                 if slow.now() - began + queued >= slow.seconds:
                     self._log_slow((operation, document, queued, began, None), None)

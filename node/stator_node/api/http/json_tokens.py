@@ -18,6 +18,8 @@ def at_most(body: bytes | bytearray, tokens_max: int) -> bool:
     Each value of an item is about four: `{"N":"1"},`. What stands inside strings does not count. Of
     what is no JSON the answer means nothing, except that it comes quickly.
     """
+    if len(body) <= tokens_max:
+        return True
     if type(body) is LongBody:
         marks, quotes = body.marks, body.quotes
     else:

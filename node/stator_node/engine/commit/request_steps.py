@@ -20,6 +20,10 @@ RequestSteps = Generator[Pending[Any] | None, None, T]
 STEP_BYTES: Final = 256 * 1024  # of items that a step reads, and perhaps parses
 
 
+class MoreSteps(Exception):
+    """A partition has done part of an idempotent request, and must handle the request again."""
+
+
 def in_steps(steps: RequestSteps[T]) -> T | Pending[T]:
     """Return the generator's result, at once or later. Raises, or fails with, what it raises."""
     try:

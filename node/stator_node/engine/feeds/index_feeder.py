@@ -52,14 +52,17 @@ from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.interfaces import Operation
+from stator_node.iteration_share import IterationShare
 from stator_node.pending import wait
 
 logger = logging.getLogger(__name__)
 
 BATCH_RECORDS = 64  # a few milliseconds of the loop
+STEP_RECORDS = 8
 FILL_VECTORS = 16  # in a batch, since their entries are large
 VECTORS_LIMIT = Limit(FILL_VECTORS, BATCH_FILL_BYTES_MAX)
 BATCH_BYTES_MAX = 512 * 1024
+REQUEST_ENTRIES_MAX = 32  # An index's leader evaluates a request in one step.
 CALL_SECONDS = 2.0  # for one batch; after a failure the view is refreshed
 LOOK_SECONDS = 0.25
 LEVEL_SECONDS = 1.0  # No round begins while the oldest waiting change is older than this.
@@ -102,6 +105,7 @@ class IndexFeeder:
         self._local: Consumers[LocalIndexFilling] = Consumers()
         self._looked_at = -LOOK_SECONDS
         self.fill_turns = FillTurns()
+        self.share = IterationShare(host.loop)  # One write may wake twenty consumers.
 
     def wake(self, source: HostedSource) -> None:
         """Start a led partition's consumers, or wake them if more than its items has changed."""
@@ -191,7 +195,11 @@ class IndexFeeder:
         if -1 in parts:
             await self._look()
             return False
-        sends = (self._send(identifier, part, sent_at) for part in parts.values())
+        sends = (
+            self._send(identifier, part[at : at + REQUEST_ENTRIES_MAX], sent_at)
+            for part in parts.values()
+            for at in range(0, len(part), REQUEST_ENTRIES_MAX)
+        )
         done = await asyncio.gather(*sends)
         if not all(done):
             await self._look()
@@ -278,6 +286,7 @@ class IndexConsumer(BatchConsumer):
         return (self._feeder.now_milliseconds() - milliseconds_of(self._oldest)) / 1000
 
     async def step(self) -> None:
+        await self._feeder.share.give_way()
         if self._may_lack_images and self.source.table().latest_stream_label is not None:
             await self._skip_changes_without_images()
         self._may_lack_images = False
@@ -352,6 +361,8 @@ class IndexConsumer(BatchConsumer):
                 self._oldest = change_format.stamp_of(key)
                 self._excused_seconds = max(0, min(self._excused_seconds, self._waited_seconds()))
             count += 1
+            if not count % STEP_RECORDS:
+                await self._feeder.share.give_way()
             self._unsaved_bytes += ENTRY_BYTES + len(value)
             entries += index_entries.entries_of_change(*described, change_format.decode(key, value))
         self.waiting = count

@@ -28,7 +28,10 @@ from stator_node.engine.transactions.one_process import OneProcess
 from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import after
 
+# The other PartiQL operations wait as the single writes that they become, so a SELECT never waits.
 WRITES = frozenset((*SINGLE_WRITES, "BatchWriteItem", "TransactWriteItems", "ExecuteTransaction"))
+# These parse alike a second time, as they do on a storage node. Their bodies may have megabytes.
+NEED_NO_COPY = frozenset(("PutItem", "BatchWriteItem", "TransactWriteItems"))
 
 
 class Router:
@@ -46,7 +49,7 @@ class Router:
         self._serving = catalog.serving
         self._executor = executor
         self._commit = cast(GroupCommit, executor.commit)  # Only one process has this router.
-        self._engine = engine = OneProcess(executor)
+        self._engine = engine = OneProcess(executor, catalog.serving)
         self._others: dict[str, ApiOperation] = {
             **tables.operations(),
             **streams.operations(),
@@ -91,13 +94,14 @@ class Router:
         disk.begin()
         try:
             # Parsing makes numbers canonical in place, and a second try needs them as they came.
-            sent = marshal.dumps({**body}) if disk.is_checking else b""
+            is_copied = disk.is_checking and operation not in NEED_NO_COPY
+            sent = marshal.dumps({**body}) if is_copied else b""
         except ValueError:  # Not plain JSON, so it cannot be copied: read on the loop.
             sent, disk.is_checking = b"", False
         try:
             return self.execute(operation, body, caller, is_watched=True)
         except NotInMemory as missing:
-            as_sent = type(body)(marshal.loads(sent))
+            as_sent = type(body)(marshal.loads(sent)) if sent else body
             again = partial(self.execute, operation, as_sent, caller, is_watched=True)
             return after(disk.load(missing), again)
         finally:

@@ -37,6 +37,7 @@ from stator_core.requests.items import (
 )
 from stator_core.requests.items.batch_get_item import BatchGetAnswer, BatchGetItem
 from stator_core.requests.items.batch_write_item import BatchWriteAnswer, BatchWriteItem
+from stator_core.requests.items.put_item import PutItem
 from stator_core.requests.ranges import query, scan
 from stator_core.requests.ranges.read import RangeRead
 from stator_node.engine.commit.item_executor import Charge, ItemExecutor
@@ -95,6 +96,10 @@ class ItemOperations:
             "BatchGetItem": self._batch_get_item,
             "BatchWriteItem": self._batch_write_item,
         }
+
+    def put(self, request: PutItem) -> Answer:
+        """Execute a put whose item a gateway has validated and measured."""
+        return self._write(lambda _: request, {})
 
     def _write(self, parse: ParseWrite, body: dict[str, Any]) -> Answer:
         request = parse(body)
@@ -270,7 +275,10 @@ class ItemOperations:
                 answer.feed(table_number, key_number, payload, size)
         if len(throttled) == sum(map(len, stored_keys)):
             raise throttled[0]
-        return answer.response()
+        response = answer.response()
+        if len(response) > PAGE_BYTES_MAX:
+            yield None  # Sending it is a step of its own.
+        return response
 
     def _batch_write_item(self, body: dict[str, Any]) -> Answer:
         request = batch_write_item.parse(body)

@@ -2,8 +2,8 @@
 
 The gateway has already parsed and checked the request. It sends the stored key, and for a put the
 item's JSON (`put_body`), so that the leader, which is the partition's bottleneck, parses nothing.
-`PlainOperations` is the leader's side. If the table needs the item's attributes for something that
-the gateway does not know of yet, such as an index or a time to live, the put takes the usual path.
+`PlainOperations` is the leader's side. If the table needs the item's attributes, as for an index or
+a time to live, the item is parsed and takes the usual path, but is not validated again.
 Invariants: a key of another table, or outside the range, is not touched; what is stored and
 answered is byte for byte what the usual path would store and answer.
 """
@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from struct import Struct
-from typing import Any
 
 import orjson
 
@@ -30,17 +29,23 @@ from stator_core.requests.items.put_item import PutItem
 from stator_core.requests.members.return_values import NONE
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
-from stator_node.engine.operations.items import Answer, ItemOperation
+from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.interfaces import Clock
 
 # The key's length, and the item's size as DynamoDB counts it. The key and the item's JSON follow.
 PUT_HEADER = Struct(">HI")
+LARGE_ITEM_BYTES = 32 * 1024
 
 
 def is_plain_put(request: PutItem, table: Table) -> bool:
-    """Return whether the put only stores the item, and at most a change record."""
-    return request.is_plain and (table.is_plain or table.has_only_feed)
+    """Return whether the put only stores the item, and at most a change record.
+
+    A large item is sent like this to any table, so that the leader does not validate it again.
+    """
+    return request.is_plain and (
+        table.is_plain or table.has_only_feed or request.item_size > LARGE_ITEM_BYTES
+    )
 
 
 def is_plain_get(request: GetItem) -> bool:
@@ -63,11 +68,11 @@ class PlainOperations:
         executor: ItemExecutor,
         stamps: HybridClock,
         clock: Clock,
-        usual_put: ItemOperation,
+        usual_put: Callable[[PutItem], Answer],
     ) -> None:
         """`table` raises ResourceNotFoundException while the table is not served.
 
-        The parts of `executor` are used directly, to save its calls. `usual_put` takes a JSON body.
+        The parts of `executor` are used directly, to save its calls.
         """
         self._table = table
         self._guard = guard
@@ -88,8 +93,7 @@ class PlainOperations:
         key, payload = body[PUT_HEADER.size : key_end], body[key_end:]
         table = self._table_of(key)
         if not (table.is_plain or table.has_only_feed):
-            usual: dict[str, Any] = {"TableName": table.name, "Item": orjson.loads(payload)}
-            return self._usual_put(usual)
+            return self._usual_put(PutItem(table.name, orjson.loads(payload), size))
         if self._disk.is_checking:
             enforces = self._meter_of(table).enforces
             self._disk.need(point_reads(table, None, key, needs_item=enforces))

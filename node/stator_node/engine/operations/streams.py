@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable
+from itertools import islice
 from typing import Any, Protocol
 
 import orjson
@@ -43,6 +44,8 @@ from stator_node.engine.disk_reads.misses import Walk
 from stator_node.engine.operations.items import USUAL_ITEM_BYTES, Answer
 from stator_node.interfaces import ApiOperation, Caller, Clock
 from stator_node.pending import Pending, Tasks
+
+STREAMS_IN_A_STEP = 100
 
 
 class StreamSource(Protocol):
@@ -103,9 +106,15 @@ class StreamOperations:
             "GetRecords": self._get_records,
         }
 
-    def _list_streams(self, body: dict[str, Any], _caller: Caller) -> bytes:
-        request = list_streams.parse(body)
-        return orjson.dumps(request.answer(self._source.streams(self._horizon())))
+    def _list_streams(self, body: dict[str, Any], _caller: Caller) -> Answer:
+        return in_steps(self._listed(list_streams.parse(body)))
+
+    def _listed(self, request: list_streams.ListStreams) -> RequestSteps[bytes]:
+        streams, kept = iter(self._source.streams(self._horizon())), list[Stream]()
+        while len(some := list(islice(streams, STREAMS_IN_A_STEP))) == STREAMS_IN_A_STEP:
+            kept = request.candidates(kept + some)
+            yield None
+        return orjson.dumps(request.answer(kept + some))
 
     def _describe_stream(self, body: dict[str, Any], _caller: Caller) -> bytes:
         request = describe_stream.parse(body)

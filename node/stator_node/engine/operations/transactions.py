@@ -16,7 +16,7 @@ from stator_core.model.tables.table import Table
 from stator_core.requests.references.resolver import is_foreign
 from stator_core.requests.transactions import transact_get_items, transact_write_items
 from stator_core.requests.transactions.actions import Action, Token, Written
-from stator_node.engine.commit.request_steps import RequestSteps, in_steps, portions
+from stator_node.engine.commit.request_steps import STEP_BYTES, RequestSteps, in_steps, portions
 from stator_node.engine.operations.items import Answer
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, then
@@ -81,4 +81,7 @@ def _answer_of_get(
         for part in parts:
             yield None
             responses += request.responses(found, part)
-    return request.answer(found, responses)
+    answer = request.answer(found, responses)
+    if len(answer) > STEP_BYTES:
+        yield None  # Sending it is a step of its own.
+    return answer

@@ -23,16 +23,31 @@ from stator_node.pending import Pending, begun
 UNDIVIDED_BYTES: Final = 768 * 1024  # Each further portion costs the client another sync.
 PORTION_BYTES: Final = 384 * 1024
 INDEX_BYTES: Final = 5 * 1024  # An index entry takes about as long as this much of an item.
+DIMENSION_BYTES: Final = 100  # The same for one number of an indexed vector.
 
 Writes = Sequence[tuple[Table, WriteRequest]]
 
 
-def write_portions(writes: Writes) -> list[slice]:
-    """Return a batch's portions. 25 items of 5 KB with five indexes are still one."""
-    weights = [
-        len(table.indexes) * INDEX_BYTES + (write.item_size if type(write) is PutItem else 0)
+def write_weights(writes: Writes) -> list[int]:
+    """Estimate the work of each write, in bytes of an item."""
+    return [
+        len(table.indexes) * INDEX_BYTES
+        + (_put_weight(table, write) if type(write) is PutItem else 0)
         for table, write in writes
     ]
+
+
+def _put_weight(table: Table, put: PutItem) -> int:
+    weight = put.item_size
+    for index in table.vector_indexes:
+        if index.vector is not None and index.vector.attribute in put.item:
+            weight += index.vector.dimensions * DIMENSION_BYTES
+    return weight
+
+
+def write_portions(writes: Writes) -> list[slice]:
+    """Return a batch's portions. 25 items of 5 KB with five indexes are still one."""
+    weights = write_weights(writes)
     return [slice(0, None)] if sum(weights) <= UNDIVIDED_BYTES else portions(weights, PORTION_BYTES)
 
 
@@ -44,8 +59,7 @@ def write_in_portions(
     refusal: BaseException | None = None
     for portion in write_portions(writes):
         part = writes[portion]
-        if answers:
-            yield None
+        yield None
         try:
             # A table may have got an index meanwhile, and the disk may have filled up.
             part = [(serving(table.name), write) for table, write in part]

@@ -53,6 +53,7 @@ from stator_node.engine.transport.frame_format import PARTITION_HEADER, Hello
 from stator_node.engine.transport.links import Links
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import Clock, ItemStore, Operation, StorageFailed, StorageLocked
+from stator_node.iteration_share import IterationShare
 from stator_node.problems import Problems
 
 logger = logging.getLogger(__name__)
@@ -63,6 +64,7 @@ Arguments = TypeVarTuple("Arguments")
 TOO_LARGE_RETRY_MILLISECONDS = 3_000  # Each try reads and encodes the entry again.
 CATCH_UP_SECONDS = 0.5  # A follower may learn of a commit only by the next heartbeat.
 CATCH_UP_LOOKS = 25
+APPLIED_AT_ONCE = 48  # Behind this many writes in a batch, the partitions of indexes wait.
 TICK_SECONDS = 0.02
 LATE_TICK_SECONDS = 0.25
 TICK_SECONDS_EACH = 0.002  # for each partition that is awake
@@ -125,6 +127,7 @@ class ReplicaHost:
         self.on_storage_failed: Callable[[StorageFailed], None] = lambda _: None
         self._dirty: dict[int, HostedReplica] = {}
         self._to_apply: list[HostedReplica] = []
+        self._apply_share = IterationShare(self.loop)
         # The partitions that may have a deadline. The others are quiet, and cost nothing, as an
         # idle pod may have thousands. `guard` puts a partition back whenever it does any work.
         self._timed: set[int] = set()
@@ -427,8 +430,9 @@ class ReplicaHost:
                     except Exception as error:  # noqa: BLE001  # The others must do their work.
                         periodic.report(f"the work of partition {hosted.partition_id}", error)
             self._outbox.flush()  # Even when stopped: a leader that resigns names its successor.
-            if self._to_apply and not self._stopped:
-                self._apply_writes()
+            while self._to_apply and not self._stopped:
+                if not self._apply_writes() or self._apply_share.is_used_up():
+                    break
             if not self.is_busy:  # A busy pod lets the next turns' writes share the sync.
                 self.sync.begin_now()
         finally:
@@ -436,13 +440,19 @@ class ReplicaHost:
             if self._outbox.waiting or ((self._dirty or self._to_apply) and not self._stopped):
                 self._schedule()
 
-    def _apply_writes(self) -> None:
-        """Store the committed writes of all partitions in one batch. The logs make it durable."""
+    def _apply_writes(self) -> bool:
+        """Store the committed writes of many partitions in one batch. The logs make it durable.
+
+        Return whether partitions of indexes, which no client waits for, are left for another.
+        """
         waiting, self._to_apply = self._to_apply, []
         operations: list[Operation] = []
         batches = []
         for hosted in waiting:
             applying = hosted.applying
+            if len(operations) > APPLIED_AT_ONCE and hosted.state and hosted.state.is_of_index:
+                self._to_apply.append(hosted)
+                continue
             try:
                 if applying.has_only_writes and (batch := self.guard(hosted, applying.gather)):
                     operations += batch.operations
@@ -450,17 +460,19 @@ class ReplicaHost:
             except Exception:
                 # Those gathered so far count their entries as applied: they must be stored.
                 logger.exception("partition %d could not apply", hosted.partition_id)
+        has_more = bool(self._to_apply)
         try:
             self.store.write(operations, sync=False)
         except StorageFailed as error:
             logger.error("the disk refuses: %s", error)
             self.on_storage_failed(error)
-            return
+            return False
         for hosted, batch in batches:
             try:
                 self.guard(hosted, hosted.stored, batch)
             except Exception:
                 logger.exception("partition %d could not go on after applying", hosted.partition_id)
+        return has_more
 
     def guard(
         self, hosted: HostedReplica, work: Callable[[*Arguments], T], *arguments: *Arguments

@@ -61,7 +61,7 @@ class ClusterStreams:
             if not feed.shards or table_arn not in (None, feed.table.arn):
                 continue
             feeds.setdefault(feed.table.identifier, []).append(feed)
-        for table in self._catalog.tables.values():
+        for table in list(self._catalog.tables.values()):  # The caller may pause in between.
             if table_arn not in (None, table.arn):
                 continue
             if table.identifier not in feeds and table.stream_view is not None:

@@ -6,6 +6,9 @@ surely was not committed.
 
 An attempt is *quick* at first. If its items turn out to be large as JSON, a *slow* one follows. It
 prepares one action at a time, so that no leader is blocked for long, and its locks last longer.
+
+A first attempt that has much work for one partition is *divided*: it prepares all its actions, in
+small requests. If its locks expire before it has decided, the next attempt is not divided.
 """
 
 from __future__ import annotations
@@ -34,7 +37,12 @@ from stator_core.errors import (
     ServiceUnavailable,
     TransactionInProgressException,
 )
-from stator_core.model.formats.transaction_format import ANCHOR_BYTES, QUICK_LOCK_SECONDS, Attempt
+from stator_core.model.formats.transaction_format import (
+    ANCHOR_BYTES,
+    DIVIDED_LOCK_SECONDS,
+    QUICK_LOCK_SECONDS,
+    Attempt,
+)
 from stator_core.model.sizes import OLD_ITEMS_BYTES_MAX, STEP_BYTES_MAX
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.actions import Action, Reason, Token, Written, cancelled
@@ -44,13 +52,16 @@ from stator_node.engine.cluster_client.partition_call import (
     PartitionCalls,
     Scattered,
 )
+from stator_node.engine.commit.request_steps import portions
 from stator_node.engine.operations.transactions import Found
+from stator_node.engine.operations.write_portions import UNDIVIDED_BYTES, write_weights
 from stator_node.engine.transactions import fan_out
 from stator_node.engine.transactions.deduplication import Repeatable
 from stator_node.engine.transactions.lock_free_reads import read_together
 from stator_node.pending import Pending, Tasks, wait
 
 ATTEMPTS_MAX = 5
+ROUND_BYTES = 512 * 1024  # of the items that a divided attempt prepares at the same time
 STEP_SECONDS_MIN = 1.0
 # A slow attempt has this long for each action, within `steps.ATTEMPT_SPAN`.
 SLOW_ACTION_SECONDS = 5
@@ -105,8 +116,10 @@ class Coordinator:
         primary = min(each.key for each in actions)[:ANCHOR_BYTES]
         slow_seconds = min(SLOW_ACTION_SECONDS * (1 + len(actions)), SLOW_SECONDS_MAX)
         lock_seconds = QUICK_LOCK_SECONDS
-        if len(orjson.dumps([each.sent for each in actions])) > STEP_BYTES_MAX:
+        if sum([len(orjson.dumps(each.sent)) for each in actions]) > STEP_BYTES_MAX:
             lock_seconds, deadline = slow_seconds, started + slow_seconds
+        elif self._is_heavy_for_a_partition(actions):
+            lock_seconds = DIVIDED_LOCK_SECONDS
         for _ in range(ATTEMPTS_MAX):
             began = self._stamps.next(int(clock.now() * 1000))
             own_id = steps.attempt_id(began, int(partition_calls.chance() * 2**53), lock_seconds)
@@ -119,7 +132,7 @@ class Coordinator:
             finally:
                 self._under_way -= 1
             self._stamps.observe(verdict.stamp)  # The primary's clock judges if an attempt is late.
-            if verdict.outcome is Outcome.DONE and run.is_slow:
+            if verdict.outcome is Outcome.DONE and (run.is_slow or run.is_divided):
                 # Its locks end slowly too, and the client's next write should not meet them.
                 await run.finish(verdict.stamp)
                 return Written(verdict.answers)
@@ -136,9 +149,17 @@ class Coordinator:
                 raise cancelled(run.reasons)
             if verdict.outcome is Outcome.TOO_SLOW:
                 lock_seconds, deadline = slow_seconds, clock.monotonic() + slow_seconds
+            elif run.is_divided:
+                lock_seconds = QUICK_LOCK_SECONDS
             if clock.monotonic() >= deadline:
                 break
         raise ServiceUnavailable(TOO_SLOW)
+
+    def _is_heavy_for_a_partition(self, actions: Sequence[Action]) -> bool:
+        if sum(_weights(actions)) <= UNDIVIDED_BYTES:
+            return False
+        parts = fan_out.divide(self._calls.view, actions, lambda each: each.key)
+        return any(sum(_weights(part)) > UNDIVIDED_BYTES for part in parts)
 
     def _finish_later(self, finishes: list[Finish], took: float) -> None:
         """Finish a commit's locks soon, so that under load many share a request and an entry."""
@@ -176,7 +197,8 @@ class AttemptRun:
         self._stamp = 0
         self._is_too_slow = False
         self._old_items_bytes = 0
-        self.is_slow = attempt.lock_seconds > QUICK_LOCK_SECONDS
+        self.is_slow = attempt.lock_seconds > DIVIDED_LOCK_SECONDS
+        self.is_divided = attempt.lock_seconds == DIVIDED_LOCK_SECONDS
         self.is_contended = False  # Other requests may be waiting for its locks.
         self.reasons: list[Reason | None] = [None] * len(actions)
         self.anchors: dict[bytes, None] = {}
@@ -189,10 +211,10 @@ class AttemptRun:
         by_key = sorted(range(len(self._actions)), key=self._key)
         at_primary, *others = fan_out.divide(self._calls.view, by_key, self._key)
         away = [number for part in others for number in part]
-        if self.is_slow:
+        if is_in_rounds := self.is_slow or self.is_divided:
             away, at_primary = sorted(by_key), []  # so that the first reasons keep their items
         try:
-            while await (self._prepare_singly(away) if self.is_slow else self._prepare(away)):
+            while await (self._prepare_in_rounds(away) if is_in_rounds else self._prepare(away)):
                 verdict = await self._decide(sorted(at_primary))
                 if verdict is not None:
                     return verdict
@@ -213,9 +235,18 @@ class AttemptRun:
         seconds = self._seconds() if self.is_slow else FINISH_SECONDS
         await fan_out.finish(self._calls, self.finishes(resolution), seconds)
 
-    async def _prepare_singly(self, numbers: list[int]) -> bool:
-        for number in numbers:
-            if self._calls.clock.monotonic() >= self._deadline or not await self._prepare([number]):
+    def _portions(self, numbers: list[int]) -> list[list[int]]:
+        return [numbers[each] for each in portions(_weights(self._some(numbers)))]
+
+    async def _prepare_in_rounds(self, numbers: list[int]) -> bool:
+        rounds, now = [[number] for number in numbers], self._calls.clock.monotonic
+        deadline = self._deadline
+        if self.is_divided:  # It gives up when its locks expire, so that time is left for another.
+            deadline = min(deadline, now() + DIVIDED_LOCK_SECONDS)
+            sizes = [each.size for each in self._some(numbers)]
+            rounds = [numbers[each] for each in portions(sizes, ROUND_BYTES)]
+        for some in rounds:
+            if now() >= deadline or not await self._prepare(some):
                 return False
         return True
 
@@ -229,6 +260,7 @@ class AttemptRun:
                 self._key,
                 partial(self._prepare_body, len(numbers)),
                 self._seconds(),
+                self._portions if self.is_divided else None,
             )
             numbers = [each for part, answer in answers for each in self._note(part, answer)]
             errors = [answer for _, answer in answers if not isinstance(answer, bytes)]
@@ -288,8 +320,8 @@ class AttemptRun:
     def _note_reasons(self, part: list[int], verdict: Verdict) -> None:
         for number, reason in zip(part, verdict.reasons, strict=True):
             self.reasons[number] = reason
-            # A partition limits each answer, but a slow attempt gets one answer for each action.
-            if self.is_slow and reason and "Item" in reason:
+            # A partition limits each answer, but these attempts get many answers.
+            if (self.is_slow or self.is_divided) and reason and "Item" in reason:
                 is_first = not self._old_items_bytes
                 self._old_items_bytes += len(orjson.dumps(reason))
                 if self._old_items_bytes > OLD_ITEMS_BYTES_MAX and not is_first:
@@ -303,3 +335,7 @@ class AttemptRun:
 
     def _seconds(self) -> float:
         return max(STEP_SECONDS_MIN, self._deadline - self._calls.clock.monotonic())
+
+
+def _weights(actions: Sequence[Action]) -> list[int]:
+    return write_weights([(each.table, each.request) for each in actions])

@@ -54,11 +54,17 @@ async def send_parts(
     key_of: Callable[[T], bytes],
     body_of: Callable[[list[T]], bytes],
     seconds: float,
+    subdivide: Callable[[list[T]], list[list[T]]] | None = None,
 ) -> list[tuple[list[T], bytes | DynamoDBError]]:
-    """Send each partition its part, and return every part with its answer or error."""
+    """Send each partition its part, and return every part with its answer or error.
+
+    `subdivide` cuts one partition's part into several requests.
+    """
     answers: list[tuple[list[T], bytes | DynamoDBError]] = []
     while things:
         parts = divide(partition_calls.view, things, key_of)
+        if subdivide is not None:
+            parts = [each for part in parts for each in subdivide(part)]
         sent = [
             send(partition_calls, code, [*map(key_of, each)], body_of(each), seconds)
             for each in parts

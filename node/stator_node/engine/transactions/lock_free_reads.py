@@ -7,13 +7,10 @@ between the two rounds. Items of a single partition need only one round.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, NamedTuple
-
-import orjson
 
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.engine.transactions.evaluation import ONGOING
-from stator_core.engine.transactions.messages import AGAIN, keys_body
+from stator_core.engine.transactions.messages import AGAIN, Seen, keys_body, read_seen
 from stator_core.errors import TransactionConflictException
 from stator_core.requests.transactions.actions import cancelled, reason_of
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -24,14 +21,6 @@ from stator_node.engine.transactions.step_runner import check_read_size
 from stator_node.engine.usage.delivery import COUNTS
 
 ROUNDS_MAX = 4
-
-
-class Seen(NamedTuple):
-    """READ_TOGETHER's answer for a key. `version` is None if it is locked, `item` if absent."""
-
-    version: object
-    item: Any = None
-    size: int = 0
 
 
 async def read_together(partition_calls: PartitionCalls, keys: Sequence[bytes]) -> list[Found]:
@@ -45,7 +34,7 @@ async def read_together(partition_calls: PartitionCalls, keys: Sequence[bytes]) 
         troubled = {key for key in keys if has_moved(before.get(key), now[key])}
         if is_one_moment or not troubled:
             seen = [now[key] for key in keys]
-            return [None if item is None else (orjson.dumps(item), size) for _, item, size in seen]
+            return [None if item is None else (item, size) for _, item, size in seen]
         before = now
     conflict = reason_of(TransactionConflictException(ONGOING))
     raise cancelled([conflict if key in troubled else None for key in keys])
@@ -75,6 +64,6 @@ async def _round(
     for part, answer in answers:
         if not isinstance(answer, bytes):
             raise answer
-        seen.update(zip(part, map(Seen._make, orjson.loads(answer)), strict=True))
+        seen.update(zip(part, read_seen(answer), strict=True))
     check_read_size(sum(each.size for each in seen.values()))
     return seen, len(answers) == 1

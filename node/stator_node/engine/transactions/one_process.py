@@ -1,29 +1,37 @@
 """Transactions where one process holds everything: one turn of the loop, one batch, one sync.
 
 Nothing is locked, so nothing conflicts. A repeat of a token that is on its way to the disk waits
-for it, and is a replay.
+for it, and is a replay. A transaction with many index entries computes them beforehand, in steps
+(`index_preparation.py`). Such transactions run one after the other, which bounds their memory.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from contextlib import closing
+from typing import cast
 
 from stator_core.engine.full_disk import check_writes
 from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.engine.transactions.messages import NO_VOTES, Outcome
+from stator_core.errors import TransactionCanceledException
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, NO_DIGEST, Attempt
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.actions import Action, Token, Written, cancelled, reason_of
+from stator_core.requests.transactions.together import checked_keys
+from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.item_executor import ItemExecutor
+from stator_node.engine.commit.request_steps import RequestSteps, in_steps
 from stator_node.engine.operations.transactions import Found
+from stator_node.engine.transactions.index_preparation import IndexPreparation, needs_preparation
 from stator_node.engine.transactions.step_runner import (
     charge_reads,
     need_reads,
     read_items,
     run_step,
 )
-from stator_node.pending import Pending, as_pending, then
+from stator_node.pending import Pending, all_ended, as_pending, then
 
 PRIMARY = bytes(ANCHOR_BYTES)  # of all tokens; no table has the identifier 0
 
@@ -31,18 +39,62 @@ PRIMARY = bytes(ANCHOR_BYTES)  # of all tokens; no table has the identifier 0
 class OneProcess:
     """The `TransactionEngine` of `stator local`."""
 
-    def __init__(self, executor: ItemExecutor) -> None:
+    def __init__(self, executor: ItemExecutor, serving: Callable[[str], Table]) -> None:
         self._executor = executor
+        self._serving = serving
+        self._last_prepared: Pending[None] = as_pending(None)
 
     def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
-        if space := self._executor.commit.space:
-            check_writes(space, ((each.table, each.request) for each in actions))
+        self._check_space(actions)
         attempt = Attempt(NO_DIGEST, PRIMARY, *(token or ()))
         need_reads(self._executor, actions, attempt)
+        if not needs_preparation(actions):
+            return self._decide(attempt, actions)
+        written: Pending[Written] = as_pending(in_steps(self._prepare_and_decide(attempt, actions)))
+        self._last_prepared = all_ended([written])
+        return written
+
+    def _check_space(self, actions: Sequence[Action]) -> None:
+        if space := self._executor.commit.space:
+            check_writes(space, ((each.table, each.request) for each in actions))
+
+    def _prepare_and_decide(
+        self, attempt: Attempt, actions: Sequence[Action]
+    ) -> RequestSteps[Written]:
+        yield self._last_prepared
+        commit = cast(GroupCommit, self._executor.commit)
+        with closing(IndexPreparation(self._executor, self._serving)) as preparation:
+            yield from preparation.steps(actions)
+            yield None
+            if commit.room_bytes < 0:
+                yield commit.room()
+            self._check_space(actions)
+            written = self._decide(attempt, self._on_current_tables(actions), preparation)
+            yield written
+            if (
+                isinstance(written.error, TransactionCanceledException)
+                or not written.result().replayed
+            ):
+                yield from preparation.charge()
+        return written.result()
+
+    def _on_current_tables(self, actions: Sequence[Action]) -> Sequence[Action]:
+        """Check the actions again if a table has changed. Raises DynamoDBError."""
+        tables = [self._serving(each.table.name) for each in actions]
+        if tables == [each.table for each in actions]:
+            return actions
+        requests, sent = [each.request for each in actions], [each.sent for each in actions]
+        return list(map(Action, tables, checked_keys(requests, tables), requests, sent))
+
+    def _decide(
+        self, attempt: Attempt, actions: Sequence[Action], prepared: IndexPreparation | None = None
+    ) -> Pending[Written]:
         written: Written
 
         def decide(write_view: WriteView) -> bytes:
             nonlocal written
+            if prepared is not None:
+                prepared.reuse(actions, write_view)
             writes, verdict = steps.decide(attempt, actions, NO_VOTES, write_view)
             if verdict.outcome is Outcome.CANCELLED:
                 raise cancelled(verdict.reasons)

@@ -17,7 +17,7 @@ from stator_core.engine.full_disk import check_writes
 from stator_core.engine.partitions.partition import point_reads_at
 from stator_core.engine.transactions import messages, steps
 from stator_core.engine.transactions.evaluation import WriteView
-from stator_core.engine.transactions.messages import ABORTED, Outcome, Verdict
+from stator_core.engine.transactions.messages import ABORTED, Outcome, Seen, Verdict
 from stator_core.errors import DynamoDBError, ServiceUnavailable
 from stator_core.model.expressions.translated import from_gateway
 from stator_core.model.formats.entry_format import StoredWrite
@@ -29,8 +29,10 @@ from stator_core.requests.transactions.action_parsing import Write
 from stator_core.requests.transactions.actions import Action
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import NotLeading, size_of
+from stator_node.engine.commit.request_steps import STEP_BYTES, MoreSteps
 from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.operations.key_guard import KeyGuard
+from stator_node.engine.operations.write_portions import INDEX_BYTES
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.transactions.deduplication import Repeatable
 from stator_node.engine.transactions.lock_queues import LockQueues
@@ -45,6 +47,7 @@ from stator_node.pending import Pending, then
 # A hundred small updates of large items write 40 MB, for which followers should not wait at once.
 DECISION_BYTES_MAX = BATCH_FILL_BYTES_MAX // 2
 PIGGYBACK_SECONDS = 0.003
+FINISH_INDEX_BYTES = 40 * INDEX_BYTES
 
 
 class Participant:
@@ -70,6 +73,7 @@ class Participant:
         self._throttled = throttled
         self._queues = queues
         self._last_full_step: Pending[bytes] | None = None  # of `finish`
+        self._finished_bytes = 0  # of the items in the current step of `finish`
         self._unsendable: dict[bytes, int] = {}  # by item key: the entry size that `finish` needs
 
     def prepare(self, body: bytes) -> Pending[bytes]:
@@ -107,8 +111,9 @@ class Participant:
     def finish(self, body: bytes) -> Pending[bytes]:
         """Commit or abort locks, and answer once none of them is left. Safe to repeat.
 
-        Locks of large items take several steps. Each but the last fails with NotLeading once it is
-        applied, so that the sender asks again.
+        Large items and many indexes take several steps, and each but the last ends with MoreSteps.
+        A step on items that are large as JSON takes so long that the sender may have given up. It
+        fails with NotLeading once it is applied, so that the sender asks again.
         """
         try:
             return self._finish(body)
@@ -131,12 +136,20 @@ class Participant:
             disk.need(self._reads_of_finish(locked))
         self._stamps.observe(max(resolutions.values()))
         refusal: ServiceUnavailable | None = None
+        self._finished_bytes = index_bytes = 0
         for key in locked:
+            if self._finished_bytes >= STEP_BYTES:  # Followers should not get them all at once.
+                return then(commit.answer_after(commit.collecting, b""), _take_another_step)
+            if index_bytes >= FINISH_INDEX_BYTES:
+                commit.answer_after(commit.collecting, b"")  # Only an awaited group is proposed.
+                raise MoreSteps
             try:
                 resolution = self._end_lock(key, resolutions, write_view)
             except ServiceUnavailable as error:
                 refusal, resolution = error, None
-            has_committed |= resolution not in (None, ABORTED)
+            if resolution not in (None, ABORTED):
+                has_committed = True
+                index_bytes += len(self._table().indexes) * INDEX_BYTES
             if resolution is not None and write_view.is_step_full():
                 self._last_full_step = then(commit.answer_after(commit.collecting, b""), _ask_again)
                 return self._last_full_step
@@ -168,6 +181,7 @@ class Participant:
                 self._unsendable[key] = size_of(writes)
                 raise
             self._executor.stage(writes)
+            self._finished_bytes += len(lock.image)
             self._queues.unlocked(self._commit, key)
         return resolution
 
@@ -202,7 +216,7 @@ class Participant:
         return orjson.dumps(steps.resolution_of(attempt, self._commit.applied_record))
 
     def read(self, body: bytes) -> bytes:
-        """A `lock_free_reads.Seen` for each key."""
+        """A `Seen` for each key."""
         table, commit = self._serving(), self._commit
         asked = messages.read_keys(body.removeprefix(messages.AGAIN))
         if (disk := self._executor.disk_reads).is_checking:
@@ -213,16 +227,16 @@ class Participant:
         if not body.startswith(messages.AGAIN):
             for refusal in filter(None, charge_reads(self._executor, items, found)):
                 raise refusal
-        seen: list[tuple[object, object, int]] = []
+        seen: list[Seen] = []
         for key, item in zip(asked, found, strict=True):
             if key in commit.open.locks and commit.applied_record(LOCK + key) is not None:
-                seen.append((None, None, 0))
+                seen.append(Seen(None))
             elif item is None:
-                seen.append((self._version_of_absent(key), None, 0))
+                seen.append(Seen(self._version_of_absent(key)))
             else:
                 version = item.timestamp, item.origin_region
-                seen.append((version, orjson.Fragment(item.payload), item.size))
-        return orjson.dumps(seen)
+                seen.append(Seen(version, item.payload, item.size))
+        return messages.seen_body(seen)
 
     def is_settled(self, body: bytes) -> bytes:
         """Answer whether the table is DELETING and this range has no open decision left."""
@@ -265,6 +279,10 @@ class Participant:
 
     def _run(self, step: Callable[[WriteView], bytes]) -> Pending[bytes]:
         return run_step(self._executor, (self._table(),), step)
+
+
+def _take_another_step(_answer: bytes) -> bytes:
+    raise MoreSteps
 
 
 def _ask_again(_answer: bytes) -> bytes:

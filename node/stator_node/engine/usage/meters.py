@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Container, Iterator
+from operator import attrgetter
 
 from stator_core.engine.throttling.allowance import DIRECTIONS, OF_ACCOUNT, Allowance
 from stator_core.engine.throttling.bucket import Bucket
@@ -21,6 +22,7 @@ from stator_core.model.tables.table import Table
 from stator_node.interfaces import Clock
 
 DESCRIPTORS_MAX = 4_096  # of one table
+_REFUSALS = attrgetter("refusals")
 
 
 class Meters:
@@ -63,7 +65,7 @@ class Meters:
                 metric = f"Consumed{DIRECTIONS[budget.is_write]}CapacityUnits"
                 yield samples.of_table(metric, meter.table.name, budget.index), point
         for identifier, meter in self._meters.items():
-            if counts := _events(meter):
+            if _has_events(meter) and (counts := _events(meter)):
                 deltas, self._told[identifier] = (
                     counts - self._told.get(identifier, Counter()),
                     counts,
@@ -94,8 +96,9 @@ class Meters:
             self._told.pop(identifier, None)
             for name in self._meters.pop(identifier).budgets:
                 del self.holdings.buckets[name]
+        now = self._now()
         for _, budget in self._budgets():
-            budget.forget_keys(self._now())
+            budget.forget_keys(now)
 
     def _budgets(self) -> Iterator[tuple[Meter, Budget]]:
         for meter in tuple(self._meters.values()):
@@ -130,6 +133,12 @@ class Meters:
 def _labels(meter: Meter, budget: Budget) -> dict[str, str]:
     direction = DIRECTIONS[budget.is_write].lower()
     return {"table": meter.table.name, "index": budget.index or "", "direction": direction}
+
+
+def _has_events(meter: Meter) -> bool:
+    if meter.failed_conditions or meter.expired_items:
+        return True
+    return meter.enforces and any(map(_REFUSALS, meter.budgets.values()))
 
 
 def _events(meter: Meter) -> Counter[Series]:

@@ -40,7 +40,9 @@ Entry = tuple[bytes, bytes]
 Collection = tuple[bytes, bytes, DataKeySet]
 
 COLLECTIONS_MAX: Final = 16_384  # that are kept: up to 9 MB, and 7 MB for local indexes
+INDEX_COLLECTIONS_MAX: Final = 4_096  # Up to 2 MB. A write checks, reads and stores each such key.
 KEPT_KEY_BYTES_MAX: Final = 128
+_INDEX_END: Final = PREFIX_BYTES + IDENTIFIER_BYTES
 _SKIP: Final = len(ENCRYPTED)
 _TOKEN_AT: Final = _SKIP + PREFIX_BYTES  # in the stored key of an item
 
@@ -52,15 +54,20 @@ class Entries:
         self._owners = owners
         self._of_partition = owners.of_partition
         self._collections: dict[bytes, Collection] = {}  # of "items", by anchor: the recent ones
+        self._index_collections: dict[bytes, Collection] = {}  # the same of "indexes"
         self._ciphers: dict[bytes, AESGCM] = {}  # by the name of their data key
         self._index_beginnings: dict[bytes, bytes] = {}  # recent ones of "indexes": plain by stored
         key_sets.on_removal += self._collections.clear, self._ciphers.clear
-        key_sets.on_removal.append(self._index_beginnings.clear)
+        key_sets.on_removal += self._index_beginnings.clear, self._index_collections.clear
 
     def collection(self, family: Family, key: bytes) -> Collection | None:
         """None: the key holds no whole partition key, or nothing of its table was encrypted."""
         if family == "items":
             known = self._collections.get(key[:PREFIX_BYTES])
+            if known is not None and key.startswith(known[0]):
+                return known
+        elif family == "indexes":
+            known = self._index_collections.get(key[:_INDEX_END])
             if known is not None and key.startswith(known[0]):
                 return known
         at = anchor_end(family, key)
@@ -72,6 +79,10 @@ class Entries:
             if len(self._collections) >= COLLECTIONS_MAX:
                 self._collections.clear()
             self._collections[key[:PREFIX_BYTES]] = found
+        elif family == "indexes" and end <= KEPT_KEY_BYTES_MAX:
+            if len(self._index_collections) >= INDEX_COLLECTIONS_MAX:
+                self._index_collections.clear()
+            self._index_collections[key[:_INDEX_END]] = found
         return found
 
     def stored_key(self, family: Family, key: bytes) -> bytes | None:

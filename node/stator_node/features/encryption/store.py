@@ -89,6 +89,9 @@ class EncryptedStore:
         self.plain: dict[Family, bytes] = {}
         self._passed_over: set[Family] = set()
         self.moved = 0
+        # Plain and encrypted, by the plain one's `id`, which stays unique while it is kept here.
+        self._ahead: dict[int, tuple[Operation, Operation]] = {}
+        key_sets.on_removal.append(self._ahead.clear)
         self.on_close: Callable[[], None] = lambda: None
         self.get: Callable[[bytes], bytes | None] = self._get
         self._take_up()
@@ -172,8 +175,28 @@ class EncryptedStore:
     def offer(self, operations: Sequence[Operation], *, sync: bool) -> bool:
         return self._store.offer(self._encrypted(operations), sync=sync)
 
-    def _encrypted(self, operations: Sequence[Operation]) -> list[Operation]:
+    def encrypt_ahead(self, operations: Sequence[Operation]) -> None:
+        """Encrypt index entries now, so that the batch that writes them takes less time."""
         batch = self.entries.sealed(operations)
+        if len(batch) == len(operations):  # A deletion is left out if its table has no key set yet.
+            self._ahead.update(
+                zip(map(id, operations), zip(operations, batch, strict=True), strict=True)
+            )
+
+    def forget_encrypted_ahead(self) -> None:
+        self._ahead.clear()
+
+    def _partly_encrypted_ahead(self, operations: Sequence[Operation]) -> list[Operation]:
+        batch: list[Operation] = []
+        for each in operations:
+            if (known := self._ahead.get(id(each))) is not None:
+                batch.append(known[1])
+            else:
+                batch += self.entries.sealed((each,))
+        return batch
+
+    def _encrypted(self, operations: Sequence[Operation]) -> list[Operation]:
+        batch = (self._partly_encrypted_ahead if self._ahead else self.entries.sealed)(operations)
         for family, key, _ in operations if self.plain else ():
             if family in self.plain and self._may_have_plain(family, key):
                 batch.append((family, key, None))

@@ -34,7 +34,7 @@ def test_the_portions_after_the_disk_has_filled_up_are_unprocessed():
         node = Node()
         await node.create(table_body())
         writing = node.send("BatchWriteItem", batch(100_000))
-        node.commit.space = max(Space)
+        node.commit.on_written.append(lambda _: setattr(node.commit, "space", max(Space)))
         left = orjson.loads(await wait(writing))["UnprocessedItems"]["Music"]
         assert [int(each["PutRequest"]["Item"]["sk"]["S"]) for each in left] == [*range(3, 25)]
 

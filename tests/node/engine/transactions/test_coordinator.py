@@ -223,7 +223,12 @@ async def steps_with(errors):
         return orjson.dumps(Verdict(Outcome.DONE, stamp, [{}]))
 
     calls = ScriptedCalls(answer)
-    actions = [SimpleNamespace(key=key_in(each), sent={}, size=0) for each in (2, 1)]
+    actions = [
+        SimpleNamespace(
+            table=SimpleNamespace(indexes=()), request=None, key=key_in(each), sent={}, size=0
+        )
+        for each in (2, 1)
+    ]
     await asyncio.gather(wait(Coordinator(calls).write(actions, None)), return_exceptions=True)
     await asyncio.sleep(1)
     return calls.sent
@@ -267,7 +272,12 @@ async def test_an_idle_gateway_ends_its_locks_without_waiting_for_other_commits(
     coordinator = Coordinator(calls := ScriptedCalls(slowly))
 
     for tables in ((1, 2), (3, 4)):
-        actions = [SimpleNamespace(key=key_in(each), sent={}, size=0) for each in tables]
+        actions = [
+            SimpleNamespace(
+                table=SimpleNamespace(indexes=()), request=None, key=key_in(each), sent={}, size=0
+            )
+            for each in tables
+        ]
         await wait(coordinator.write(actions, None))
     await asyncio.sleep(2 * PIGGYBACK_SECONDS_MIN)
 
@@ -281,14 +291,30 @@ async def test_two_gateways_that_begin_at_one_moment_have_attempts_of_their_own(
         calls = ScriptedCalls(lambda *_: orjson.dumps(Verdict(Outcome.DONE, COMMIT_TIME, [{}])))
         calls.chance, calls.clock.now = lambda chance=chance: chance, float
         await wait(
-            Coordinator(calls).write([SimpleNamespace(key=key_in(1), sent={}, size=0)], None)
+            Coordinator(calls).write(
+                [
+                    SimpleNamespace(
+                        table=SimpleNamespace(indexes=()),
+                        request=None,
+                        key=key_in(1),
+                        sent={},
+                        size=0,
+                    )
+                ],
+                None,
+            )
         )
         attempts.add(orjson.loads(calls.sent[0][2])["attempt"][0])
 
     assert len(attempts) == 2
 
 
-TWO_ITEMS = [SimpleNamespace(key=key_in(each), sent={}, size=0) for each in (2, 1)]
+TWO_ITEMS = [
+    SimpleNamespace(
+        table=SimpleNamespace(indexes=()), request=None, key=key_in(each), sent={}, size=0
+    )
+    for each in (2, 1)
+]
 
 
 def voting(*outcomes):

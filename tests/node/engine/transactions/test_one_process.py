@@ -112,12 +112,12 @@ def test_tokens_leave_the_disk_when_their_time_is_over(monkeypatch):
 def test_a_read_is_announced_and_charged_by_size_unless_an_item_is_throttled():
     executor, items = HeldExecutor(), [(None, b"a"), (None, b"absent")]
     executor.keep(b"a", 5_000)
-    assert OneProcess(executor).read(items).result() == [(b"{}", 5_000), None]
+    assert OneProcess(executor, None).read(items).result() == [(b"{}", 5_000), None]
     assert executor.needed == [("items", b"a"), ("items", b"absent")]
 
     executor.throttled = [b"absent"]
     with pytest.raises(TransactionCanceledException, match="None, Throttling"):
-        OneProcess(executor).read(items)
+        OneProcess(executor, None).read(items)
     assert executor.charged == [4, 2]
 
 
@@ -128,7 +128,7 @@ def test_a_write_tells_a_replay_and_a_cancellation_and_is_refused_by_a_full_disk
         put_action(music(), "b"),
     ]
     first, again, other = (
-        OneProcess(executor).write(actions, each) for each in (token, token, None)
+        OneProcess(executor, None).write(actions, each) for each in (token, token, None)
     )
     executor.commit.apply()
     assert (first.result().replayed, again.result().replayed) == (False, True)
@@ -140,4 +140,4 @@ def test_a_write_tells_a_replay_and_a_cancellation_and_is_refused_by_a_full_disk
 
     executor.commit.space = Space.FULL
     with pytest.raises(ServiceUnavailable, match="disk is full"):
-        OneProcess(executor).write(actions, None)
+        OneProcess(executor, None).write(actions, None)

@@ -331,7 +331,8 @@ def test_a_read_is_charged_once_and_sees_a_lock_once_that_is_applied():
     assert orjson.loads(it.steps.read(messages.keys_body([it.key])))[0][1:] == [{}, 9]
     assert (it.needed, it.charged) == ([("items", it.key)], [2])
     it.commit.apply()
-    assert it.steps.read(messages.AGAIN + messages.keys_body([it.key])) == b"[[null,null,0]]"
+    again = it.steps.read(messages.AGAIN + messages.keys_body([it.key]))
+    assert orjson.loads(again) == [[None, None, 0]]
     assert it.charged == [2]
 
 

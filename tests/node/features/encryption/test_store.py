@@ -232,3 +232,16 @@ def test_nothing_is_kept_of_a_key_set_that_is_removed() -> None:
     below.write([("items", stored, old)], sync=True)
     with pytest.raises(StorageDamaged):
         encrypted.get(key)
+
+
+def test_what_was_encrypted_ahead_is_stored_in_its_order_and_not_encrypted_again() -> None:
+    plain, encrypted = MemoryItemStore(), Encryption(1)(MemoryItemStore())
+    writes, seal, sealed = some_writes(random.Random(1), 400), encrypted.entries.sealed, []
+    encrypted.write(writes, sync=True)
+    encrypted.encrypt_ahead(writes[::2])
+    encrypted.entries.sealed = lambda some: sealed.extend(some) or seal(some)
+
+    for each in (plain, encrypted):
+        each.write(writes[::-1], sync=True)
+
+    assert (content(encrypted), len(sealed)) == (content(plain), 200)

@@ -6,6 +6,7 @@ AWS: Amazon CloudWatch API Reference. A ValidationException is shown as `Validat
 from __future__ import annotations
 
 import base64
+from functools import cache
 from typing import Any, Final
 
 import orjson
@@ -200,12 +201,11 @@ def _known(violations: Violations, path: str, name: str, value: Any, shape: Shap
         violations.require(path, None)
     elif isinstance(shape, Structure):
         required, known = _REQUIRED_IN.get(shape.name, "").split(), {}
+        prefix = f"{path}." if path else ""
         for member, inner in shape.members.items():
             if member in value or member in required:
-                at = f"{path}{'.' if path else ''}{path_name(member)}"
-                own = f"{shape.name}.{member}"
-                rule = own if own in _LENGTHS else member
-                known[member] = _known(violations, at, rule, value.get(member), inner)
+                at, rule = _path_and_rule(shape.name, member)
+                known[member] = _known(violations, prefix + at, rule, value.get(member), inner)
         return known
     elif name in _LENGTHS:
         violations.length(path, value, *_LENGTHS[name])
@@ -219,6 +219,12 @@ def _known(violations: Violations, path: str, name: str, value: Any, shape: Shap
             for number, each in enumerate(value, 1)
         ]
     return value
+
+
+@cache  # Only the members of known shapes get here.
+def _path_and_rule(structure: str, member: str) -> tuple[str, str]:
+    own = f"{structure}.{member}"
+    return path_name(member), own if own in _LENGTHS else member
 
 
 def missing(name: str) -> ServiceError:

@@ -55,7 +55,8 @@ def kinds(host: ReplicaHost, positions: ReadPositions) -> RequestKinds:
 
     def of(hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard) -> dict[int, OfBytes]:
         assert hosted.state is not None
-        usual = ItemOperations(_serving(hosted), executor, guard).by_name()
+        items = ItemOperations(_serving(hosted), executor, guard)
+        usual = items.by_name()
         disk = executor.disk_reads
         if hosted.state.is_of_index:
             noted = partial(note_entries, hosted, host.clock)
@@ -63,7 +64,7 @@ def kinds(host: ReplicaHost, positions: ReadPositions) -> RequestKinds:
             pages: dict[int, OfBytes] = {code: _of_json(usual[NAMES[code]]) for code in OF_PAGES}
             return {**pages, OperationCode.INDEX_WRITE: writes.write}
         operations = {code: _of_json(usual[name]) for code, name in NAMES.items()}
-        table, put = served_table(hosted), usual["PutItem"]
+        table, put = served_table(hosted), items.put
         plain = PlainOperations(table, guard, executor, host.stamps, host.clock, put)
         operations[OperationCode.PLAIN_PUT] = plain.put
         operations[OperationCode.PLAIN_GET] = plain.get

@@ -99,7 +99,7 @@ class NodeRequests:
         if operation in self._handlers:
             self._handle(request)
         else:
-            self._items.handle(request)
+            self._items.receive(request)
 
     def log_slow(self, request: Request, status: Status, began: float) -> None:
         """Log a slow request on behalf of a client. Many others are meant to take long."""

@@ -47,6 +47,7 @@ from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.open_records import ItemsLocked, LockCheck
 from stator_node.engine.commit.raft_commit import NotLeading, OutcomeUnknown
+from stator_node.engine.commit.request_steps import MoreSteps
 from stator_node.engine.commit.storage_errors import StorageError, for_client, key_refusal
 from stator_node.engine.disk_reads.misses import NotInMemory
 from stator_node.engine.disk_reads.waiting import disk_reads_of
@@ -63,6 +64,7 @@ from stator_node.engine.transactions.lock_resolver import LockResolver
 from stator_node.engine.transport.frame_format import CAUGHT_UP, CURRENT, EVENTUAL, RESULT, Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import StorageFailed
+from stator_node.iteration_share import IterationShare
 from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
@@ -87,6 +89,9 @@ OF_BACKGROUND = frozenset(
 )
 OF_PAGES = frozenset((OperationCode.QUERY, OperationCode.SCAN))
 READ_IN_STEPS = OF_PAGES | {OperationCode.BATCH_GET_ITEM}
+# One client's request can cause many of these at once, and indexes make each of them expensive.
+IN_BURSTS = frozenset((OperationCode.INDEX_WRITE, OperationCode.PREPARE, OperationCode.FINISH))
+LARGE_ANSWER_BYTES = 64 * 1024
 OfBytes = Callable[[bytes], Answer]
 
 
@@ -130,6 +135,9 @@ class PartitionRequests:
         self._feeder = feeder
         self._lock_resolver = lock_resolver
         self.lock_queues = LockQueues(host.loop, self.handle)
+        self._index_share = IterationShare(host.loop)
+        self._transaction_share = IterationShare(host.loop)
+        self._large_read_share = IterationShare(host.loop)
         self._loads = loads
         self._operations: dict[int, Served] = {}
         self.writes: dict[int, int] = {}  # by table identifier, for statistics
@@ -160,6 +168,22 @@ class PartitionRequests:
         """Reserve codes, which partitions share with the pod. Raises ValueError if one is taken."""
         check_free(codes, self._claimed)
         self._claimed.update(codes)
+
+    def receive(self, request: Request, asked: bool = False) -> None:
+        """Handle a request, but in a later iteration if heavy ones of its kind have filled this."""
+        share = None
+        if request.operation in IN_BURSTS:
+            hosted = self._host.partitions.get(request.partition_id)
+            if request.operation == OperationCode.INDEX_WRITE:
+                share = self._index_share
+            elif hosted is not None and hosted.state is not None and hosted.state.table.indexes:
+                share = self._transaction_share
+        elif self._large_read_share.is_running and request.operation in self._reads:
+            share = self._large_read_share
+        if share is None:
+            self.handle(request, asked)
+        else:
+            share.run(partial(self.handle, request, asked), len(request.body))
 
     def handle(self, request: Request, asked: bool = False) -> None:
         """Answer a request now or later. `asked`: it has waited for locks or the Region log."""
@@ -303,6 +327,8 @@ class PartitionRequests:
         finally:
             disk.is_checking = False
         if isinstance(answer, bytes):
+            if len(answer) > LARGE_ANSWER_BYTES:
+                self._large_read_share.begin()
             request.answer(RESULT, answer)
         elif request.operation in READ_IN_STEPS:
             answer.listen(partial(self._settle_page, hosted, hosted.raft, request))
@@ -333,7 +359,7 @@ class PartitionRequests:
         if isinstance(loaded.error, DynamoDBError):  # Another replica's disk may do better.
             request.answer(Status.UNAVAILABLE, refusal(loaded.error))
         else:
-            self.handle(request, asked=asked)
+            self.receive(request, asked)
 
     def _settle(self, hosted: HostedReplica, request: Request, pending: Pending[bytes]) -> None:
         if pending.error is None:
@@ -357,6 +383,9 @@ class PartitionRequests:
     def _refuse(self, hosted: HostedReplica, request: Request, error: BaseException) -> None:
         """Answer an error with the status that tells the sender whether it may retry elsewhere."""
         match error:
+            case MoreSteps():
+                request.flags |= HAS_WAITED_FOR_DISK  # The first step has checked for all of them.
+                self._host.loop.call_soon(self.receive, request)
             case BatchRefused():
                 request.answer(Status.UNAVAILABLE, b"")
             case AskAnother():

@@ -13,6 +13,7 @@ from typing import Final
 
 import orjson
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.features.monitoring.cloudwatch import metric_operations
 from stator_core.features.monitoring.cloudwatch.computing import Work
 from stator_core.features.monitoring.cloudwatch.members import Members
@@ -25,6 +26,7 @@ from stator_node.features.monitoring.cloudwatch.reading import done
 from stator_node.features.monitoring.usage.history import History
 from stator_node.interfaces import ApiOperation, Caller, Clock, ItemStore, StorageFailed
 from stator_node.pending import Pending, Tasks
+from stator_node.scheduler import running_scheduler
 
 READING_MAX: Final = 2
 WAITING_MAX: Final = 100
@@ -97,6 +99,7 @@ class Monitoring:
     async def _read(self, read: Reading, body: Members) -> bytes:
         try:
             await self._gather()
+            await running_scheduler().next_slice(WorkClass.PAGES)
             async with self._turns:
                 return orjson.dumps(await read(body))
         finally:

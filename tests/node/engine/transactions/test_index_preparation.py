@@ -1,0 +1,98 @@
+"""Index entries that are computed ahead are used only while item and table stay the same."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from stator_core.errors import ResourceNotFoundException, TransactionCanceledException
+from stator_node.pending import wait
+from support.one_node import Node, item, table_body
+from support.virtual_hosts import in_virtual_time
+
+COUNT = 40
+
+
+def index(name):
+    schema = [{"AttributeName": "g", "KeyType": "HASH"}]
+    return {"IndexName": name, "KeySchema": schema, "Projection": {"ProjectionType": "ALL"}}
+
+
+def transact(node, **members):
+    items = (item(sk=str(each), g="new") for each in range(COUNT))
+    puts = [{"Put": {"TableName": "Music", "Item": each, **members}} for each in items]
+    return node.send("TransactWriteItems", {"TransactItems": puts, "ClientRequestToken": "t"})
+
+
+async def half_prepared(**members):
+    """Return a node, and a transaction that has evaluated its first action but not its last."""
+    node = Node()
+    await node.create(table_body(GlobalSecondaryIndexes=[index(f"by{it}") for it in range(10)]))
+    read, get = [], node.store.get
+    node.store.get = lambda key: read.append(key) or get(key)
+    written = transact(node, **members)
+    for _ in range(6):
+        await asyncio.sleep(0)
+    assert 0 < len(set(read)) < COUNT
+    return node, written
+
+
+async def indexed(node, name="by9"):
+    found = await node.call("Scan", TableName="Music", IndexName=name)
+    return [each["g"]["S"] for each in found["Items"]]
+
+
+@pytest.mark.parametrize("others", [0, 1])
+@in_virtual_time
+async def test_it_is_one_batch_charged_once_and_replaces_what_was_written_meanwhile(others):
+    node, written = await half_prepared()
+    again, batches = transact(node), []
+    for _ in range(others):
+        await node.call("PutItem", TableName="Music", Item=item(sk="0", g="between"))
+    node.commit.on_written.append(lambda group: batches.append(len(group.values)))
+    assert await indexed(node) == ["between"] * others
+
+    await asyncio.gather(wait(written), wait(again))
+
+    assert batches[0] == 11 * COUNT + 10 * others
+    assert await indexed(node) == ["new"] * COUNT
+    meter = node.executor.meters.of(node.catalog.tables["Music"])
+    assert meter.writes.consumed == 2 * COUNT + others
+
+
+@in_virtual_time
+async def test_a_condition_that_has_become_false_cancels_it():
+    node, written = await half_prepared(ConditionExpression="attribute_not_exists(pk)")
+    await node.call("PutItem", TableName="Music", Item=item(sk="0", g="between"))
+
+    with pytest.raises(TransactionCanceledException):
+        await wait(written)
+    assert await indexed(node) == ["between"]
+
+
+@in_virtual_time
+async def test_an_index_that_is_created_meanwhile_gets_its_entries():
+    node, written = await half_prepared()
+    sizes = []
+    node.commit.on_written.append(lambda group: sizes.append(len(group.values)))
+    await node.call(
+        "UpdateTable",
+        TableName="Music",
+        GlobalSecondaryIndexUpdates=[{"Create": index("late")}],
+        AttributeDefinitions=[{"AttributeName": "g", "AttributeType": "S"}],
+    )
+
+    await wait(written)
+    await node.rest()
+    assert max(sizes) == 12 * COUNT
+    assert await indexed(node, "late") == ["new"] * COUNT
+
+
+@in_virtual_time
+async def test_a_table_that_is_deleted_meanwhile_gets_nothing():
+    node, written = await half_prepared()
+    node.router._engine._serving = Node().catalog.serving  # DeleteTable would take too long.
+
+    with pytest.raises(ResourceNotFoundException):
+        await wait(written)
