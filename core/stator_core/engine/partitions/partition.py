@@ -146,7 +146,7 @@ def evaluate_write(
     if stored is not None:
         before_payload, before_size = item_format.payload_and_size(key, stored)
         if needs_item:
-            before = _old_item(table, request, before_payload)
+            before = parse_item(table, request, before_payload)
     evaluated = request.evaluate(table, before, before_size)
     after, versions, stamp, region = evaluated.item, None, timestamp, 0
     if table.replication is not None:
@@ -197,8 +197,8 @@ def evaluate_write(
     return Evaluation(key, value, beside, orjson.dumps(answer), unchanged, size, changes)
 
 
-def _old_item(table: Table, request: WriteRequest, payload: bytes) -> Item:
-    """Parse the stored item. Of a large one, only what evaluating the write examines is parsed."""
+def parse_item(table: Table, request: WriteRequest, payload: bytes) -> Item:
+    """Parse a valid item. Of a large one, only what evaluating the write examines is parsed."""
     if (
         len(payload) < PARTIAL_FROM_BYTES
         or request.return_values_on_condition_check_failure != "NONE"

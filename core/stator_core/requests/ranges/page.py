@@ -29,6 +29,9 @@ from stator_core.model.values.item import Item
 from stator_core.model.values.partial_item import PARTIAL_FROM_BYTES, parse_for
 from stator_core.requests.ranges.read import RangeRead
 
+# Each result of orjson keeps a buffer of 4 KB. A page of tiny items would hold 160 MB in them, and
+# take long to free it, so further results are copied.
+UNCOPIED_ITEMS = 100
 _ITEMS = b'"Items":['
 
 
@@ -222,4 +225,6 @@ class PageReader:
             return
         if self._projection is not None:
             payload = orjson.dumps(self._projection.project(item))
+            if self.count > UNCOPIED_ITEMS:
+                payload = bytes(memoryview(payload))
         self.items.append(payload)

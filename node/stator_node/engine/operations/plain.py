@@ -18,7 +18,12 @@ import orjson
 from stator_core.capacity import read_units, write_units
 from stator_core.clock import HybridClock
 from stator_core.engine.full_disk import FULL
-from stator_core.engine.partitions.partition import NOTHING, evaluate_plain_put, point_reads
+from stator_core.engine.partitions.partition import (
+    NOTHING,
+    evaluate_plain_put,
+    parse_item,
+    point_reads,
+)
 from stator_core.errors import InternalServerError, ResourceNotFoundException, ServiceUnavailable
 from stator_core.limits import READ_UNIT_BYTES
 from stator_core.model.formats import item_format
@@ -93,7 +98,9 @@ class PlainOperations:
         key, payload = body[PUT_HEADER.size : key_end], body[key_end:]
         table = self._table_of(key)
         if not (table.is_plain or table.has_only_feed):
-            return self._usual_put(PutItem(table.name, orjson.loads(payload), size))
+            put = PutItem(table.name, {}, size)
+            put.item = orjson.loads(payload) if table.strong else parse_item(table, put, payload)
+            return self._usual_put(put)
         if self._disk.is_checking:
             enforces = self._meter_of(table).enforces
             self._disk.need(point_reads(table, None, key, needs_item=enforces))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import tracemalloc
 
 import pytest
 
@@ -149,5 +150,23 @@ def test_streams_of_many_tables_are_listed_in_steps() -> None:
         found = await node.call("ListStreams", Limit=9)
         assert [each["TableName"] for each in found["Streams"]] == names[:9]
         assert found["LastEvaluatedStreamArn"] == found["Streams"][-1]["StreamArn"]
+
+    run(story())
+
+
+def test_a_projected_page_of_tiny_items_takes_little_memory() -> None:
+    async def story() -> None:
+        node = Node()
+        await node.create(table_body())
+        for number in range(600):
+            node.send("PutItem", {"TableName": "Music", "Item": item(sk=str(number))})
+        await node.commit.drain()
+
+        tracemalloc.start()
+        try:
+            await wait(node.send("Scan", {"TableName": "Music", "ProjectionExpression": "sk"}))
+            assert tracemalloc.get_traced_memory()[1] < 1_200_000
+        finally:
+            tracemalloc.stop()
 
     run(story())

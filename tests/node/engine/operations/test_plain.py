@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import orjson
 
 from stator_core.model.formats import change_format
@@ -15,6 +17,7 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answer
 from stator_node.pending import wait
 from support import virtual_hosts
+from support.engine.two_tables import on_two_tables
 from support.small_cluster import SmallCluster
 
 ITEM = {"pk": {"S": "a"}, "n": {"N": "1.50"}, "set": {"SS": ["b", "a"]}}
@@ -130,3 +133,18 @@ def put_of(table: Table, number: int) -> bytes:
 async def sent(cluster: SmallCluster, code: OperationCode, body: bytes) -> Answer:
     leader = cluster.leader().node_id
     return await wait(cluster.links.request(leader, 1, code, 0, body, 5.0))
+
+
+@on_two_tables
+async def test_a_large_document_replaces_another_in_its_table_and_index(cluster):
+    index = {"IndexName": "few", "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}]}
+    index["Projection"] = {"ProjectionType": "INCLUDE", "NonKeyAttributes": ["tags"]}
+    await cluster.create_table("Indexed", GlobalSecondaryIndexes=[index])
+    for number in "12":
+        entry = {"pk": {"S": "a"}, "tags": {"L": [{"N": number}]}}
+        document = {"rows": {"L": [{"M": {"n": {"N": number}}}] * 5_000}} | entry
+        await cluster.execute("PutItem", TableName="Indexed", Item=document)
+    await asyncio.sleep(1)
+
+    assert (await cluster.execute("Scan", TableName="Indexed"))["Items"] == [document]
+    assert (await cluster.execute("Scan", TableName="Indexed", IndexName="few"))["Items"] == [entry]
