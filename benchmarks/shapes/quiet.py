@@ -16,6 +16,7 @@ MEASURED_MINUTES = 16  # as many trims of these tables as lie between two flushe
 TRIM_CHECK_SECONDS = 1.0  # A server looks for feeds to trim this often, in real time.
 RESTING_TABLES = [f"Resting{number}" for number in range(40)]
 WRITES_A_MINUTE = 80
+RESTING_MINUTES = 2  # In this time every index saves its cursor once, and every feed is trimmed.
 
 
 def cpu_at_pace(
@@ -73,9 +74,10 @@ def at_rest(run: Run) -> Iterator[Figure]:
         subject.client.create(*(table(name, 1) for name in RESTING_TABLES))
         cpu_at_pace([subject], write, len(RESTING_TABLES), 0)
         subject.upgrade()
-    interval, writes = 60 / WRITES_A_MINUTE, run.scaled(WRITES_A_MINUTE, 20)
+    interval, writes = 60 / WRITES_A_MINUTE, run.scaled(RESTING_MINUTES * WRITES_A_MINUTE, 20)
     cpu_at_pace(both, write, len(RESTING_TABLES), interval)  # New partitions settle meanwhile.
+    began = time.monotonic()
     today, released = cpu_at_pace(both, write, writes, interval)
     what = "share of a core for 40 indexed tables and 80 writes a minute"
-    yield Figure(what, 100 * today / (writes * interval), None, "%")
+    yield Figure(what, 100 * today / (time.monotonic() - began), None, "%")
     yield Figure("that CPU time, over the same in 0.3.0", today / released, 0.333)
