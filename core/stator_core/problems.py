@@ -47,11 +47,13 @@ def to_json(problems: Iterable[Problem]) -> list[dict[str, str]]:
     return [{"cause": each.cause.value, "detail": each.detail} for each in problems]
 
 
+_CAUSES = {each.value: each for each in Cause}
+
+
 def from_json(reported: Iterable[Mapping[str, Any]]) -> list[Problem]:
     """Leaves out the causes that only a later release knows."""
-    known = {each.value: each for each in Cause}
     return [
-        Problem(known[each["cause"]], each["detail"]) for each in reported if each["cause"] in known
+        Problem(_CAUSES[it["cause"]], it["detail"]) for it in reported if it["cause"] in _CAUSES
     ]
 
 

@@ -102,13 +102,67 @@ def seconds_to_tick(period: float) -> float:
     Waking an idle process costs more than most periodic checks. Timers that are aligned in this way
     share one wake-up, and their messages share one packet.
     """
-    left = period - asyncio.get_running_loop().time() % period
+    return _seconds_from(asyncio.get_running_loop().time(), period)
+
+
+def _seconds_from(now: float, period: float) -> float:
+    left = period - now % period
     return left if left > period / 10 else left + period  # A timer may fire a little early.
 
 
 def tick(period: float) -> Awaitable[None]:
     """Sleep for `seconds_to_tick`."""
-    return asyncio.sleep(seconds_to_tick(period))
+    return every(period, None)
+
+
+def every(period: float, check: Callable[[], object] | None) -> Awaitable[None]:
+    """Call `check` at every tick, until it returns something true or raises an error.
+
+    This is cheaper than a loop around `tick`, because the waiting task is not resumed meanwhile.
+    """
+    loop = asyncio.get_running_loop()
+    kept = vars(loop)  # In the loop, so that the two are freed together.
+    ticks: _Ticks = kept.get("stator_ticks") or kept.setdefault("stator_ticks", _Ticks(loop))
+    ended: asyncio.Future[None] = loop.create_future()
+    ticks.next_of(period).append((ended, check))
+    return ended
+
+
+_Waiter = tuple[asyncio.Future[None], Callable[[], object] | None]
+
+
+class _Ticks:
+    """The waiters of one event loop. All that wait for the same moment share one timer."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+        self._waiters: dict[int, dict[float, list[_Waiter]]] = {}  # by millisecond, and period
+
+    def next_of(self, period: float) -> list[_Waiter]:
+        """Return the waiters for the next tick of this period, whose timer is then set."""
+        now = self._loop.time()
+        seconds = _seconds_from(now, period)
+        if (millisecond := round((now + seconds) * 1000)) not in self._waiters:
+            self._waiters[millisecond] = {}
+            self._loop.call_later(seconds, self._wake, millisecond)
+        return self._waiters[millisecond].setdefault(period, [])
+
+    def _wake(self, millisecond: int) -> None:
+        for period, waiters in self._waiters.pop(millisecond).items():
+            staying = []
+            for ended, check in waiters:
+                if ended.cancelled():
+                    continue
+                try:
+                    if check is not None and not check():
+                        staying.append((ended, check))
+                    elif not ended.cancelled():  # The check may have cancelled its own task.
+                        ended.set_result(None)
+                except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001
+                    if not ended.cancelled():
+                        ended.set_exception(error)
+            if staying:
+                self.next_of(period).extend(staying)
 
 
 def _name_of(work: object) -> str:

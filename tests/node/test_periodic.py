@@ -93,3 +93,18 @@ def test_every_method_that_sets_its_own_timer_is_guarded():
     set_their_timer_first = {"admission._tick", "connection_server._sweep_again"}
     catch_the_stores_errors = {"group_commit._commit", "group_commit._reopen"}
     assert unguarded == set_their_timer_first | catch_the_stores_errors
+
+
+@in_virtual_time
+async def test_checks_share_one_timer_and_end_independently():
+    loop, timers, calls = asyncio.get_running_loop(), [], []
+    call_later = loop.call_later
+    loop.call_later = lambda *arguments: timers.append(None) or call_later(*arguments)
+    failing = periodic.every(0.25, lambda: 1 / 0)
+    periodic.every(0.25, lambda: calls.append("cancelled")).cancel()
+    four = periodic.every(0.25, lambda: calls.append("call") or len(calls) == 4)
+
+    await asyncio.gather(four, periodic.tick(0.25), periodic.tick(0.5), periodic.tick(1))
+
+    assert (calls, len(timers)) == (["call"] * 4, 4)
+    assert isinstance(failing.exception(), ZeroDivisionError)

@@ -22,6 +22,7 @@ from typing import Final, NamedTuple
 ZONES: Final = 3
 TOLERANCE_SECONDS: Final = 1.0  # Clocks that are closer than this agree.
 SLEW_RATE: Final = 0.1  # A smaller difference shrinks by this much each second.
+STEADY_SECONDS: Final = 0.000_5  # A difference below this is not worth a vote.
 FRESH_SECONDS: Final = 2.0  # An older reading is not used.
 # A difference must last this long before it causes a step or a problem. Readings differ in age, so
 # two clocks that were wrong one after the other may look like a majority for a moment.
@@ -126,6 +127,20 @@ class AgreedTime:
         if is_unsure and not (disputed and self._own_node):
             self._assume_beside_release(now, heard, zones)
         self._judge(now, self._complaint(wall, disputed))
+
+    def stays(self, now: float, wall: float, readings: Iterable[Reading]) -> bool:
+        """Return whether every clock shows the agreed time. This call then replaces a `look`."""
+        self.check(now, wall)
+        if self._step_due_since is not None or self._wrong_since is not None:
+            return False
+        least, most = self.offset - STEADY_SECONDS, self.offset + STEADY_SECONDS
+        for _, shown, agreed in readings:
+            for each in (shown, agreed):
+                if each is None or each.most < least or most < each.least:
+                    return False
+        if is_steady := least <= wall <= most and self.certainty is Certainty.AGREED:
+            self._looked_at = now
+        return is_steady
 
     def _has_only_own_clock(self, walls: Mapping[str, float], wall: float) -> bool:
         """Return whether an assumed time should follow the wall clock, which no node disputes.

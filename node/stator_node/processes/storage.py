@@ -318,11 +318,16 @@ def _watch_space(node: Node, volume: Volume, housekeeper: Housekeeper) -> None:
 
 async def _sync_leftovers(store: QueuedStore, node: Node) -> None:
     """Sync what was applied last, so that after a restart it is served without any leader."""
-    while True:
-        begun = node.host.sync.times.begun
-        await periodic.tick(LEFTOVER_SECONDS)
-        if store.has_unsynced and node.host.sync.times.begun == begun:  # Else more may follow.
-            node.host.sync.append((), lambda: None)
+    sync = node.host.sync
+    begun = sync.times.begun
+
+    def look() -> None:
+        nonlocal begun
+        if sync.times.begun == begun and store.has_unsynced:  # Else more may follow.
+            sync.append((), lambda: None)
+        begun = sync.times.begun
+
+    await periodic.every(LEFTOVER_SECONDS, look)
 
 
 async def _probe_idle_disk(node: Node) -> None:

@@ -143,6 +143,12 @@ class LeaderHints:
         if known is None or (known.term, known.node_id) < (hint.term, hint.node_id):
             self.by_partition[hint.partition_id] = hint
 
+    def keep_only(self, maps: Iterable[PartitionMap]) -> None:
+        """Drop the hints of partitions that none of the maps has, such as a deleted table's."""
+        kept = {partition.partition_id for each in maps for partition in each.partitions}
+        for partition_id in self.by_partition.keys() - kept:
+            del self.by_partition[partition_id]
+
     def forget(self, partition_id: int, node_id: str) -> None:
         """Drop the hint at a node that turned out not to lead. A hint at another node stays."""
         known = self.by_partition.get(partition_id)

@@ -11,7 +11,7 @@ identifier, and `table` is the table that the index belongs to.
 
 from __future__ import annotations
 
-from dataclasses import asdict, astuple, dataclass, replace
+from dataclasses import astuple, dataclass, replace
 from typing import Any
 
 import orjson
@@ -241,7 +241,7 @@ def to_json(state: PartitionState) -> bytes:
         "descriptor": partition_descriptor.to_json(state.descriptor),
         "table": table.to_json(state.table),
         "shards": stream_shards.to_json(state.shards),
-        "followers": [asdict(each) for each in state.cursors],
+        "followers": state.cursors,
         "trimmed": state.trimmed,
         "description_epoch": state.description_epoch,
     }

@@ -12,7 +12,7 @@ from abc import ABC, abstractmethod
 from functools import partial
 from typing import Any, Generic, Protocol, TypeVar
 
-from stator_node import open_files
+from stator_node import open_files, periodic
 from stator_node.api.http.limits import ServerLimits
 from stator_node.api.http.read_batch import ReadBatch
 from stator_node.api.http.tls_stream import TlsStream
@@ -101,5 +101,6 @@ class ConnectionServer(ABC, Generic[C]):
 
     def _sweep_again(self) -> None:
         loop = asyncio.get_running_loop()
-        self._timer = loop.call_later(self.limits.sweep_seconds, self._sweep_again)
+        seconds = periodic.seconds_to_tick(self.limits.sweep_seconds)
+        self._timer = loop.call_later(seconds, self._sweep_again)
         self.sweep()

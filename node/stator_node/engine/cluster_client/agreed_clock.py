@@ -88,19 +88,20 @@ class AgreedClock:
                 await asyncio.wait_for(self.known.wait(), LOOK_SECONDS)
 
     async def _run(self) -> None:
-        while True:
-            await periodic.tick(LOOK_SECONDS)
-            self._look()
+        await periodic.every(LOOK_SECONDS, self._look)
 
     def _hear(self, node_id: str, asked_at: float, told: bytes) -> None:
         """Note a node's clocks, which it read between `asked_at` and now."""
         now = self.monotonic()
         if now - asked_at > ROUND_TRIP_SECONDS_MAX:
             return
-        clocks = TOLD.unpack_from(told) if len(told) >= TOLD.size else ()
-        bounds = (Bounds(c - now, c - asked_at) if math.isfinite(c) else None for c in clocks)
+        wall, agreed = TOLD.unpack_from(told) if len(told) >= TOLD.size else (math.nan, math.nan)
         is_first = node_id not in self._readings
-        self._readings[node_id] = Reading(now, *bounds)
+        self._readings[node_id] = Reading(
+            now,
+            Bounds(wall - now, wall - asked_at) if math.isfinite(wall) else None,
+            Bounds(agreed - now, agreed - asked_at) if math.isfinite(agreed) else None,
+        )
         # Decide at once, so that a process that waits for the time loses no LOOK_SECONDS.
         if is_first or self._time.certainty in (Certainty.UNKNOWN, Certainty.DOUBTED):
             self._look()
@@ -108,7 +109,10 @@ class AgreedClock:
     def _look(self) -> None:
         assert self._view is not None
         time, nodes = self._time, self._view.nodes
-        self._readings = {node: each for node, each in self._readings.items() if node in nodes}
+        for node_id in self._readings.keys() - nodes.keys():
+            del self._readings[node_id]
+        if time.stays(*self._read_machine(), self._readings.values()):
+            return
         zones, before = {node.node_id: node.zone for node in nodes.values()}, time.offset
         time.look(*self._read_machine(), zones, self._readings)
         if self.known.is_set() and abs(time.offset - before) > TOLERANCE_SECONDS:

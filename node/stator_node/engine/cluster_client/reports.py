@@ -23,6 +23,8 @@ from stator_core.model.tables import table
 from stator_core.model.tables.table import Table
 
 Members = dict[str, Any]
+# In the report of a replica that applies all that it stores, and may not report each new entry.
+KEEPS_UP = "keeps_up"
 
 
 @dataclass(frozen=True)
@@ -106,6 +108,15 @@ class ReportedReplica:
     def describes(self, wanted: Table) -> bool:
         """Return whether the replica holds exactly this description of its table."""
         return self.table == wanted or self.said["table"] == table.to_json(wanted)
+
+
+def entries_behind(leader: Members, replica: Members) -> int:
+    """Return how many of its leader's entries a replica has not applied."""
+    applied = replica["applied"]
+    if KEEPS_UP in replica:
+        applied = max(applied, leader.get("peers", {}).get(str(replica["replica_id"]), 0))
+    behind: int = leader["last"] - applied
+    return max(0, behind)
 
 
 def replicas_in(report: Members) -> list[Members]:

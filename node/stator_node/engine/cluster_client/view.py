@@ -518,8 +518,10 @@ class ClusterView:
         for identifier in changed:
             self._combine_table(identifier)
         if changed <= {SYSTEM_IDENTIFIER}:
-            self._note_unconfirmed(self.unconfirmed)
+            if self.unconfirmed:
+                self._note_unconfirmed(self.unconfirmed)
             return
+        self.hints.keep_only(self.maps.values())
         self.feeds = {key: feed for feeds in self._feeds.values() for key, feed in feeds.items()}
         by_name: dict[str, tuple[bool, Table]] = {}
         for leads, described in self._described.values():

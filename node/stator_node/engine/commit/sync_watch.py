@@ -31,12 +31,12 @@ async def run(
 
     `ask_peers` returns the peers' part of `hanging_disk.Syncs`, and `probe` begins a sync.
     """
-    while True:
-        await periodic.tick(LOOK_SECONDS)
+
+    def look() -> None:
         times.look()
         was_hanging = Cause.DISK_HANGING in problems
         if not was_hanging and times.waited_seconds < hanging_disk.LATE_SECONDS:
-            continue
+            return
         syncs = hanging_disk.Syncs(times.waited_seconds, times.slowest_seconds, *ask_peers())
         if hanging_disk.is_hanging(syncs, was_hanging=was_hanging):
             detail = f"A sync of the disk of {owner} has taken {syncs.slowest:.0f} s."
@@ -45,6 +45,8 @@ async def run(
                 probe()  # Only syncs can show that the disk is well again.
         else:
             problems.clear(Cause.DISK_HANGING)
+
+    await periodic.every(LOOK_SECONDS, look)
 
 
 async def compare_speed(

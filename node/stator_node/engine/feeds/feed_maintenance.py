@@ -28,6 +28,9 @@ logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 1.0
 ALL_SECONDS = 15.0  # between two looks at a partition whose state stays the same
+# A trim costs every replica more than a write does. So on a pod with many replicas, a feed that has
+# no stream and has hardly grown is trimmed only this often.
+MANY_REPLICAS, SMALL_FEED_BYTES, SMALL_FEED_SECONDS = 32, 32 << 10, 600.0
 ARCHIVE_LATE_MILLISECONDS = 3_000
 
 
@@ -39,6 +42,8 @@ class FeedMaintenance:
         self._clock = clock
         self._proposed: dict[int, tuple[int, int]] = {}  # by partition: term, index
         self._empty_at: dict[int, int] = {}  # by partition: the applied index when found empty
+        # By partition: the time and the applied bytes at the last trim, or else at the first look.
+        self._trimmed: dict[int, tuple[float, int]] = {}
 
     async def run(self) -> None:
         """Check the led partitions whose state is new, and at times all, until cancelled."""
@@ -52,6 +57,8 @@ class FeedMaintenance:
             for partition_id, state in seen.items():
                 if state is before.get(partition_id) or state is None or state.is_of_index:
                     continue
+                if (hosted := self._partitions.get(partition_id)) is None or self._can_wait(hosted):
+                    continue
                 await running_scheduler().give_way(WorkClass.HOUSEKEEPING)
                 if (hosted := self._partitions.get(partition_id)) is None:
                     continue
@@ -60,7 +67,18 @@ class FeedMaintenance:
                 except (Refusal, StorageFailed) as error:
                     logger.warning("partition %d keeps its feed: %s", hosted.partition_id, error)
 
+    def _can_wait(self, hosted: HostedReplica) -> bool:
+        if hosted.state is None or not hosted.raft.leads:
+            return True
+        if hosted.state.shards or len(self._partitions) <= MANY_REPLICAS:
+            return False
+        now = self._clock.now()
+        at, size = self._trimmed.setdefault(hosted.partition_id, (now, 0))
+        is_small = 0 <= hosted.applying.sizes.total - size < SMALL_FEED_BYTES
+        return is_small and 0 <= now - at < SMALL_FEED_SECONDS
+
     def forget(self, partition_id: int) -> None:
+        self._trimmed.pop(partition_id, None)
         self._proposed.pop(partition_id, None)
         self._empty_at.pop(partition_id, None)
 
@@ -81,6 +99,8 @@ class FeedMaintenance:
         if feed_retention.is_trim_due(state.shards, state.trimmed, until, oldest):
             self._propose(hosted, EntryKind.TRIM, partition_changes.trim_body(until))
             maintenance.count("feed_trim")
+            if hosted.partition_id in self._trimmed:
+                self._trimmed[hosted.partition_id] = now / 1000, hosted.applying.sizes.total
 
     def _oldest(self, hosted: HostedReplica) -> int | None:
         """Return the oldest record's stamp. An empty feed is read again only after an apply."""

@@ -405,7 +405,7 @@ class ReplicaHost:
             hosted = self.lifecycle.begin_empty(partition_id, decoded.receiver)
         self._peer_nodes[partition_id][decoded.sender] = node_id
         if hosted.replica_id == decoded.receiver:
-            if self._is_asleep and type(decoded) is AppendEntries:
+            if self._is_asleep and type(decoded) in (AppendEntries, Heartbeat, Quiesce):
                 self._tick_late(partition_id)
             self.guard(hosted, hosted.step, decoded)
             if type(decoded) is Quiesce and not self.links.is_up(node_id):

@@ -79,3 +79,4 @@ class Scrubbing:
         else:
             if partition.scrubbed is None or partition.scrubbed.index < walked.applied:
                 partition.scrubbed = Scrubbed(walked.applied, walked.value)
+                self._host.keep_time(partition)  # Reports examine the replicas that have worked.

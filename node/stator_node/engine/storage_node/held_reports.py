@@ -55,10 +55,14 @@ class HeldReports:
     @periodic.timer
     def _answer_some(self) -> None:
         held, self._held = self._held, []
-        self._reports.look_unless_within(LOOK_SECONDS / 2)
+        if self._reports.is_behind:
+            self._reports.look_unless_within(LOOK_SECONDS / 2)
+        else:
+            self._reports.look_for_news()
         now = self._host.clock.monotonic()
         for each in held:
             if each.until <= now or self._host.is_ending or self._reports.has_news(each.known):
+                self._reports.look_unless_within(LOOK_SECONDS / 2)
                 each.answer()
             else:
                 self._held.append(each)

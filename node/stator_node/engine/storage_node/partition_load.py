@@ -141,6 +141,12 @@ class Load:
             for name, sample in self.local_samples.items()
         }
 
+    def is_exact_since(self, moment: float) -> bool:
+        """Return whether a sample since then has covered all items, and has had its walk."""
+        is_walked = self.sampled is not None and self.sampled[1] == self.walked_index
+        is_whole = self.sample is not None and self.sample.is_whole
+        return is_walked and is_whole and self.is_kept and self.sampled_at > moment
+
     def lacks_local_walk(self) -> bool:
         samples = self.local_samples.items()
         return any(not each.is_whole and name not in self.local_walks for name, each in samples)
@@ -178,15 +184,17 @@ class PartitionLoads:
             load.extra_reads += units - 1
             load.extras.append((hash_of(key), units - 1))
 
+    def is_slight(self, hosted: HostedReplica) -> bool:
+        """Return whether a replica has too little traffic to cause a report."""
+        load = self._present(hosted)
+        return self._holds_many and max(load.rate, load.operations / WINDOW_SECONDS) < SLIGHT_RATE
+
     def sign(self, hosted: HostedReplica) -> tuple[Any, ...]:
         """Return a cheap signature that changes when the partition's reported figures do."""
-        load = self._present(hosted)
-        is_slight = max(load.rate, load.operations / WINDOW_SECONDS) < SLIGHT_RATE
+        is_slight, load = self.is_slight(hosted), self._loads[hosted.partition_id]
         return (
             load.extra_rates,
-            None
-            if self._holds_many and is_slight
-            else (load.operations, load.rate, load.write_rate),
+            None if is_slight else (load.operations, load.rate, load.write_rate),
             load.size_bytes,
             load.byte_median,
             load.figures,
@@ -292,7 +300,11 @@ class PartitionLoads:
         """Return the replicas that need a sample. Unchanged ones are examined only at times."""
         self._holds_many, now = len(partitions) > MANY_REPLICAS, maintenance.now(self._clock)
         if not self._holds_many or now - self._round_at > ALL_SECONDS:
-            self._settled, self._walked, self._round_at = {}, set(), now
+            # Time alone brings nothing due for a recent sample that has counted every item.
+            since = now - FEW_ENTRIES_SECONDS if self._holds_many else math.inf
+            kept = {key for key, load in self._loads.items() if load.is_exact_since(since)}
+            self._settled = {key: index for key, index in self._settled.items() if key in kept}
+            self._walked, self._round_at = self._walked & kept, now
         settled, due = self._settled, []
         for hosted in [it for key, it in partitions.items() if settled.get(key) != it.log.applied]:
             self._walked.discard(hosted.partition_id)

@@ -22,6 +22,7 @@ from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.feeds import stream_shards
 from stator_core.model.tables import table
+from stator_node.engine.cluster_client.reports import KEEPS_UP
 from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
 from stator_node.engine.feeds.feed_maintenance import has_delivered, oldest_change
 from stator_node.engine.feeds.index_feeder import IndexFeeder
@@ -38,8 +39,10 @@ FIGURES_AT_ONCE = 20
 # about TURNS_PER_ROUND turns.
 TURNS_PER_ROUND = 30
 FEW_REPLICAS = 8  # So many are all examined each time.
+MANY_REPLICAS = 300  # With more, the turns of a few seconds do not fit into one look.
 LOOKS_AT_ONCE_MIN, LOOKS_AT_ONCE = 2, 100
-TURN_MILLISECONDS = 200
+TURN_MILLISECONDS = 240
+UNUSED_ROUNDS = 12  # A replica that `_is_unused` takes its turn once in so many rounds.
 # A replica is reported at once after this many entries, because the planner judges copies by them.
 ENTRIES_UNREPORTED_MAX = 250
 
@@ -54,6 +57,7 @@ class ReportEntry:
     written: bytes
     state: PartitionState
     of_state: Members  # It takes most of a description's time, and seldom changes.
+    is_unused: bool
 
 
 class ReplicaReports:
@@ -78,17 +82,47 @@ class ReplicaReports:
         self._news = 0  # the last version in which more than figures changed
         self._said: dict[int, ReportEntry] = {}
         self._turns: deque[int] = deque()  # the replicas that have not had their turn yet
+        self._round = 0
+        # Unused replicas that have worked. Their log indexes wait for their turn, or for a caller
+        # that does not long-poll.
+        self._put_off: set[int] = set()
         self._due: dict[int, None] = {}  # whose figures are looked at next, in this order
         self._figures_allowed = float(FIGURES_AT_ONCE)
         self._looked_at = self._turn_at = host.now()
+        self._dropped: set[int] = set()  # since the last look
+        host.on_dropped.append(self._note_dropped)
 
     def look(self, known: Version | None) -> None:
         """Find what has changed, for a caller that knows this version."""
-        self._look(at_all_figures=known is None or known[0] != self._name)
+        self._look(at_all_figures=known is None or known[0] != self._name, is_held=False)
+
+    def look_for_news(self) -> None:
+        """Examine the facts of the replicas that have worked. Their figures wait for `look`."""
+        active, partitions = self._host.take_active(), self._host.partitions
+        for partition_id in active:
+            said, hosted = self._said.get(partition_id), partitions.get(partition_id)
+            if said and hosted and said.is_unused and _keeps_up(hosted):
+                self._put_off.add(partition_id)
+            else:
+                self._due[partition_id] = None
+        if len(partitions) <= FEW_REPLICAS:
+            active.update(partitions)
+        version, dropped, self._dropped = self._version + 1, self._dropped, set()
+        for partition_id in active | dropped:
+            self._look_at(partition_id, version, at_figures=False)
+
+    def _note_dropped(self, partition_id: int) -> None:
+        if partition_id in self._said:
+            self._dropped.add(partition_id)
+
+    @property
+    def is_behind(self) -> bool:
+        """Whether one look for each held report would be too few to keep the figures current."""
+        return len(self._due) >= FIGURES_AT_ONCE or len(self._said) > MANY_REPLICAS
 
     def look_unless_within(self, seconds: float) -> None:
         if self._host.now() - self._looked_at >= seconds * 1000:
-            self._look(at_all_figures=False)
+            self._look(at_all_figures=False, is_held=True)
 
     def note_news(self) -> None:
         """Note that the pod has other news than of its replicas."""
@@ -126,43 +160,60 @@ class ReplicaReports:
             if each.state and each.partition_id != SYSTEM_PARTITION
         ]
 
-    def _look(self, *, at_all_figures: bool) -> None:
-        version, partitions = self._version + 1, self._host.partitions
-        now, looked_at = self._host.now(), self._host.take_active()
-        self._due |= dict.fromkeys((*looked_at, *self._loads.measured))
+    def _look(self, *, at_all_figures: bool, is_held: bool) -> None:
+        version, partitions, now = self._version + 1, self._host.partitions, self._host.now()
+        self.look_for_news()
+        if not is_held:
+            self._due |= dict.fromkeys(self._put_off)
+            self._put_off.clear()
+        self._due |= dict.fromkeys(self._loads.measured)
         self._loads.measured.clear()
-        is_small = len(partitions) <= FEW_REPLICAS
-        if is_small:
+        if len(partitions) <= FEW_REPLICAS:
             self._due |= dict.fromkeys(partitions)
-        if is_small or at_all_figures:
-            looked_at.update(partitions)
-        if not self._said.keys() <= partitions.keys():
-            looked_at |= self._said.keys() - partitions.keys()
-        for partition_id in looked_at:
-            self._look_at(partition_id, version, at_figures=at_all_figures)
-        self._take_turns(version, now, of_quiet=now - self._turn_at >= TURN_MILLISECONDS)
+        for partition_id in partitions if at_all_figures else ():
+            self._look_at(partition_id, version, at_figures=True)
+        self._take_turns(version, now)
         self._looked_at = now
 
-    def _take_turns(self, version: int, now: int, *, of_quiet: bool) -> None:
+    def _take_turns(self, version: int, now: int) -> None:
         """Renew the figures of as many replicas as the time since the last look allows."""
         earned = (now - self._looked_at) * FIGURES_PER_SECOND / 1000
         self._figures_allowed = min(FIGURES_AT_ONCE, self._figures_allowed + earned)
         partitions = self._host.partitions
-        if of_quiet:
+        if turns := (now - self._turn_at) // TURN_MILLISECONDS:
             self._turn_at, share = now, max(LOOKS_AT_ONCE_MIN, len(partitions) // TURNS_PER_ROUND)
-            for _ in range(min(len(partitions), share, LOOKS_AT_ONCE)):
-                self._turns = self._turns or deque(partitions)
-                self._due[self._turns.popleft()] = None
+            for _ in range(min(len(partitions), turns * share, LOOKS_AT_ONCE)):
+                if not self._turns:
+                    self._turns, self._round = deque(partitions), self._round + 1
+                if self._needs_turn(partition_id := self._turns.popleft()):
+                    self._due[partition_id] = None
+                elif partitions[partition_id].raft.leads:
+                    self._look_at(partition_id, version, at_figures=False)
         for partition_id in list(islice(self._due, LOOKS_AT_ONCE)):
             if self._figures_allowed < 1:
                 return
             del self._due[partition_id]
             self._figures_allowed -= self._look_at(partition_id, version, at_figures=True)
 
+    def _needs_turn(self, partition_id: int) -> bool:
+        """Return whether a replica's figures may have changed though its Raft has done nothing."""
+        hosted, said = self._host.partitions.get(partition_id), self._said.get(partition_id)
+        if hosted is None or said is None or said.facts is None or not said.is_unused:
+            return True
+        return (partition_id + self._round) % UNUSED_ROUNDS == 0 or not self._is_unused(hosted)
+
+    def _is_unused(self, hosted: HostedReplica) -> bool:
+        """Return whether a replica keeps up, has hardly any clients and runs no feed consumers."""
+        state = hosted.state
+        if state is None or not _keeps_up(hosted) or (state.cursors and hosted.raft.leads):
+            return False
+        return self._loads.is_slight(hosted) and self._positions.of(hosted.partition_id) is None
+
     def _look_at(self, partition_id: int, version: int, *, at_figures: bool) -> bool:
         """Describe a replica again if it has changed. Return whether only its figures had."""
         hosted, said = self._host.partitions.get(partition_id), self._said.get(partition_id)
         if hosted is None or hosted.state is None:
+            self._put_off.discard(partition_id)
             if self._said.pop(partition_id, None) is not None:
                 self._version = self._went = self._news = version
         elif said is None or said.facts is None or said.facts != self._facts(hosted):
@@ -176,13 +227,14 @@ class ReplicaReports:
     def _renew(self, hosted: HostedReplica, version: int) -> None:
         assert hosted.state is not None
         said, of_state = self._said.get(hosted.partition_id), self._of_state(hosted.state)
-        written = orjson.dumps(self._describe(hosted, of_state))
+        written = orjson.dumps(described := self._describe(hosted, of_state))
         if said is None or said.written != written:
             self._version = version
         else:
             version = said.version
+        facts, figures = self._facts(hosted), self._figures(hosted)
         self._said[hosted.partition_id] = ReportEntry(
-            version, self._facts(hosted), self._figures(hosted), written, hosted.state, of_state
+            version, facts, figures, written, hosted.state, of_state, KEEPS_UP in described
         )
 
     def _facts(self, hosted: HostedReplica) -> tuple[Any, ...] | None:
@@ -253,6 +305,8 @@ class ReplicaReports:
             "is_durably_frozen": hosted.applying.is_durably_frozen,
             **self._loads.of(hosted),
         }
+        if self._is_unused(hosted):
+            members[KEEPS_UP] = True
         if hosted.rebuilding:
             members["rebuilding"] = True
             if hosted.arrival is not None:
@@ -275,6 +329,10 @@ class ReplicaReports:
         if state.frozen_for is not None:
             members["has_delivered"] = has_delivered(self._host.store, state)
         return members
+
+
+def _keeps_up(hosted: HostedReplica) -> bool:
+    return not hosted.rebuilding and hosted.log.applied == hosted.raft.last_index
 
 
 def known_version(asked: bytes) -> Version | None:

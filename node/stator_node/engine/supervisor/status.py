@@ -17,7 +17,7 @@ from stator_core.engine.placement.types import NodeState, Receiving
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
 from stator_core.model.keys import key_format
 from stator_core.model.tables.status import DELETED, DELETED_MARK
-from stator_node.engine.cluster_client.reports import ReportedReplica
+from stator_node.engine.cluster_client.reports import ReportedReplica, entries_behind
 from stator_node.engine.cluster_client.view import RESOURCES, ClusterView
 from stator_node.printing import host_and_port
 
@@ -232,7 +232,7 @@ def _members(
         lag = None
         # A replica that waits for a snapshot is no copy, however many entries it had applied.
         if led is not None and replica is not None and not replica.get("rebuilding"):
-            lag = max(0, led["last"] - replica["applied"])
+            lag = entries_behind(led, replica)
         members.append(
             {
                 "replica_id": member.replica_id,

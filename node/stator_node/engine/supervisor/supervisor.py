@@ -82,6 +82,7 @@ CALM_SECONDS_MAX = 60.0
 CALM_REPLICAS_MIN = 100  # With fewer, a plan costs too little to matter.
 CALM_AFTER_SECONDS = 10.0  # without a change, before reports are long-polled
 CALM_HOLD_SECONDS = 1.7
+CALM_ROUND_SECONDS = 1.9
 NEAR_SPLIT_PART = 0.5
 # From this size on, a thread makes the plan, because it may take longer than the supervisor's
 # lease.
@@ -118,8 +119,9 @@ class Supervisor:
         self._changed_at = 0.0  # when `_facts()` last changed
         self._calm_until = 0.0  # `_idle_until` may be extended up to here
         self._idle_seconds = 0.0
+        self._round_at = 0.0  # when the last round ended, by `maintenance.now`
         self.ready = made_before(catalog)  # identifiers of tables whose partitions all have leaders
-        self.gone: set[int] = set()  # identifiers of tables of which nothing is left
+        self.gone: set[int] = set()  # identifiers of recorded tables of which nothing is left
         self._record = supervisor_record.read(store) or SupervisorRecord(
             format_level=FIRST if Catalog.is_begun(store) else first_level(view)
         )
@@ -140,6 +142,9 @@ class Supervisor:
     async def run(self) -> None:
         """Run rounds until cancelled."""
         self._view.links.is_idle = self._is_calm
+        await periodic.restarting(self._run_rounds)
+
+    async def _run_rounds(self) -> None:
         while True:
             try:
                 await self._poll_and_round()
@@ -148,8 +153,21 @@ class Supervisor:
             except Exception:
                 # A bug must not end all repairs. The next round starts from fresh reports.
                 logger.exception("a round of the supervisor failed")
-            # Hurry while a partition is frozen, because its clients wait.
-            await periodic.tick(HURRIED_SECONDS if self.merges.any_frozen else ROUND_SECONDS)
+            self._round_at = maintenance.now(self._clock)
+            if self.merges.any_frozen:  # Hurry, because the partition's clients wait.
+                await periodic.tick(HURRIED_SECONDS)
+            else:
+                await periodic.every(ROUND_SECONDS, self._is_round_due)
+
+    def _is_round_due(self) -> bool:
+        """A calm cluster needs a round only for news, and once for each long poll of its nodes."""
+        if (
+            not self._is_calm()
+            or maintenance.now(self._clock) - self._round_at > CALM_ROUND_SECONDS
+        ):
+            return True
+        self._view.long_poll(CALM_HOLD_SECONDS)
+        return self._facts() != self._idle_with
 
     async def _poll_and_round(self) -> None:
         """Run a round. In a calm cluster the nodes hold their reports until they have news."""
@@ -157,10 +175,7 @@ class Supervisor:
         if not self._is_calm():
             await view.poll()
         else:
-            has_reports = not all(each.holds_report for each in view.nodes.values())
             view.long_poll(CALM_HOLD_SECONDS)
-            if not has_reports and self._facts() == self._idle_with:
-                return
         await self.round()
 
     def _is_calm(self) -> bool:
@@ -218,7 +233,8 @@ class Supervisor:
         size = NEAR_SPLIT_PART * min(limits.split_bytes, limits.split_bytes_in_memory)
         rate = NEAR_SPLIT_PART * min(limits.split_read_units, limits.split_write_units)
         return any(
-            each.said["size_bytes"] > size or each.said["operations_per_second"] > rate
+            (said := each.said)["size_bytes"] > size
+            or sum(said.get("extra_units_per_second", ()), said["operations_per_second"]) > rate
             for node in self._view.nodes.values()
             for each in node.replicas.values()
         )
@@ -229,14 +245,19 @@ class Supervisor:
         tables = *catalog.tables.values(), *catalog.deleted.values()
         wishes = set(record.leaving), set(self.membership.replaced), len(self._in_flight)
         # A snapshot that has arrived makes room for the next move.
-        copied = [node.report.get("rebuilding") for node in self._view.nodes.values()]
-        causes = [[it.cause for it in node.problems] for node in self._view.nodes.values()]
+        reports = [node.report for node in self._view.nodes.values()]
+        copied = [each.get("rebuilding") for each in reports]
+        causes = [[it["cause"] for it in each.get("problems", ())] for each in reports]
         return self._view.changes, self.membership.states(), tables, wishes, copied, causes
 
     def _plan(self) -> None:
         """Run the planner and begin its actions. With thousands of partitions this is slow."""
         began, observation = self._clock.monotonic(), self.observation()
-        decide = partial(placement.decide, self.specification(), observation, self._clock.now())
+        specification = self.specification()
+        recorded = {table.identifier for table in specification.tables}
+        self.ready &= recorded
+        self.gone &= recorded
+        decide = partial(placement.decide, specification, observation, self._clock.now())
         is_quick = self._plan_seconds < PLAN_IN_THREAD_SECONDS
         if is_quick and len(observation.replicas) < PLAN_IN_THREAD_REPLICAS:
             self._follow(decide(), began)

@@ -70,10 +70,10 @@ class ClusterTableWork:
         await self._supervisor.let_go(table)
         indexes = {index.identifier for index in table.global_indexes}
         if table.latest_stream_label is None:
-            await self._until(lambda: indexes | {table.identifier} <= self._supervisor.gone)
+            await self._until_gone(table, indexes | {table.identifier})
             self._catalog.remove(table.name)
             return
-        await self._until(lambda: indexes <= self._supervisor.gone)
+        await self._until_gone(table, indexes)
         deleted = table_status.table_deleted(table)
         await self._tell_leaders(deleted)
         self._catalog.save_deleted(deleted)
@@ -81,10 +81,21 @@ class ClusterTableWork:
 
     async def remove_index(self, table: Table, index: Index) -> None:
         """Wait until no pod holds anything of the index, then describe the table without it."""
-        await self._until(lambda: index.identifier in self._supervisor.gone)
+        await self._until_gone(table, {index.identifier})
         await self._change(
             table.name, lambda present: table_status.index_removed(present, index.name)
         )
+
+    async def _until_gone(self, table: Table, identifiers: set[int]) -> None:
+        """What has left the catalog is gone too, though the supervisor has forgotten it."""
+
+        def are_gone() -> bool:
+            if (present := self._catalog.tables.get(table.name)) is None:
+                return True
+            recorded = {present.identifier, *(each.identifier for each in present.global_indexes)}
+            return identifiers & recorded <= self._supervisor.gone
+
+        await self._until(are_gone)
 
     async def fill_index(self, table: Table, index: Index) -> None:
         """Wait for the partitions of the index, and until those of the table have filled them."""

@@ -68,6 +68,6 @@ class Leadership:
         return operation
 
     async def _watch(self) -> None:
-        while not self._ends():  # It follows from the nodes' reports.
-            await periodic.tick(LOOK_SECONDS)
+        if not self._ends():  # It follows from the nodes' reports.
+            await periodic.every(LOOK_SECONDS, self._ends)
         self.ended.set()

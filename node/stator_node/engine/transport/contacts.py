@@ -61,7 +61,7 @@ class Contacts:
 
     async def _run_rounds(self) -> None:
         while True:
-            await periodic.tick(SWEEP_SECONDS)
+            await periodic.tick(SWEEP_SECONDS)  # Unlike `every`, this follows the server's sweep.
             self._look()
 
     def _look(self) -> None:

@@ -56,9 +56,7 @@ class LinkCuts:
 
     async def run(self) -> None:
         """Check the links every LOOK_SECONDS, until cancelled."""
-        while True:
-            await periodic.tick(LOOK_SECONDS)
-            self._look()
+        await periodic.every(LOOK_SECONDS, self._look)
 
     def _look(self) -> None:
         self._looks += 1

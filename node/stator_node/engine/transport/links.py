@@ -18,6 +18,7 @@ import ssl
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from functools import partial
+from operator import itemgetter
 from typing import NamedTuple
 
 from stator_core.engine import starvation
@@ -82,6 +83,7 @@ Answered = Callable[[Status, bytes], None]
 
 NOT_SENT = Answer(Status.UNAVAILABLE, b"")
 LOST = Answer(Status.UNKNOWN, b"")
+_DEADLINE: Callable[[tuple[Answered, float]], float] = itemgetter(1)
 _STATUSES = {int(status): status for status in Status}
 
 
@@ -164,8 +166,10 @@ class Link:
     def needs_follow_up(self, now: float) -> bool:
         if (connection := self._attempt.connection) is None or not connection.is_open:
             return True
-        soon = now + FOLLOW_UP_SECONDS * self.links.patience
-        return any(deadline <= soon for _, deadline in self._requests.values())
+        return self._has_deadline_by(now + FOLLOW_UP_SECONDS * self.links.patience)
+
+    def _has_deadline_by(self, moment: float) -> bool:
+        return bool(self._requests) and min(map(_DEADLINE, self._requests.values())) <= moment
 
     def end_overdue(self, now: float) -> None:
         now -= self.grace_seconds
@@ -174,14 +178,15 @@ class Link:
 
     def sweep(self, now: float, *, pings: bool, may_skip: bool = False) -> None:
         """End overdue requests, drop a silent connection, and send a PING if `pings`."""
-        if self._requests:
+        if self._has_deadline_by(now):
             self.end_overdue(now)
         connection = self._attempt.connection
         if not self.is_up or connection is None or not (pings or self.pings.unanswered is not None):
             return
         is_silent = connection.silent_for() > 0
         is_sent = self.pings.sweep(is_due=pings, is_silent=is_silent, may_skip=may_skip)
-        if self.pings.is_lost(self.grace_seconds) and not connection.is_peer_busy:
+        is_lost = is_silent and self.pings.is_lost(self.grace_seconds, len(self._requests))
+        if is_lost and not connection.is_peer_busy:
             seconds = (self.pings.unanswered or 0) * SWEEP_SECONDS * self.links.patience
             connection.abort(f"silent for {seconds:g} s")
         elif is_sent:
@@ -422,7 +427,8 @@ class Links:
             lambda node_id, relay: Link(self, node_id, relay.address, relay.node_id),
         )
         self._request_ids = itertools.count(1)
-        self._sweeper = periodic.start(self._sweep)
+        self._sweeps, self._time = itertools.count(), asyncio.get_running_loop().time
+        self._sweeper = periodic.start(self._run_sweeps)
 
     def renew(self, tls: ssl.SSLContext) -> None:
         """Make connections under this context from now on."""
@@ -569,25 +575,25 @@ class Links:
             if connection is not None:
                 connection.abort("closed")
 
-    async def _sweep(self) -> None:
-        loop = asyncio.get_running_loop()
-        for sweep in itertools.count():
-            await periodic.tick(SWEEP_SECONDS * self.patience)
-            now, links = self.clock.monotonic(), tuple(self._links.values())
-            if self.patience == 1 and (
-                peaks := [it.pings.peak_seconds for it in links if it.is_up]
-            ):
-                self.grace_seconds = starvation.grace_seconds(peaks)
-            turns = min(-(-len(links) // PINGS_PER_SWEEP), SWEEPS_PER_PING_MAX)
-            may_skip = turns == 1 and round(loop.time() / SWEEP_SECONDS) % 2 == 1 and self.is_idle()
-            for number, link in enumerate(links, sweep):
-                link.sweep(now, pings=number % turns == 0, may_skip=may_skip)
-            self._detours.sweep(now)
-            if any(it.needs_follow_up(now) for it in links):
-                await asyncio.sleep(FOLLOW_UP_SECONDS * self.patience)
-                for link in links:
-                    link.end_overdue(self.clock.monotonic())
-                self._detours.try_needed(self.clock.monotonic())
+    async def _run_sweeps(self) -> None:
+        while True:
+            await periodic.every(SWEEP_SECONDS * self.patience, self._sweep)
+            await asyncio.sleep(FOLLOW_UP_SECONDS * self.patience)
+            for link in tuple(self._links.values()):
+                link.end_overdue(self.clock.monotonic())
+            self._detours.try_needed(self.clock.monotonic())
+
+    def _sweep(self) -> bool:
+        """Sweep every link, and return whether any of them needs a follow-up."""
+        now, links = self.clock.monotonic(), tuple(self._links.values())
+        if self.patience == 1 and (peaks := [it.pings.peak_seconds for it in links if it.is_up]):
+            self.grace_seconds = starvation.grace_seconds(peaks)
+        turns = min(-(-len(links) // PINGS_PER_SWEEP), SWEEPS_PER_PING_MAX)
+        may_skip = turns == 1 and round(self._time() / SWEEP_SECONDS) % 2 == 1 and self.is_idle()
+        for number, link in enumerate(links, next(self._sweeps)):
+            link.sweep(now, pings=number % turns == 0, may_skip=may_skip)
+        self._detours.sweep(now)
+        return any(it.needs_follow_up(now) for it in links)
 
 
 def _pass_on(answered: Answered, done: Pending[Answer]) -> None:

@@ -19,6 +19,7 @@ class Pings:
     def __init__(self) -> None:
         self.peak_seconds = 0.0  # the longest recent round trip
         self.unanswered: int | None = None  # sweeps since a PING after which nothing came
+        self._was_skipped = False  # That PING was only counted, and not sent.
 
     def sweep(self, *, is_due: bool, is_silent: bool, may_skip: bool) -> bool:
         """Return whether to send a PING.
@@ -30,7 +31,10 @@ class Pings:
             self.unanswered += 1
             return is_due
         self.unanswered = 0 if is_due else None
-        return is_due and not (may_skip and not is_silent and self.peak_seconds < PROMPT_SECONDS)
+        self._was_skipped = may_skip and not is_silent and self.peak_seconds < PROMPT_SECONDS
+        return is_due and not self._was_skipped
 
-    def is_lost(self, grace_seconds: float) -> bool:
-        return (self.unanswered or 0) >= SILENT_SWEEPS_MAX + int(grace_seconds / SWEEP_SECONDS)
+    def is_lost(self, grace_seconds: float, requests: int = 0) -> bool:
+        """While `requests` would fail with the link, only the PINGs that were sent count."""
+        sweeps = (self.unanswered or 0) - (self._was_skipped and requests > 0)
+        return sweeps >= SILENT_SWEEPS_MAX + int(grace_seconds / SWEEP_SECONDS)

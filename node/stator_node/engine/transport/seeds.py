@@ -81,7 +81,7 @@ class Seeds:
                 lookup.cancel()
 
     async def _run_rounds(self) -> None:
-        while True:
+        while self._seeds:
             await self.look()
             await periodic.tick(LOOK_SECONDS)
 

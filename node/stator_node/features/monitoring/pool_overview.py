@@ -23,7 +23,7 @@ from stator_core.model.tables.status import DELETED, DELETED_MARK
 from stator_core.problems import PartProblem
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
-from stator_node.engine.cluster_client.reports import ReportedReplica
+from stator_node.engine.cluster_client.reports import ReportedReplica, entries_behind
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import status
 from stator_node.engine.supervisor.pool_problems import pool_problems
@@ -267,8 +267,8 @@ def _lines(partitions: Sequence[Partition], zones: dict[str, str]) -> list[Membe
 def _line(partition: Partition, zones: dict[str, str]) -> Members:
     newest = partition.newest
     copies = [each.said for each in partition.heard if not each.said.get("rebuilding")]
-    applied = {each["replica_id"]: each["applied"] for each in copies}
-    filled = {each.said["replica_id"] for each in partition.heard} - applied.keys()
+    lags = {each["replica_id"]: entries_behind(newest.said, each) for each in copies}
+    filled = {each.said["replica_id"] for each in partition.heard} - lags.keys()
     is_led = newest.said["leads"] and bool(partition.heard)
     replicas = [
         {
@@ -277,10 +277,9 @@ def _line(partition: Partition, zones: dict[str, str]) -> Members:
             "Leads": is_led and member.node_id == newest.node_id,
             "Learns": member.role is Role.LEARNER,
             "Fills": member.replica_id in filled,
-            "Lag": None if at is None else max(0, newest.said["last"] - at),
+            "Lag": lags.get(member.replica_id),
         }
         for member in newest.descriptor.replicas
-        for at in (applied.get(member.replica_id),)
     ]
     return {
         "PartitionId": newest.descriptor.partition_id,

@@ -148,7 +148,7 @@ def test_without_peers_a_sync_that_does_not_return_is_a_problem_until_syncs_are_
         writes = [commit.answer_after(commit.stage(key, b"1", ()), b"") for key in (b"a", b"b")]
         await asyncio.sleep(HOPELESS_SECONDS - 1)
         assert not list(problems)
-        await asyncio.sleep(2)
+        await asyncio.sleep(1.9)  # Between two looks, so that the order of timers does not matter.
         assert [(each.cause.value, each.detail) for each in problems] == [
             ("DiskHanging", "A sync of the disk of /data has taken 30 s.")
         ]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 from typing import Any
 
 from stator_core.engine.partitions.changes import trim_body
@@ -120,3 +121,22 @@ def test_each_trim_deletes_from_where_the_last_one_ended() -> None:
                 pod.store.assert_trims_adjoin(3)
 
     virtual_hosts.run(run())
+
+
+@virtual_hosts.in_virtual_time
+async def test_among_many_replicas_a_small_feed_without_a_stream_waits_ten_minutes():
+    def replica(number, size=0, shards=()):
+        state = SimpleNamespace(shards=shards, is_of_index=False)
+        applying = SimpleNamespace(sizes=SimpleNamespace(total=size))
+        raft = SimpleNamespace(leads=True)
+        return SimpleNamespace(partition_id=number, state=state, applying=applying, raft=raft)
+
+    replicas = [replica(0, size=40_000), replica(1, shards=["one"]), *map(replica, range(2, 40))]
+    feeds, examined = FeedMaintenance(dict(enumerate(replicas)), LoopClock()), set()
+    feeds.look = lambda hosted: examined.add(hosted.partition_id)
+    running = asyncio.create_task(feeds.run())
+    await asyncio.sleep(590)
+    assert examined == {0, 1}
+    await asyncio.sleep(30)
+    assert len(examined) == 40
+    running.cancel()

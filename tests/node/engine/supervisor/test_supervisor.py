@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
+from operator import attrgetter
 
 import pytest
 
@@ -320,3 +321,27 @@ async def test_a_node_that_missed_a_deletion_catches_up_under_the_next_superviso
         assert len([*away.node.host.store.cursor("items", b"", b"\xff")]) == (not whole_table)
         await create_and_delete_another()
         assert record.read(cluster.store).deleted == {}
+
+
+@virtual_hosts.in_virtual_time
+async def test_a_few_large_operations_bring_a_split_near():
+    async with SmallCluster() as cluster:
+        await cluster.create_table()
+        assert not cluster.supervisor._is_split_near()
+        extra = [0.0, CONFIGURATION.split_write_units]
+        said = cluster.view.nodes["n0"].replicas[1].said
+        said.update(operations_per_second=3.0, extra_units_per_second=extra)
+        assert cluster.supervisor._is_split_near()
+
+
+@pytest.mark.parametrize("kept", ["supervisor.ready", "supervisor.gone", "view.hints.by_partition"])
+@virtual_hosts.in_virtual_time
+async def test_a_deleted_table_leaves_nothing_in_memory(kept):
+    async with SmallCluster() as cluster:
+        await cluster.create_table("Kept")
+        before = set(attrgetter(kept)(cluster))
+        await cluster.create_table("Deleted")
+        await cluster.execute("DeleteTable", TableName="Deleted")
+        await cluster.until(lambda: "Deleted" not in cluster.catalog.tables)
+        await asyncio.sleep(1)
+        assert set(attrgetter(kept)(cluster)) == before

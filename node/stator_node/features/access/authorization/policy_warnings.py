@@ -5,7 +5,6 @@ A request that writes such a policy is refused. Those that are there already sta
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
@@ -18,6 +17,7 @@ from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import Kind, PolicyRefused
 from stator_core.model.tables.arn import stream_arn
 from stator_core.model.tables.table import Table
+from stator_node import periodic
 from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
@@ -44,7 +44,7 @@ async def warn_forever(account: Callable[[], Account], tables: Mapping[str, Tabl
                 _warn(each, present.number)
                 await running_scheduler().next_slice(WorkClass.HOUSEKEEPING)
         seen = set(found)
-        await asyncio.sleep(ROUND_SECONDS)
+        await periodic.tick(ROUND_SECONDS)
 
 
 def _warn(stored: _Stored, number: str) -> None:

@@ -69,7 +69,7 @@ class Scaler:
     async def _run_rounds(self) -> None:
         while True:
             await self.look()
-            await rest(self._target_store.news, LOOK_SECONDS)
+            await rest(self._target_store.news, periodic.seconds_to_tick(LOOK_SECONDS))
 
     async def look(self) -> None:
         target_store = self._target_store

@@ -8,7 +8,6 @@ goes to the others. A node that gets no shares for two seconds takes all of ever
 from __future__ import annotations
 
 import asyncio
-from functools import cache
 from typing import Any, Final
 
 import orjson
@@ -26,10 +25,11 @@ from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.links import Answer
 from stator_node.engine.transport.server import Request
 from stator_node.engine.usage.delivery import COUNTS
 from stator_node.interfaces import Clock
-from stator_node.pending import wait
+from stator_node.pending import Pending, wait
 
 ONLY_COUNTS: Final = "only_counts"  # true in the report of a node that enforces no capacity
 ANSWER_SECONDS_MAX: Final = 0.5
@@ -74,9 +74,14 @@ class Sharing:
 
     async def round(self) -> None:
         nodes = [node.node_id for node in self._view.fresh() if COUNTS in node.report]
-        answers = await asyncio.gather(*map(self._claims, nodes))
+        code = OperationCode.CLAIM_UNITS
+        asked = {node: self._ask(node, code, node not in self._received) for node in nodes}
+        claims: dict[str, dict[BucketName, Claim]] = {}
+        for node, pending in asked.items():
+            if (answer := await wait(pending)).status is Status.RESULT:
+                self._rests_among[node], rows = orjson.loads(answer.body)
+                claims[node] = {tuple(row[:3]): Claim(*row[3:]) for row in rows}
         now = self._clock.monotonic()
-        claims = {node: own for node, own in zip(nodes, answers, strict=True) if own is not None}
         self._is_idle = False
         self._ledger.book(claims, now)
         self._received |= dict.fromkeys(claims, now)
@@ -84,30 +89,28 @@ class Sharing:
         if any(now - at < SILENT_SECONDS_MAX for at in silent):
             return
 
-        @cache
+        known = {ACCOUNT: list(claims)}
+
         def spenders(identifier: int) -> list[str]:
-            holders = {each.node_id for each in self._view.replicas_of(identifier)}
-            return [node for node in claims if node in holders or identifier == ACCOUNT]
+            if identifier not in known:
+                holders = {each.node_id for each in self._view.replicas_of(identifier)}
+                known[identifier] = [node for node in claims if node in holders]
+            return known[identifier]
 
         shares = self._ledger.shares(spenders)
         only_count = all(each.report.get(ONLY_COUNTS) for each in self._view.fresh())
         self._is_idle = only_count and not shares and 0 < len(claims) == len(nodes)
-        await asyncio.gather(*(self._tell(n, shares.get(n, {}), len(claims)) for n in claims))
+        told = [
+            self._ask(node, OperationCode.SHARE_UNITS, (len(claims), _rows(shares.get(node, {}))))
+            for node in claims
+            if shares.get(node) or self._rests_among[node] != len(claims)
+        ]
+        for pending in told:
+            await wait(pending)
 
-    async def _claims(self, node: str) -> dict[BucketName, Claim] | None:
-        is_new = orjson.dumps(node not in self._received)
-        if (told := await self._ask(node, OperationCode.CLAIM_UNITS, is_new)) is None:
-            return None
-        self._rests_among[node], rows = orjson.loads(told)
-        return {tuple(row[:3]): Claim(*row[3:]) for row in rows}
-
-    async def _tell(self, node: str, shares: dict[BucketName, Share], nodes: int) -> None:
-        if shares or self._rests_among[node] != nodes:
-            await self._ask(node, OperationCode.SHARE_UNITS, orjson.dumps((nodes, _rows(shares))))
-
-    async def _ask(self, node: str, code: OperationCode, body: bytes) -> bytes | None:
-        answer = await wait(self._view.links.request(node, 0, code, 0, body, ANSWER_SECONDS_MAX))
-        return answer.body if answer.status is Status.RESULT else None
+    def _ask(self, node: str, code: OperationCode, body: object) -> Pending[Answer]:
+        """Send at once and not from a task, so that the request shares a packet with the PING."""
+        return self._view.links.request(node, 0, code, 0, orjson.dumps(body), ANSWER_SECONDS_MAX)
 
 
 def _rows(by_name: dict[BucketName, Claim] | dict[BucketName, Share]) -> list[list[Any]]:

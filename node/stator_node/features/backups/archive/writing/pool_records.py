@@ -6,7 +6,6 @@ earlier ones; a replaced record stays for 35 days, and while a window reaches in
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass
 
@@ -16,7 +15,7 @@ from stator_core.features.backups.archive import pool_objects, pool_plan
 from stator_core.features.backups.archive.pool_objects import PoolRecord
 from stator_core.limits import RECOVERY_DAYS_MAX
 from stator_core.model.tables.table import Table
-from stator_node import maintenance
+from stator_node import maintenance, periodic
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 from stator_node.features.backups.archive.management.timeline_maintenance import DAY, TIDY_SECONDS
@@ -70,7 +69,7 @@ class RecordArchiver:
 
     async def run(self) -> None:
         while True:
-            await asyncio.sleep(LOOK_SECONDS)
+            await periodic.tick(LOOK_SECONDS)
             if self._is_asked_for or self._shared.record.owner:
                 with self._shared.problems.noted(WORK):
                     await self._round()
