@@ -282,7 +282,8 @@ class RocksItemStore:
 
     def bytes_in_memory(self, family: Family, key: bytes) -> int | None:
         """Return the size of a key's value, or None if a read needs a block that is not cached."""
-        if self._database is None:
+        # rocksdict leaks 32 bytes if it is asked for the value of a key that does not exist.
+        if self._database is None or not self._families[family].key_may_exist(key, False):
             return 0
         may_exist, value = self._families[family].key_may_exist(key, True)
         # Where a partition of the index is not in the cache, RocksDB gives an empty value.

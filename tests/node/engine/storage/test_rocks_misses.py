@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 import os
 import random
 import sys
@@ -189,3 +190,24 @@ def test_threads_check_what_follows_the_first_megabytes_of_a_read(store):
     store.write([("items", key(number), bytes(400_000)) for number in range(9)], sync=False)
 
     assert len(listed(store).of_keys(("items", key(number)) for number in range(9))) == 3
+
+
+@pytest.mark.skipif(not hasattr(ctypes.CDLL(None), "mallinfo2"), reason="needs glibc's counts")
+def test_checking_absent_and_deleted_keys_leaks_no_memory(tmp_path):
+    class Counts(ctypes.Structure):
+        _fields_ = [(name, ctypes.c_size_t) for name in [*"abcdefg", "used", *"ij"]]
+
+    counts = ctypes.CDLL(None).mallinfo2
+    counts.restype = Counts
+    store = RocksItemStore(tmp_path / "leak")
+    store.write([("items", b"deleted", None)], sync=False)
+
+    def growth():
+        before = counts().used
+        assert not any(store.bytes_in_memory("items", key) for key in keys)
+        return counts().used - before
+
+    keys = [b"absent", b"deleted"] * 2_000
+    least = min(growth() for _ in range(5))  # Other threads allocate too.
+    store.close()
+    assert least < len(keys)
