@@ -31,8 +31,8 @@ from soak.verdict import CLIENT, CPU, DAY_SECONDS, Result
 ROUNDS = 12  # in a period
 LIFETIME_ROUNDS = 3
 SCRAPE_ROUNDS = 6
-TIMED_REQUESTS = 12  # of each kind, in a period
-REST_SECONDS = 4
+TIMED_REQUESTS = 19  # of each kind, in a period
+REST_INTERVALS, REST_SECONDS = 10, 0.25  # Each interval has one round of the frequent timers.
 STEP_SECONDS_MIN = 0.08  # of real time, or the clock would outrun maintenance that waits for a disk
 
 
@@ -113,13 +113,14 @@ class Soak:
             for name, value in figures.items():
                 levels[name].append(value)
         figures = {f"{CPU}everything, s": servers.cpu_seconds() - began}
-        figures[f"{CPU}a second at rest, ms"] = self._time_rest()
-        for _ in range(TIMED_REQUESTS if self._plan.is_sped_up else 3 * TIMED_REQUESTS):
+        resting = self._time_rest()
+        for _ in range(TIMED_REQUESTS if self._plan.is_sped_up else 2 * TIMED_REQUESTS):
             for name, milliseconds in self._time_requests().items():
                 times[name].append(milliseconds)
+        figures[f"{CPU}a second at rest, ms"] = min(resting, self._time_rest())
         self._administrator.end_day()
-        # Background work can only add to a request's time, so the lower quartile is the steadiest.
-        figures |= {name: statistics.quantiles(each)[0] for name, each in times.items()}
+        # Background work can only add to a request's time, so the lowest decile is the steadiest.
+        figures |= {name: statistics.quantiles(each, n=10)[0] for name, each in times.items()}
         return figures | {name: statistics.fmean(each) for name, each in levels.items()}
 
     def _step(self) -> None:
@@ -145,12 +146,13 @@ class Soak:
         return figures
 
     def _time_rest(self) -> float:
-        """Return the quietest of some seconds. In the others, the last hour's work may go on."""
+        """Return the rate in the quietest interval. In others, the last hour's work may go on."""
         times = [self._servers.cpu_seconds()]
-        for _ in range(REST_SECONDS if self._plan.is_sped_up else 2 * REST_SECONDS):
-            time.sleep(1)
+        for _ in range(REST_INTERVALS if self._plan.is_sped_up else 2 * REST_INTERVALS):
+            time.sleep(REST_SECONDS)
             times.append(self._servers.cpu_seconds())
-        return 1000 * min(after - before for before, after in itertools.pairwise(times))
+        least = min(after - before for before, after in itertools.pairwise(times))
+        return 1000 * least / REST_SECONDS
 
 
 def run(folder: Path, plan: Plan) -> Result:

@@ -9,6 +9,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
+from stator_core.features.backups.archive.schedule import COMPACTION_SECONDS
+
 GROWTH_MAX = 1.2
 DAY_SECONDS = 86_400
 CPU = "CPU: "  # begins the names of the figures that depend on the machine's speed
@@ -33,7 +35,6 @@ MAINTENANCE_A_DAY = {
     "shard_roll": STREAMS * 6,
     "scrub": 10 * 24,  # six tables, three global indexes, and the system partition
     "archive_base": 2,
-    "archive_compaction": 96,
 }
 # The rest is for work that takes real time, during which the clock moves on.
 MAINTENANCE_SHARE_MIN = 0.8
@@ -105,6 +106,7 @@ def failures(result: Result) -> Iterator[str]:
     after_requests = {
         "metrics_minute": DAY_SECONDS / result.step_seconds,
         "feed_trim": STREAMS * DAY_SECONDS / result.turn_seconds,
+        "archive_compaction": DAY_SECONDS / max(COMPACTION_SECONDS, result.turn_seconds),
     }
     for work, a_day in {**MAINTENANCE_A_DAY, **after_requests}.items():
         due, done = a_day * (result.days - 1), result.maintenance.get(work, 0)
