@@ -7,15 +7,24 @@ a storage pod exits. The supervisor writes seldom, so it just reopens at its nex
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
 
+from stator_node.engine.storage.memory_budget import MIB, MemoryBudget, allowance
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.interfaces import Operation
+
+# The store is seldom read. A larger cache would only fill up, for months, with replaced files.
+CACHE_BYTES = 8 * MIB
 
 
 class ControlStore(RocksItemStore):
     """Takes writes again as soon as the disk does."""
 
-    _in_doubt = False
+    def __init__(self, path: Path, *, forgetful: bool = False) -> None:
+        self._in_doubt = False
+        budget = replace(MemoryBudget.of(allowance(None)), cache_bytes=CACHE_BYTES)
+        super().__init__(path, forgetful=forgetful, budget=budget)
 
     def write(self, operations: Sequence[Operation], *, sync: bool) -> None:
         """Apply a batch atomically; durable on return if `sync`. Raises StorageFailed."""

@@ -26,3 +26,8 @@ def test_the_write_after_one_that_the_disk_refused_is_taken(tmp_path, refused):
         store.write([("meta", b"after", b"2")], sync=True)
 
         assert dict(store.cursor("meta", b"", b"\xff")) == {b"before": b"1", b"after": b"2"}
+
+
+def test_its_cache_is_small_however_much_memory_the_machine_has(tmp_path):
+    with closing(ControlStore(tmp_path / "rocksdb")) as store:
+        assert store.figure("items", "block-cache-capacity") == 8 << 20
