@@ -239,6 +239,7 @@ class _Zones:
         )
         self._processes.on_note = self._view.notes.take
         self._stopped = asyncio.Event()
+        self._node_ids: dict[str, str] = {}  # by zone
 
     async def run(self, store: DiskStore) -> int:
         """Returns the exit code."""
@@ -255,13 +256,19 @@ class _Zones:
         return code
 
     def _joined(self, node_id: str, zone: str, address: Address) -> None:
+        self._node_ids[zone] = node_id
         self._view.join(node_id, zone, address)
         self._record.note(zone, Place(node_id, address.host, address.port))
 
     async def _start(self, store: DiskStore) -> Leadership:
         """Start the nodes and wait for their reports, without which no table is known."""
         view, clock, mark_copy = self._view, self._clock, self._folder.mark_copy
-        context = Surroundings(CONFIGURATION.dead_node_seconds, True, before_move=mark_copy)
+        context = Surroundings(
+            CONFIGURATION.dead_node_seconds,
+            is_alone=True,
+            before_move=mark_copy,
+            has_started=lambda node_id: node_id in self._node_ids.values(),
+        )
         calls = PartitionCalls(view, clock, view.links.chance)
         election = Election(store, calls, PoolKey(self._settings.pool_key), context)
         await self._processes.start()

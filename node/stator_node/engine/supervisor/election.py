@@ -61,6 +61,7 @@ class Surroundings:
     - `before_move`: shuts releases out of the folder.
     - `on_standby`: is told whether another supervisor leads that this one could replace.
     - `fitness`: without it, the supervisor never resigns.
+    - `has_started`: whether this process runs the named node, and so knows its present address.
     """
 
     lost_seconds: float
@@ -70,6 +71,7 @@ class Surroundings:
     before_move: Callable[[], None] = lambda: None
     on_standby: Callable[[bool], None] = lambda _: None
     fitness: Fitness | None = None
+    has_started: Callable[[str], bool] = lambda _: False
 
 
 class Election:
@@ -206,7 +208,8 @@ class Election:
         assert isinstance(self._view.links, SupervisorLinks)
         self._view.links.lead(store)
         for node_id in self._view.nodes.keys() - {node.node_id for node in self._view.fresh()}:
-            self._view.leave(node_id)  # The record says whether it is still a member.
+            if not self._context.has_started(node_id):
+                self._view.leave(node_id)  # The record says whether it is still a member.
         logger.log(
             logging.DEBUG if self._context.is_alone else logging.INFO,
             "this supervisor leads, with epoch %d",

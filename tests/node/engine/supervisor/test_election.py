@@ -507,3 +507,13 @@ async def test_a_key_that_is_refused_after_the_claim_is_no_fault_of_the_disk(led
     led.begin(fitness=health)
     await asyncio.sleep(0.2)
     assert "release" in led.system.asked and "failed" not in health.told
+
+
+@in_virtual_time
+async def test_a_slow_takeover_keeps_the_nodes_that_this_process_has_started(led):
+    """The record has their ports from before the restart, at which nobody will ever answer."""
+    led.silent, led.leave = "bc", led.nodes.pop
+
+    await asyncio.wait_for(led.begin(is_alone=True, has_started=lambda it: it == "b"), 1)
+
+    assert list(led.nodes) == ["a", "b"]
