@@ -444,8 +444,8 @@ def _grow_collection(
     key_item = request.key_item()
     counter_key = keys.collection_counter_key(table, key_item)
     stored = view.index(counter_key)
-    total = growth + (0 if stored is None else int.from_bytes(stored, "big"))
-    assert total >= 0
+    # Only a wrongly stored size makes the sum negative, and that must not make an item undeletable.
+    total = max(0, growth + (0 if stored is None else int.from_bytes(stored, "big")))
     if growth > 0 and total > ITEM_COLLECTION_BYTES_MAX and not view.is_promised:
         raise ItemCollectionSizeLimitExceededException("Collection size exceeded.")
     if growth != 0:

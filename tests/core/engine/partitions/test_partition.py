@@ -373,6 +373,12 @@ def with_collection_of(bytes_kept: int) -> Stored:
     return stored
 
 
+def test_an_item_can_be_deleted_from_a_collection_whose_size_is_too_small() -> None:
+    stored = with_collection_of(1)
+    stored.delete()
+    assert (stored.get(), stored.collection_bytes()) == ({}, None)
+
+
 def test_a_collection_over_ten_gigabytes_takes_no_more_but_gives_and_shrinks() -> None:
     stored = with_collection_of(ITEM_COLLECTION_BYTES_MAX)
     grow: list[Callable[[], Any]] = [
