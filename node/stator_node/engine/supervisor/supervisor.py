@@ -15,6 +15,7 @@ import asyncio
 import contextlib
 import logging
 import math
+from collections import deque
 from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import replace
 from functools import partial
@@ -69,6 +70,7 @@ ROUND_SECONDS = 0.25
 HURRIED_SECONDS = 0.02
 EFFECT_SECONDS = 2 * ROUND_SECONDS + 0.2
 ACTION_ROUNDS = 40  # after which an action that shows no effect is planned anew
+LOGGED_ACTIONS = 32  # are remembered, because a refused one is sent many times a second
 PLAN_RESTS = 4  # a plan is followed by a rest this many times as long, to serve others
 PLAN_REST_SECONDS_MAX = 2.0
 # While nothing changes and nothing is to do, plans are this far apart. A plan takes about 50 µs for
@@ -110,6 +112,7 @@ class Supervisor:
         self._configuration = configuration
         self.actions = ClusterActions(view)
         self._in_flight: list[InFlight] = []
+        self._logged: deque[Action] = deque(maxlen=LOGGED_ACTIONS)
         self._tasks: dict[asyncio.Task[object], None] = {}  # in the order of their starts
         self.reasons: tuple[Reason, ...] = ()
         self._plan_seconds = 0.0  # how long the last plan took
@@ -403,7 +406,10 @@ class Supervisor:
     async def _execute(self, action: Action) -> bool:
         # Tables are created and deleted by clients, and that is logged elsewhere.
         is_table = isinstance(action, CreatePartition | DeletePartition)
-        logger.log(logging.DEBUG if is_table else logging.INFO, "%s", describe_action(action))
+        is_news = not is_table and action not in self._logged
+        logger.log(logging.INFO if is_news else logging.DEBUG, "%s", describe_action(action))
+        if is_news:
+            self._logged.append(action)
         taken = False
         if isinstance(action, CreatePartition):
             table = self._table(action.table_identifier)

@@ -345,3 +345,19 @@ async def test_a_deleted_table_leaves_nothing_in_memory(kept):
         await cluster.until(lambda: "Deleted" not in cluster.catalog.tables)
         await asyncio.sleep(1)
         assert set(attrgetter(kept)(cluster)) == before
+
+
+def test_an_action_that_is_sent_again_is_logged_once(caplog) -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            one = cluster.leader(1).partitions[1].state.descriptor
+            outdated = replace(one.epochs, range_epoch=99)
+            split = SplitPartition(1, one.table_identifier, outdated, 1 << 63, 2)
+            for _ in range(3):
+                assert not await cluster.supervisor.carry_out(split)
+
+    caplog.set_level("INFO", supervisor.logger.name)
+    virtual_hosts.run(run())
+
+    assert caplog.text.count("is cut at") == 1
