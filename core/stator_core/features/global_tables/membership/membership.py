@@ -96,6 +96,8 @@ def described(
         if before and why == GIVEN_UP:
             table = incomplete.given_up(table, before, agreement, now)
         table = time_to_live.without_outdated(table, agreement, now)
+        if table.replication and table.replication.is_closed:
+            table = announced(table)
         return table.changed(replication=None, parted=table.parted and why)
     table = with_stream(table, now)
     if me.is_made and was < me.state == State.FILLED:

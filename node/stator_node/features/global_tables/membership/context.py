@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any, NamedTuple
 
 from stator_core.errors import DynamoDBError, InternalServerError
@@ -33,6 +34,7 @@ Members = dict[str, Any]
 Ask = Callable[[str, str, Members], Awaitable[Members]]
 Operation = Callable[[Members], Awaitable[Members]]
 UNREADABLE = (ValueError, TypeError, LookupError, AttributeError)
+REFUSAL_SECONDS = 3_600.0
 ANSWER_SECONDS = 7.0  # less than a gateway waits for its supervisor
 
 
@@ -97,6 +99,7 @@ class RegionsContext:
         self.contacts: dict[str, Contact] = {}
         self.links: dict[str, Link] = defaultdict(Link)  # by the member's key
         self.failures: dict[str, Problem] = {}  # why a table did not become strong, by TableId
+        self.refusals: dict[str, Problem] = {}  # why a table's latest new replica was dropped
         self.news = asyncio.Event()
         self.changed_at = clock.monotonic()
         self._ask = ask
@@ -140,6 +143,18 @@ class RegionsContext:
                 why = after.parted or "nobody has joined"
                 logger.warning("table %s is a plain table again (%s)", table.name, why)
         return after
+
+    def note_refusal(self, table: Table, region: str, why: str) -> None:
+        """Report it for a while: the request was answered, and the replica just disappears."""
+        problem = Problem("ReplicaRefused", f"{region} has refused the new replica: {why}")
+        if table.table_id not in self.refusals:
+            forget = partial(self._forget_refusal, table.table_id, problem)
+            asyncio.get_running_loop().call_later(REFUSAL_SECONDS, forget)
+            self.refusals[table.table_id] = problem
+
+    def _forget_refusal(self, table_id: str, problem: Problem) -> None:
+        if self.refusals.get(table_id) is problem:
+            del self.refusals[table_id]
 
     def wake(self) -> None:
         self.changed_at = self.clock.monotonic()

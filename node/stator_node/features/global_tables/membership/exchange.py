@@ -180,6 +180,8 @@ class Exchange:
         link.digest = None
         if end == "refused":
             logger.error("table %s gets no replica in %s: %s", name, region, why)
+            if not table.strong:
+                self._context.note_refusal(table, region, str(why))
         if table.strong and end in ("absent", "deleting", "parted", "refused"):
             strong_tables.receive_end(self._context, table, agreement, member, word)
         elif end in ("parted", "refused") or (end == "absent" and member.state > State.ACTIVE):

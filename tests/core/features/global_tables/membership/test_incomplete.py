@@ -34,3 +34,13 @@ def test_a_replica_that_leaves_before_it_is_filled_is_marked_and_fills_no_other(
 
     assert (mark_of(before, INCOMPLETE), mark_of(after, INCOMPLETE)) == (None, ("west", NOW))
     assert incomplete.loses_items(Agreement("north", Agreement.of(after).facts), ["west"])
+
+
+def test_a_replica_that_loses_its_source_is_active_only_when_gateways_serve_it():
+    agreement = agreement_at("east", east=State.FILLING)
+    before = replica(agreement).changed(status="ACTIVE", change_under_way=None)
+
+    agreement.move("west", State.GONE)
+    after = replica(agreement, before)
+
+    assert (before.is_served, after.is_served, after.shown_status) == (False, True, "UPDATING")

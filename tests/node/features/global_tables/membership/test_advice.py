@@ -85,6 +85,7 @@ async def test_an_object_must_accept_the_loss_too(west, east):
 async def test_a_new_replica_inherits_the_loss_until_it_is_dismissed(west, east, south):
     await lose_during_fill(west, east)
     await give_up(east, west)
+    await together(east)
     await east.change("Create", "south")
     await together(east, south)
     assert await south.problems() == {"south": "Incomplete"}

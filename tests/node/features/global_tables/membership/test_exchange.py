@@ -73,3 +73,26 @@ async def test_of_two_that_give_each_other_up_the_third_believes_one(west, east,
     await together(east)
     await asyncio.sleep(2)
     await together(west, south)
+
+
+@in_regions
+async def test_a_refused_replica_is_reported_until_it_is_asked_for_again(west, east):
+    async def refusing(sender, message):
+        words = message.pop("tables", {})
+        answer = await east.tables.receive(sender, message)
+        return answer | {"tables": {name: {"end": "refused", "why": "No key"} for name in words}}
+
+    await west.create()
+    east.answers = refusing
+    await west.change("Create", "east")
+    await together(west)
+    (shown,) = (await west.call("StatorDescribeReplication", TableName=None))["Tables"]
+    assert shown["Trouble"] == {
+        "Reason": "ReplicaRefused",
+        "Message": "east has refused the new replica: No key",
+    }
+
+    east.answers = None
+    await west.change("Create", "east")
+    await together(west, east)
+    assert await west.problems() == {}
