@@ -19,7 +19,7 @@ from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.recent_keys import RecentKeys
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.operations.streams import StreamOperations
-from stator_node.engine.routing.leaderless_tables import NEWER_ACCESS, follow_access
+from stator_node.engine.routing.leaderless_tables import NEWER_ACCESS, follow_access, refresh_access
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams, KnownTables
@@ -104,10 +104,9 @@ async def _serve(settings: GatewaySettings) -> int:
     # These outlive the role, whose last audit records still need the cluster.
     cuts = LinkCuts(links, view.problems)
     background = [periodic.start(each.run) for each in (pods, supervisor, view, cuts)]
-    access = partial(
-        follow_access, view, remote.operation(NEWER_ACCESS), remote.answers_newer_access
-    )
-    background.append(periodic.start(access))
+    access = view, remote.operation(NEWER_ACCESS), remote.answers_newer_access
+    role.refresh_access = partial(refresh_access, *access)
+    background.append(periodic.start(partial(follow_access, *access)))
     background += renewing(settings.tls, links)
     background.append(clock.follow(view, view.problems))
     try:

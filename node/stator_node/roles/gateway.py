@@ -116,6 +116,8 @@ class GatewayRole(Role):
         self.sources = sources
         self.clock = clock
         self.turned_away: RefusalCallback = ignore_refusal
+        # Brings the supervisor's policies and tags of some tables into `known`, where that may lag.
+        self.refresh_access: Callable[[list[Table]], Awaitable[None]] | None = None
         self.answered: Callable[[], float] = float  # counts requests, once it is assembled
         # With an audit, this is `Auditor.record_event` once the stages are assembled.
         self.record_event: Callable[[str, dict[str, Any], str, float], None] | None = None

@@ -172,6 +172,8 @@ class ClusterView:
                 found = None
         if found is None or not found.is_served:
             self.check_informed()
+            if not self.fresh():  # The table may have been created while this process was cut off.
+                raise ServiceUnavailable(NOT_INFORMED)
             raise ResourceNotFoundException("Requested resource not found")
         return found
 
@@ -244,10 +246,14 @@ class ClusterView:
             or not (are_all_up or any(is_up(it.node_id) for it in self.leaders_of(identifier)))
         ]
 
-    def learn_access(self, recorded: Table) -> None:
-        """Use this description's policies and tags from the next poll on, if they are newer."""
-        self._newest.recorded[recorded.identifier] = recorded
-        self._changed.add(recorded.identifier)
+    def learn_access(self, recorded: Iterable[Table]) -> None:
+        """Use these descriptions' policies and tags from now on, if they are newer."""
+        for table in recorded:
+            known = self._newest.recorded.get(table.identifier, table)
+            if table.access_revision >= known.access_revision:  # Answers may overtake each other.
+                self._newest.recorded[table.identifier] = table
+                self._changed.add(table.identifier)
+        self._combine()
 
     def statistics(self, table: Table) -> TableStatistics:
         """Add up the counts and sizes that the table's partitions have reported."""

@@ -8,7 +8,7 @@ serve queries. So the gateway asks the supervisor about such tables, once a seco
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
@@ -37,12 +37,19 @@ def newer_access(tables: Mapping[str, Table], body: dict[str, Any], _caller: Cal
     return orjson.dumps([to_json(each) for each in newer[:TABLES_MAX]])
 
 
+async def refresh_access(
+    view: ClusterView, ask: ApiOperation, may_ask: Callable[[], bool], tables: Iterable[Table]
+) -> None:
+    """Give the view the supervisor's policies and tags of these tables. Raises DynamoDBError."""
+    known = [(it.name, it.identifier, it.access_revision) for it in tables]
+    if known and may_ask():
+        answer = await answer_to(ask({"Tables": known}, _GATEWAY))
+        view.learn_access(map(from_json, orjson.loads(answer)))
+
+
 async def follow_access(view: ClusterView, ask: ApiOperation, may_ask: Callable[[], bool]) -> None:
     """Keep the view's policies and tags of leaderless tables current, until cancelled."""
     while True:
         await asyncio.sleep(ASK_SECONDS)
-        known = [(it.name, it.identifier, it.access_revision) for it in view.leaderless_tables()]
-        if known and may_ask():
-            with suppress(DynamoDBError):  # An unavailable supervisor accepts no new policy either.
-                for each in orjson.loads(await answer_to(ask({"Tables": known}, _GATEWAY))):
-                    view.learn_access(from_json(each))
+        with suppress(DynamoDBError):  # An unavailable supervisor accepts no new policy either.
+            await refresh_access(view, ask, may_ask, view.leaderless_tables())

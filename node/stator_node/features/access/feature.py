@@ -170,4 +170,4 @@ def _authorization(
     place = Place(settings.account, settings.region, others, settings.strict)
     look_up = role.control.operation(LOOK_UP)
     parts = role.known, directory, place, role.clock, readers
-    return Authorizer(inner, GatewayParts(*parts, role.turned_away, look_up))
+    return Authorizer(inner, GatewayParts(*parts, role.turned_away, look_up, role.refresh_access))

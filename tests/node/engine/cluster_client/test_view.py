@@ -481,3 +481,24 @@ def test_a_silent_pod_does_not_delay_the_news_of_the_others(seen):
     run(main())
 
     assert view.serving("Music") == table
+
+
+def test_a_gateway_that_hears_no_pod_does_not_say_that_a_table_is_missing(seen):
+    table = music()
+    view = seen.receive(n1=[replica(table, partition(table), leads=True)], n2=[], n3=[])
+
+    seen.clock.advance(REPORT_AGE_SECONDS_MAX + 1)
+
+    assert view.serving("Music") == table
+    with pytest.raises(ServiceUnavailable):
+        view.serving("CreatedMeanwhile")
+
+
+def test_recorded_tags_hold_at_once_and_a_late_answer_does_not_undo_them(seen):
+    table = music()
+    view = seen.receive(n1=[replica(table, partition(table))], n2=[], n3=[])
+
+    for revision in (2, 1):
+        view.learn_access([table.changed(tags=(("at", str(revision)),), access_revision=revision)])
+
+    assert view.serving("Music").tags == (("at", "2"),)

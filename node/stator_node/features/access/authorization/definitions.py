@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container
+from collections.abc import Awaitable, Callable, Container
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
+from stator_core.model.tables.table import Table
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.interfaces import Caller, Clock, RefusalCallback, ignore_refusal
 from stator_node.pending import Pending
@@ -44,4 +45,5 @@ class GatewayParts:
     readers: Callable[[], Readers]
     turned_away: RefusalCallback = ignore_refusal
     look_up: LookUp | None = None
+    refresh_access: Callable[[list[Table]], Awaitable[None]] | None = None
     kept_max: int = 8_192  # fast paths, and as many plans

@@ -83,6 +83,7 @@ class FullEvaluation:
         self._readers = parts.readers()
         self._turned_away = parts.turned_away
         self._look_up = parts.look_up
+        self._refresh_access = parts.refresh_access
         self._tasks = Tasks()
         self._evaluator = evaluator.Evaluator(parts.kept_max)
         self._shapes = Shapes()
@@ -168,13 +169,20 @@ class FullEvaluation:
         found: Found = None
         if not any("/stream/" in need.resource for need in own):  # A lookup lacks their policies.
             with suppress(DynamoDBError):  # The supervisor of an early release cannot look up.
-                (found,) = await self._found([Lookup("", TABLE, name)], caller)
+                found = await self._recorded(name, caller)
         if found == [] and caller.principal is None and not any(need.policy for need in own):
             return  # The table was deleted, and an administrator may make another of its name.
         if not isinstance(found, list) or not found:
             raise ServiceUnavailable(UNCONFIRMED.format(name))
         for need in own:
             need.tags, need.policy = found[0].tags, found[0].policy
+
+    async def _recorded(self, name: str, caller: Caller) -> Found:
+        """Look a table up. The view must learn as much, or it would go back when the doubt ends."""
+        (found,) = await self._found([Lookup("", TABLE, name)], caller)
+        if self._refresh_access and (table := self._known.tables.get(name)):
+            await self._refresh_access([table])
+        return found
 
     async def _after(
         self,

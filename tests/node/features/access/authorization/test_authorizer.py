@@ -320,9 +320,14 @@ def unconfirmed_front(supervisor: Any, **table: Any) -> Front:
             raise ServiceUnavailable("away")
         return ResourceLookup({supervisor.name: supervisor}, REGION, {}, None).look_up(body, caller)
 
+    async def refresh_access(tables: Any) -> None:
+        front.refreshed += [each.name for each in tables]
+
     front = Front(**table)
+    front.refreshed = []
     front.catalog.unconfirmed = front.catalog.unconfirmed_since_start = frozenset({"Music"})
-    front.guard = authorizer.Authorizer(Served(), replace(front.parts, look_up=look_up))
+    parts = replace(front.parts, look_up=look_up, refresh_access=refresh_access)
+    front.guard = authorizer.Authorizer(Served(), parts)
     return front
 
 
@@ -347,6 +352,14 @@ def test_a_policy_that_only_a_minority_has_reported_is_not_relied_on() -> None:
     assert outcome_of_get(unconfirmed_front(MUSIC), ann) == "served"
     assert outcome_of_get(unconfirmed_front(None, **loose), None) == "ServiceUnavailable"
     assert outcome_of_get(unconfirmed_front(shut, **loose), None) == "AccessDeniedException"
+
+
+def test_the_view_learns_a_policy_that_was_looked_up_before_a_client_does() -> None:
+    """Otherwise a Deny would stop holding once a leader without it ends the doubt."""
+    front = unconfirmed_front(MUSIC.changed(policies=of_table(deny(Principal="*"))))
+
+    assert outcome_of_get(front, user(ACCOUNT, allow())) == "AccessDeniedException"
+    assert front.refreshed == ["Music"]
 
 
 def test_a_first_policy_that_a_new_gateway_may_have_missed_binds_administrators() -> None:
