@@ -23,7 +23,7 @@ from stator_node.clock import SystemClock
 
 T = TypeVar("T")
 
-# By the real class or function, or by the name of a limit.
+# By the real class or function.
 STAND_INS: Final[ContextVar[Mapping[object, Any]]] = ContextVar(
     "stand_ins", default=MappingProxyType({})
 )
@@ -32,12 +32,6 @@ STAND_INS: Final[ContextVar[Mapping[object, Any]]] = ContextVar(
 def part(real: T) -> T:
     """Return `real`, or what stands in for it in a simulated process."""
     found: T = STAND_INS.get().get(real, real)
-    return found
-
-
-def limit(name: str, usual: T) -> T:
-    """Return `usual`, or the smaller value with which a simulation reaches this limit."""
-    found: T = STAND_INS.get().get(name, usual)
     return found
 
 

@@ -7,16 +7,14 @@ from stator_node import machine
 from stator_node.clock import SystemClock
 
 
-def test_a_real_process_gets_the_real_parts_and_the_usual_limits():
+def test_a_real_process_gets_the_real_parts():
     assert isinstance(machine.clock(), SystemClock)
     assert machine.new_uuid() != machine.new_uuid()
-    assert machine.limit("run_bytes", 7) == 7
 
 
 def test_stand_ins_hold_only_in_their_own_context():
     simulated = Context()
-    simulated.run(machine.STAND_INS.set, {uuid.uuid4: lambda: "fixed", "run_bytes": 1})
+    simulated.run(machine.STAND_INS.set, {uuid.uuid4: lambda: "fixed"})
 
     assert simulated.run(machine.new_uuid) == "fixed"
-    assert simulated.run(machine.limit, "run_bytes", 7) == 1
-    assert machine.limit("run_bytes", 7) == 7
+    assert machine.new_uuid() != "fixed"

@@ -70,10 +70,13 @@ class Client:
             raise NotDone(text)
         raise Unknown(text) if status >= 500 else Refused(text)
 
-    async def call(self, region, operation, *, done_if=None, check=lambda: None, **body):
+    async def call(
+        self, region, operation, *, done_if=None, retry_if=None, check=lambda: None, **body
+    ):
         """Send it until it is answered. Raises Refused.
 
         After an unknown outcome, a refusal that matches `done_if` means that it is done: None.
+        One that contains `retry_if` is waited out.
         `check` is called after each attempt, and may raise Refused to end the call.
         """
         may_be_done = False
@@ -83,7 +86,9 @@ class Client:
             except Refused as error:
                 if may_be_done and done_if is not None and re.search(done_if, str(error)):
                     return None
-                raise
+                if retry_if is None or retry_if not in str(error):
+                    raise
+                await self.wait(error)
             except Failed as error:
                 may_be_done |= isinstance(error, Unknown)
                 await self.wait(error)

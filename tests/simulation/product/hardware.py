@@ -92,7 +92,6 @@ def stand_ins(process, plan):
         OpenStore: lambda _: outside.store,
         TargetCalls: outside.target_calls,
         KmsKeySource: partial(KmsKeySource, monotonic=lambda: KMS_SPEED * node.clock.monotonic()),
-        "key_wait_seconds": 0,  # A start would wait in real time, so it fails and is repeated.
         KmsPlugin: outside.kms_plugin,
         Node: lambda *parts, **named: process.watch(Node(*parts, **named)),
         maintenance._process: maintenance._Process(),
@@ -107,7 +106,6 @@ def _limits(limits):
         return {it.name: limits[it.name] for it in fields(kind) if it.name in limits}
 
     found = {
-        **limits,
         Settings: partial(Settings, **among(Settings)),
         Configuration: partial(Configuration, **PLACEMENT | among(Configuration)),
     }

@@ -16,6 +16,7 @@ TINY = "0." + "0" * 129 + "1"  # 1E-130, as it is answered
 TWINS = ("twin0", "twin1")  # They are only written together, by transactions.
 HOT = ("hot0", "hot1", "hot2")
 INDEX_KEYS = {"group": "S", "rank": "N", "constant": "S", "name": "S"}
+SOME_INDEX_KEYS = {"group": {"S": "a"}, "rank": {"N": "7"}, "constant": {"S": "all"}}
 
 
 def _nested(depth):

@@ -92,6 +92,7 @@ class Copy:
     restorable_until: float = -inf  # the latest that was shown, in epoch seconds
     export: tuple[float, list] | None = None  # the time and the items of the last full export
     denial: Denial | None = None
+    described: dict = field(default_factory=dict)  # as it was last seen
 
     def __repr__(self):
         return f"{self.table.name} in {self.region}"
@@ -110,7 +111,8 @@ class Copy:
         return self.region.run.client.items(self.region, "Scan", TableName=self.table.name, **body)
 
     async def describe(self):
-        return (await self.call("DescribeTable"))["Table"]
+        self.described = (await self.call("DescribeTable"))["Table"]
+        return self.described
 
 
 @dataclass(eq=False, repr=False)

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from simulation.product.items import LARGE
+from simulation.product.limits import LIMITS
 from simulation.product.steps import (  # noqa: F401  # They register their kinds.
     access,
     backups,
@@ -28,6 +29,7 @@ from simulation.product.workload import READS, WRITES
 REFLEXES = {
     "bursts amid changes": ("burst", "description"),
     "bursts amid splits": ("burst", "split"),
+    "crashes amid snapshots": ("crash", "snapshot"),
     "outages amid deliveries": ("function_outage", "delivery"),
     "denials amid faults": ("deny", "fault"),
     "indexes amid faults": ("change_index", "fault"),
@@ -44,6 +46,8 @@ FEATURES = {
     "slow reads": 0.2,
     "invariants": 0.4,
     "edges": 0.4,
+    "consumed capacity": 0.3,
+    "vector index": 0.15,
     "expiring items": 0.4,
     "recovery": 0.4,
     "index": 0.3,
@@ -58,32 +62,6 @@ FEATURES = {
     **dict.fromkeys(REFLEXES, 0.3),
     **dict.fromkeys(WRITES[1:] + READS, 0.6),
 }
-# Members of Raft's `Settings` and of the planner's `Configuration`, names that the product gives to
-# `machine.limit`, and the speeds of the simulated world. Those of one line are set together.
-LIMITS = (
-    {
-        "log_entries_kept": (0, 3),
-        "compact_every": (1, 7),
-        "absent_peer_bytes_kept": (0,),
-        "log_bytes_kept": (0,),
-    },
-    {"append_bytes_max": (1, 700), "inflight_messages_max": (1, 3)},
-    {"apply_bytes_max": (1, 3_000), "tail_bytes_max": (0, 2_000)},
-    {"quiesce_after": (300, 1_000), "busy_groups": (1, 50)},
-    {"snapshot_chunk_bytes": (3_001, 20_000)},
-    {"snapshot_files_from_bytes": (0,), "snapshot_file_bytes": (5_000, 1 << 20)},
-    {"split_bytes": (5_000, 30_000), "partitions_per_table_max": (2, 4)},
-    {"merge_rest_seconds": (3.0,)},
-    {"caught_up_entries": (5, 20), "moves_per_node_max": (1, 4)},
-    {"files_from_bytes": (0,), "run_bytes": (4_000, 1 << 20)},
-    {"feed_batch_entries": (3, 7)},
-    {"slice_bytes": (5_000,), "segment_bytes": (2_000, 9_000)},
-    {"job_step_bytes": (3_000,), "export_file_bytes": (1,)},
-    {"scrub_seconds": (2, 5)},
-    {"sync_seconds": (0.004, 0.015)},
-    {"store_seconds": (0.05, 0.15)},
-    {"region_seconds": (0.1, 0.2)},
-)
 # The storage nodes of each Region, where 1 is a single process. Large worlds are expensive.
 SHAPES = {
     (1,): 2,

@@ -21,7 +21,7 @@ from typing import NamedTuple
 from simulation.machines.clocks import NANOSECONDS
 from simulation.machines.network import LinkSettings
 from simulation.machines.world import SimulationFailed, World
-from simulation.product import hardware, moments, workload
+from simulation.product import hardware, limits, moments, workload
 from simulation.product.client import ADMINISTRATOR, Client, Refused
 from simulation.product.deployment import REGIONS, Region
 from simulation.product.judge import judge
@@ -43,6 +43,7 @@ FIRST_STEPS = {
     "two partitions": "split",
     "recovery": "switch_recovery",
     "trigger": "change_trigger",
+    "vector index": "change_vector_index",
     "replica": "add_replica",
 }
 LAST_STEPS_SECONDS = 15  # for which clients go on after the last step has begun
@@ -327,5 +328,9 @@ def _outcome_of(run):
 
 def simulate(plan, *, is_verbose=False):
     """With `is_verbose` the journal also has every request and its answer."""
-    with tempfile.TemporaryDirectory(prefix="stator-", dir=IN_MEMORY) as directory, _undisturbed():
+    with (
+        tempfile.TemporaryDirectory(prefix="stator-", dir=IN_MEMORY) as directory,
+        limits.in_force(plan.limits),
+        _undisturbed(),
+    ):
         return _outcome_of(Run(plan, Path(directory), is_verbose))

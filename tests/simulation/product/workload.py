@@ -6,6 +6,7 @@ so that a write which some copy has missed is not hidden by the next one.
 
 import asyncio
 import contextlib
+import re
 import uuid
 from math import inf
 
@@ -17,9 +18,12 @@ from simulation.product.deployment import CACHE_PORT, HTTP_PORT
 from simulation.product.items import HOT, TWINS
 from simulation.product.ledger import Sighting, Write
 from simulation.promise import PromiseBroken
+from support.vectors import search
 
 WRITES = ("put", "delete", "update", "statement", "batch_write", "transact_write")
+WRITES += ("transact_statements",)
 READS = ("get", "eventual_get", "batch_get", "transact_get", "query")
+READS += ("batch_statements", "query_local_index", "query_global_index", "search_vectors")
 CACHE_SECONDS, EVENTUAL_SECONDS = 2.0, 5.0  # how old such a read may be
 PAUSE_SECONDS = 0.35
 ATTEMPTS = 3
@@ -82,6 +86,8 @@ class Request:
     async def _send(self, operation, *, is_idempotent=False, **body):
         """Repeat it after an unknown outcome, where that promises a single effect."""
         options, unknown = {"port": self._port}, None
+        if "consumed capacity" in self._run.plan.features:
+            body["ReturnConsumedCapacity"] = "INDEXES"
         if operation.endswith(("PutItem", "UpdateItem", "DeleteItem")):
             unique = self._chance.getrandbits(128) ^ self._invoked  # Two steps may share a seed.
             options["invocation"] = str(uuid.UUID(int=unique))
@@ -168,6 +174,26 @@ class Request:
             "ExpressionAttributeValues": self._change(key, table or self._table),
         }
 
+    def _update_statement(self, name):
+        key, values = self._table.schema.key(name), self._change(name, self._table)
+        text = f'UPDATE "{self._table.name}" SET "value" = ? SET "count" = "count" + ? '
+        parameters = [*values.values(), *key.values()]
+        return {"Statement": text + _where("value", *key), "Parameters": parameters}
+
+    def _select_statement(self, name):
+        key = self._table.schema.key(name)
+        text = f'SELECT * FROM "{self._table.name}" {_where(*key)}'
+        return {"Statement": text, "Parameters": [*key.values()], "ConsistentRead": True}
+
+    async def _read_index(self, operation, **body):
+        """Return None if the index is not filled yet, or was deleted."""
+        try:
+            return await self._send(operation, TableName=self._table.name, **body)
+        except Refused as error:
+            if re.search("backfilling|does not have the specified index", str(error)):
+                return None
+            raise
+
     def _saw(self, what, key, item, age=0.0):
         name, value, count = self._table.schema.read(item) if item else (key, "", 0)
         assert name == key, f"{what} of {key} has answered with {name}"
@@ -198,12 +224,13 @@ class Request:
 
     async def statement(self):
         if self._is_home:
-            name = self._chance.choice(HOT)
-            key, values = self._table.schema.key(name), self._change(name, self._table)
-            text = f'UPDATE "{self._table.name}" SET "value" = ? SET "count" = "count" + ? WHERE '
-            text += " AND ".join(f'"{each}" = ?' for each in ("value", *key))
-            parameters = [*values.values(), *key.values()]
-            await self._send("ExecuteStatement", Statement=text, Parameters=parameters)
+            await self._send("ExecuteStatement", **self._update_statement(self._chance.choice(HOT)))
+
+    async def transact_statements(self):
+        if self._is_home and not self._table.is_strong:
+            statements = [*map(self._update_statement, self._chance.sample(HOT, 2))]
+            body = {"TransactStatements": statements, "ClientRequestToken": self._value}
+            await self._send("ExecuteTransaction", is_idempotent=True, **body)
 
     async def batch_write(self, keys=None):
         requests = [
@@ -283,6 +310,60 @@ class Request:
         if "LastEvaluatedKey" not in answer:
             keys = [key for key in self._table.keys if schema.key(key)["pk"] == wanted]
             self._saw_among("a query", keys, answer["Items"])
+
+    async def batch_statements(self):
+        keys = self._chance.sample(self._table.keys, 4)
+        statements = [*map(self._select_statement, keys)]
+        answer = await self._send("BatchExecuteStatement", Statements=statements)
+        for key, each in zip(keys, answer["Responses"], strict=True):
+            if "Error" not in each:
+                self._saw("a statement", key, each.get("Item"))
+
+    async def query_local_index(self):
+        for index in self._copy.described.get("LocalSecondaryIndexes", ()):
+            answer = await self._send(
+                "Query",
+                TableName=self._table.name,
+                IndexName=index["IndexName"],
+                KeyConditionExpression="pk = :pk",
+                ExpressionAttributeValues={":pk": self._table.schema.key(self._some_key())["pk"]},
+                Select="ALL_ATTRIBUTES",
+                ConsistentRead=True,
+            )
+            _check_order(self._copy, answer["Items"], is_forward=True)
+            for each in answer["Items"]:
+                self._saw("a local index", each["name"]["S"], each)
+
+    async def query_global_index(self):
+        if not (indexes := self._copy.described.get("GlobalSecondaryIndexes")):
+            return
+        index, is_forward = self._chance.choice(indexes), self._chance.random() < 0.5
+        name, *sorted_by = (each["AttributeName"] for each in index["KeySchema"])
+        answer = await self._read_index(
+            "Query",
+            IndexName=index["IndexName"],
+            KeyConditionExpression="#key = :key",
+            ExpressionAttributeNames={"#key": name},
+            ExpressionAttributeValues={":key": items.SOME_INDEX_KEYS[name]},
+            ScanIndexForward=is_forward,
+        )
+        if answer and sorted_by == ["rank"]:
+            _check_order(self._copy, answer["Items"], is_forward=is_forward)
+
+    async def search_vectors(self):
+        """This loads the vectors, which must then follow every write until the judge searches."""
+        if self._copy.described.get("VectorIndexes"):
+            await self._read_index("SearchVectors", **search(0, 0, 0, top_k=3))
+
+
+def _where(*names):
+    return "WHERE " + " AND ".join(f'"{each}" = ?' for each in names)
+
+
+def _check_order(copy, found, *, is_forward):
+    ranks = [int(each["rank"]["N"]) for each in found]
+    if ranks != sorted(ranks, reverse=not is_forward):
+        raise PromiseBroken(f"a page of an index is out of order: {copy}: {ranks}")
 
 
 async def insist(run, copy, chance, kind, *arguments):

@@ -30,7 +30,7 @@ from stator_core.engine.partitions.state import FeedCursor
 from stator_core.errors import DynamoDBError
 from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.formats.item_format import Damaged
-from stator_node import machine, periodic
+from stator_node import periodic
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.batch_memory import BatchMemory
 from stator_node.engine.feeds.fill_turns import FillTurns
@@ -172,7 +172,6 @@ class BatchConsumer(Consumer):
         """With `turns`, its backfill takes turns with other partitions'. Changes never wait."""
         super().__init__(source, cursor)
         self._turns = turns or FillTurns()
-        self.limit = Limit(machine.limit("feed_batch_entries", self.limit.entries), self.limit.size)
 
     @abstractmethod
     async def take_changes(self, changes: Changes) -> None:

@@ -161,7 +161,7 @@ class IndexRounds:
         confirm: Confirm,
     ) -> None:
         batches, has_sent = Batches(WorkClass.FEEDS, self._resources.clients), False
-        while run := await spilled.take_run(file_sinks.run_bytes()):
+        while run := await spilled.take_run(file_sinks.RUN_BYTES):
             while run:
                 try:
                     written = await self._sink.write_entries(name, run, batches, origin, confirm)

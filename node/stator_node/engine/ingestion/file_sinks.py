@@ -32,7 +32,6 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.errors import ResourceNotFoundException
 from stator_core.model.keys.key_format import hash_of, identifier_of
 from stator_core.model.tables.table import Table
-from stator_node import machine
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.commit.item_executor import ItemExecutor
@@ -64,11 +63,7 @@ LOOK_SECONDS: Final = 0.1
 
 def is_large(table_bytes: int) -> bool:
     """Return whether a table of this size is filled faster by files than through its log."""
-    return table_bytes >= machine.limit("files_from_bytes", TABLE_BYTES_MIN)
-
-
-def run_bytes() -> int:
-    return machine.limit("run_bytes", RUN_BYTES)
+    return table_bytes >= TABLE_BYTES_MIN
 
 
 # Gives a run to this node's own transfer, in place of the steps RUN, which would copy every byte.

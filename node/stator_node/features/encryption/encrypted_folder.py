@@ -10,7 +10,7 @@ import asyncio
 import logging
 import time
 
-from stator_node import machine, periodic
+from stator_node import periodic
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.queued_store import QueuedStore
@@ -38,7 +38,7 @@ def open_key_sets(folder: DataFolder, source: KeySource) -> DataKeySets:
         raise FolderRefused(
             f"{folder.path} is encrypted, but keys/{FOLDER_KEY_SET} is gone; restore it from a copy"
         )
-    deadline, said = time.monotonic() + machine.limit("key_wait_seconds", START_SECONDS), ""
+    deadline, said = time.monotonic() + START_SECONDS, ""
     while True:
         try:
             return DataKeySets(key_files, source)

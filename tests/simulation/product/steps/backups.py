@@ -127,10 +127,17 @@ async def switch_recovery(scene):
         await _set_recovery(copy, not copy.has_recovery)
 
 
+def _overrides(scene):
+    """A restored table may leave its indexes out."""
+    names = "GlobalSecondaryIndexOverride", "LocalSecondaryIndexOverride"
+    return {name: [] for name in names if scene.maybe(0.2)}
+
+
 @operation(causes=JOB, weight=1.5)
 async def restore_to_a_time(scene):
     source, name = scene.copy(), scene.run.new_table_name()
     body = {"SourceTableName": source.table.name, "TargetTableName": name, "done_if": "Table"}
+    body |= _overrides(scene)
     with must_succeed("a restore", source):
         async with with_recovery(scene, source):
             if scene.maybe():
@@ -152,7 +159,7 @@ async def back_up_and_restore(scene):
     arn = {"BackupArn": made["BackupDetails"]["BackupArn"]}
     with must_succeed("a backup's restore", source):
         await _finished(scene, region, "DescribeBackup", "BackupStatus", **arn)
-        body = {"TargetTableName": name, "done_if": "Table|BackupInUse", **arn}
+        body = {"TargetTableName": name, "done_if": "Table|BackupInUse", **arn, **_overrides(scene)}
         await scene.client.call(region, "RestoreTableFromBackup", **body)
         copy, found = await filled(scene, source.table, region, name)
     saw_state("a backup", source, found, since, until)
@@ -221,7 +228,7 @@ async def import_table(scene):
 
 @operation(causes=("fill",), weight=0.5)
 async def bulk_put(scene):
-    copy = scene.copy(lambda it: len(it.table.copies) == 1)
+    copy = await tables.without_replicas(scene)
     keys, region = scene.chance.sample(copy.table.cold, 10), copy.region
     value, _ = _upload(scene, region, copy.table, keys)
     write = Write(value, region, scene.run.now)

@@ -32,7 +32,7 @@ def _without_stream(pool):
     return {each.partition_id for each in found} - {SYSTEM_PARTITION}
 
 
-@operation("pool", causes=("merge",), weight=1.5)
+@operation("pool", causes=("merge",), weight=2.5)
 async def merge(scene):
     if not _without_stream(pool := scene.pool()):
         await tables.create_table(scene, pool, allowed_views=())
@@ -53,7 +53,7 @@ async def transfer_leader(scene):
     await scene.client.command(pool, "transfer", subject=str(partition["partition_id"]), node=node)
 
 
-@operation("pool", causes=MOVES)
+@operation("pool", causes=MOVES, weight=2)
 async def drain(scene):
     """Add a node to a zone, drain another of that zone, and perhaps cancel that."""
     pool = scene.region(lambda it: 0 < len(it.processes("node")) < 7)
@@ -63,6 +63,11 @@ async def drain(scene):
     await scene.a_while()
     if scene.maybe(0.3):
         await scene.client.command(pool, "drain", node=node["node_id"], cancel=True)
+
+
+@operation("format_level", causes=("record", "description"), weight=3)
+async def finalize_upgrade(scene):
+    await scene.client.call(scene.region(), "StatorFinalizeUpgrade")
 
 
 def skip_time(region, seconds):

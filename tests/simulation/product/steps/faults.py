@@ -7,9 +7,10 @@ from functools import partial
 
 from simulation.machines.disk import FULL
 from simulation.product.client import Refused
-from simulation.product.hardware import VOLUME_BYTES
+from simulation.product.hardware import PLACEMENT, VOLUME_BYTES
 from simulation.product.steps.cluster import HOUR, MOVES, skip_time
 from simulation.product.steps.kinds import fault
+from simulation.product.workload import Request
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.formats import item_format
 from stator_node.interfaces import StorageFailed
@@ -38,6 +39,18 @@ async def _set(scene, owner, name, broken, sound):
 @fault(causes=RETURN, weight=3)
 async def crash(scene):
     await _down(scene, [scene.process()])
+
+
+@fault("pool", "log_entries_kept", causes=("snapshot", "files"), weight=4)
+async def fall_behind(scene):
+    """A node is down until the logs have lost what it lacks, so that its voters need snapshots."""
+    copy = scene.copy(lambda it: it.region.size > 1)
+    with scene.one_of(copy.region.processes("node")).down():
+        await asyncio.sleep(2.5)
+        until = scene.run.now + 2
+        for key in scene.chance.choices(copy.table.cold, k=20):
+            if copy.serves and scene.run.now < until:
+                await Request(scene.run, copy, scene.chance).attempt("put", key)
 
 
 @fault("pool", causes=("restart",), weight=1.5)
@@ -192,7 +205,19 @@ async def lose_disk(scene):
 
 @fault("pool", causes=MOVES, weight=1.5)
 async def lose_node(scene):
-    _spare_copy(scene).lose()
+    """The operator may remove it for good, as the playbook says."""
+    victim = _spare_copy(scene)
+    node_id = victim.engine.host.node_id
+    victim.lose()
+    if scene.maybe(0.4):
+        scene.run.start(_remove(scene, victim, node_id))
+
+
+async def _remove(scene, victim, node_id):
+    await asyncio.sleep(PLACEMENT["dead_node_seconds"] + 2)
+    await scene.client.command(victim.region, "remove", node=node_id)
+    if not victim.region.is_lost:
+        victim.region.add("node", victim.zone)
 
 
 @fault("pool", causes=("restart",), weight=0.5)
@@ -200,7 +225,7 @@ async def lose_supervisors_disk(scene):
     scene.process("supervisor").lose_disk()
 
 
-@fault("pool", causes=("snapshot",))
+@fault("pool", causes=("snapshot",), weight=2)
 async def damage_item(scene):
     """Items of one replica get a wrong checksum, or a wrong size that only a scrub can notice."""
     victim = _spare_copy(scene)

@@ -86,3 +86,9 @@ class Scene:
 
     async def a_while(self):
         await asyncio.sleep(self.chance.choice((0.3, 2, 4, 11)) * self.chance.uniform(0.7, 1.3))
+
+    async def until(self, is_so, seconds=10):
+        """Wait for a better moment, but go on without it."""
+        end = self.run.now + seconds
+        while not is_so() and self.run.now < end:  # noqa: ASYNC110  # Nothing announces it.
+            await asyncio.sleep(0.25)

@@ -12,7 +12,7 @@ DOUBTFUL_SECONDS = 5.0  # before the time that is shown, from when on a transact
 REQUEST_SECONDS = 10.0  # until requests from before the recovery have ended
 
 
-@fault("pool", weight=0.6)
+@fault("pool", weight=1.5)
 async def lose_two_copies(scene):
     """Writes are lost, so its tables begin new histories. No other step may overlap with that."""
     run, pool = scene.run, scene.pool()

@@ -19,7 +19,7 @@ async def replication_of(copy):
 
 
 class KeyIsDisabled(Refused):
-    """A Region has refused a new replica for this reason, which only the source's log gives."""
+    """A Region has refused a new replica for this reason."""
 
 
 def _check_key(run, copy):
@@ -79,15 +79,22 @@ async def add_replica(scene):
     await replicate(scene, source, scene.one_of(_without_replica(scene, source.table)))
 
 
-def _replicated(scene):
-    """Choose two replicas of an eventually consistent table."""
-    copy = scene.copy(lambda it: len(it.table.copies) > 1 and not it.table.is_strong)
+async def _replicated(scene):
+    """Choose two replicas of an eventually consistent table. Add one if that is needed."""
+
+    def fits(copy):
+        return len(copy.table.copies) > 1 and not copy.table.is_strong
+
+    if not scene.run.copies(fits):
+        await add_replica(scene)
+    copy = scene.copy(fits)
     return copy, scene.one_of(each for each in copy.table.copies if each is not copy)
 
 
 @operation("regions", causes=tables.CHANGE, weight=2)
 async def remove_replica(scene):
-    asked, leaving = sorted(_replicated(scene), key=lambda it: it.asked_at)
+    asked, leaving = sorted(await _replicated(scene), key=lambda it: it.asked_at)
+    await scene.until(lambda: leaving.serves)
     if not (asked.serves and leaving.serves):
         raise Refused("a replica is joining or leaving")
     leaving.serves = False
@@ -103,7 +110,7 @@ async def remove_replica(scene):
 
 @operation("regions")
 async def pause_replication(scene):
-    copy, other = _replicated(scene)
+    copy, other = await _replicated(scene)
     await copy.call("StatorUpdateReplication", Action="PAUSE", RegionName=other.region.name)
     await scene.a_while()
     await copy.call("StatorUpdateReplication", Action="RESUME", RegionName=other.region.name)
@@ -111,7 +118,8 @@ async def pause_replication(scene):
 
 @operation("regions", causes=("backfill",), weight=0.5)
 async def compare_regions(scene):
-    await _replicated(scene)[0].call("StatorUpdateReplication", Action="COMPARE")
+    copy, _ = await _replicated(scene)
+    await copy.call("StatorUpdateReplication", Action="COMPARE")
 
 
 @operation("three regions", causes=tables.CHANGE, weight=2)

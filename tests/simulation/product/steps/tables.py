@@ -110,13 +110,7 @@ async def until_gone(copy):
 
 async def when_free(copy, name, **body):
     """Send a change again while the table is busy with another."""
-    while True:
-        try:
-            return await copy.call(name, **body)
-        except Refused as error:
-            if "InUse" not in str(error):
-                raise
-            await copy.region.run.client.wait(error)
+    return await copy.call(name, retry_if="InUse", **body)
 
 
 @operation(causes=("election", "record"), weight=0.5)
@@ -134,10 +128,17 @@ async def create_table(scene, region=None, allowed_views=VIEWS):
         await insist(scene.run, copy, scene.chance, "batch_write", table.cold[at : at + 25])
 
 
-@operation(causes=CHANGE, weight=0.4)
+async def without_replicas(scene):
+    """Choose a table of one Region, or create one."""
+    if not scene.run.copies(lambda it: len(it.table.copies) == 1):
+        await create_table(scene)
+    return scene.copy(lambda it: len(it.table.copies) == 1)
+
+
+@operation(causes=CHANGE)
 async def delete_table(scene):
     """The next table takes its name, unless a write to this one may still arrive."""
-    copy = scene.copy(lambda it: len(it.table.copies) == 1)
+    copy = await without_replicas(scene)
     table, copy.serves = copy.table, False
     await when_free(copy, "DeleteTable", done_if="ResourceNotFound")
     await until_gone(copy)
@@ -330,6 +331,24 @@ async def burst(scene):
 
     keys = scene.one_of((copy.table.cold, scene.chance.sample(copy.table.cold, 4)))
     await asyncio.gather(*map(write, scene.chance.choices(keys, k=20)))
+
+
+@operation(weight=1.5)
+async def scan_slowly(scene):
+    """Other steps happen between the pages, which must still have each item once."""
+    copy, segments, since, found = scene.copy(), scene.one_of((1, 3)), scene.run.now, []
+    for segment in range(segments):
+        body = {"Segment": segment, "TotalSegments": segments, "ConsistentRead": True}
+        while True:
+            page = await copy.call("Scan", Limit=len(copy.table.cold) // 8, **body)
+            if not copy.serves:
+                raise Refused("the table is being deleted")
+            found += page["Items"]
+            if "LastEvaluatedKey" not in page:
+                break
+            body["ExclusiveStartKey"] = page["LastEvaluatedKey"]
+            await asyncio.sleep(scene.chance.random())
+    copy.table.saw_all("a scan", copy, found, since, scene.run.now)
 
 
 @operation(causes=("prepare", "commit"))

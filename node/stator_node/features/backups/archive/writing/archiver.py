@@ -28,7 +28,6 @@ from stator_core.features.backups.archive.schedule import OBJECT_BYTES, PART_BYT
 from stator_core.model.formats import change_format
 from stator_core.model.formats.change_format import ChangeDamaged, stamp_of
 from stator_core.model.formats.object_format import Entry, NotRestorable
-from stator_node import machine
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.portions import Limit
 from stator_node.engine.object_store.bucket import ObjectDamaged, Objects
@@ -263,9 +262,7 @@ class Archiver:
         """Write the next segment and move the cursor. Return whether it reaches the checkpoint."""
         feed = self.feed
         after, owed = feed.cursor(), feed.source.owed_spans()
-        records, size, is_all = await self._read(
-            after, checkpoint.stamp, Limit(size=machine.limit("segment_bytes", SEGMENT_BYTES))
-        )
+        records, size, is_all = await self._read(after, checkpoint.stamp, Limit(size=SEGMENT_BYTES))
         # A segment that stops short has no watermark: later changes may have earlier commit times.
         until, watermark = checkpoint if is_all else (stamp_of(records[-1][0]), 0)
         name = objects.segment_name(feed.timeline, feed.partition_id, after)
@@ -305,9 +302,7 @@ class Archiver:
         is_all, now = False, self.feed.now()
         while not is_all:
             after = max(self._counted, self._stored())
-            records, size, is_all = await self._read(
-                after, now, Limit(size=machine.limit("segment_bytes", SEGMENT_BYTES))
-            )
+            records, size, is_all = await self._read(after, now, Limit(size=SEGMENT_BYTES))
             if records:
                 self.waiting_bytes += size
                 self._counted = stamp_of(records[-1][0])

@@ -57,7 +57,7 @@ class Slices:
             folder + machine.new_uuid().hex,
             start,
             end,
-            machine.limit("slice_bytes", OBJECT_BYTES),
+            OBJECT_BYTES,
         )
         whole_bytes = known.read_bytes + known.left_bytes
         made, content = await self._walker.read(portion, known.since, whole_bytes, WorkClass.JOBS)

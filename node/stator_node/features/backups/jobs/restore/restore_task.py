@@ -17,7 +17,6 @@ from stator_core.engine.ingestion.sorted_runs import Piece
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.model.tables.table import from_json
-from stator_node import machine
 from stator_node.engine.ingestion import file_sinks
 from stator_node.features.backups.jobs import tasks
 from stator_node.features.backups.jobs.facts import Json, RestoreTask
@@ -47,7 +46,7 @@ async def _by_files(
     ):
         async for piece in pieces:
             run.append(piece.for_table(table.identifier))
-            if piece.end == state.end or sum(each.size for each in run) >= file_sinks.run_bytes():
+            if piece.end == state.end or sum(each.size for each in run) >= file_sinks.RUN_BYTES:
                 written = await write_run(context, table, run, batches, retried)
                 items, size, run = items + written.items, size + written.size, []
                 if piece.end < state.end:
@@ -76,7 +75,7 @@ async def _by_items(
             if batches.is_full(len(batch), batch_size):
                 await retried(partial(context.sink.write, table, batch))
                 size, batch, batch_size = size + batch_size, [], 0
-                if size - told >= machine.limit("job_step_bytes", tasks.STEP_BYTES):
+                if size - told >= tasks.STEP_BYTES:
                     position, told = some[-1][0] + b"\x00", size
                     yield Step(progress_of(items, size, False, position.hex()))
                 await batches.give_way()

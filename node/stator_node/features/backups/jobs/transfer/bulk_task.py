@@ -34,7 +34,6 @@ from stator_core.features.backups.bulk_put.writes import Outcome, Put, Request
 from stator_core.limits import WRITE_UNIT_BYTES
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import from_json
-from stator_node import machine
 from stator_node.features.backups.files import reading
 from stator_node.features.backups.files.ion_records import IonRecords
 from stator_node.features.backups.files.json_records import JsonRecords
@@ -84,7 +83,7 @@ async def steps(context: TaskContext, task: BulkPutTask, progress: Json) -> Asyn
             outcomes = iter(written)
             for read in batch:
                 tally.add(read, next(outcomes) if read.put else Outcome(0, {}, read.fault))
-                if tally.found_size >= machine.limit("job_step_bytes", tasks.STEP_BYTES):
+                if tally.found_size >= tasks.STEP_BYTES:
                     yield tally.step(source.input.bytes_read)
                     marks = source.marks(tally.rows)
             await pacing.give_way()

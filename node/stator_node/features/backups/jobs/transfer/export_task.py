@@ -15,7 +15,6 @@ from typing import Any, Final
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.transfers.export_table import PERIOD
-from stator_node import machine
 from stator_node.engine.object_store.bucket import Store
 from stator_node.features.backups.files import export_lines
 from stator_node.features.backups.files.writing import DataFile, ExportFiles
@@ -65,10 +64,7 @@ async def steps(context: TaskContext, task: ExportTask, progress: Json) -> Async
             )
             file.add(lines.packed)
             read += lines.read
-            if (
-                file.size >= machine.limit("export_file_bytes", FILE_BYTES)
-                or read >= READ_BYTES_MAX
-            ):
+            if file.size >= FILE_BYTES or read >= READ_BYTES_MAX:
                 yield await end_file(rows[-1][0] + b"\x00", is_done=False)
                 file, read = DataFile(), 0
     yield await end_file(b"", is_done=True)
