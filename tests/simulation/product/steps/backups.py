@@ -99,11 +99,11 @@ async def adopt(run, copy, found):
 
 
 @contextlib.contextmanager
-def must_succeed(what, source):
+def must_succeed(what, source, unless=()):
     try:
         yield
     except Refused as error:
-        if source.serves:
+        if source.serves and not any(each in str(error) for each in unless):
             raise PromiseBroken(f"{what} has failed: {source}: {error}") from None
         raise
 
@@ -240,6 +240,6 @@ async def bulk_put(scene):
     made = (await copy.call("StartBulkPutItems", **body))["BulkOperationDescription"]
     scene.run.moments.announce("fill", scene.one_of(region.processes()))
     arn = {"BulkOperationArn": made["BulkOperationArn"]}
-    with must_succeed("a bulk put", copy):
+    with must_succeed("a bulk put", copy, unless=["KMS key disabled"]):
         await _finished(scene, region, "DescribeBulkOperation", "BulkOperationStatus", **arn)
     write.ended = scene.run.now

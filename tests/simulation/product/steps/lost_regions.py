@@ -241,8 +241,6 @@ async def _take_back(scene, old, *, is_only_full_copy):
     returned = Copy(table, old.region, asked_at=run.now)
     shown = await _until_state(returned, "PLAIN")
     reasons = ["OnlyFullCopy"] if is_only_full_copy else ["OnlyFullCopy", "GivenUp", "Incomplete"]
-    if any(f"{table.name} is a plain table again (nobody has joined)" in it for it in run.journal):
-        reasons.append(None)  # It never heard that its replica was created.
     if shown.get("Trouble", {}).get("Reason") not in reasons:
         raise PromiseBroken(f"a returned table does not report {reasons}: {shown}")
     found = await returned.scan(ConsistentRead=True)

@@ -95,6 +95,8 @@ def described(
             why = GIVEN_UP
         if before and why == GIVEN_UP:
             table = incomplete.given_up(table, before, agreement, now)
+            if incomplete.mark_of(table, incomplete.ONLY_FULL_COPY):
+                table = table.changed(parted=why)  # Even if it never heard that another had joined.
         table = time_to_live.without_outdated(table, agreement, now)
         if table.replication and table.replication.is_closed:
             table = announced(table)

@@ -223,6 +223,8 @@ def accept(
     if agreement.is_strong:
         context.replicating.region_logs.check_able()
     if me.is_made:
+        if table is not None and table.table_id == me.table_id and not agreement.is_strong:
+            return None  # It was accepted before and has parted since, which the answer will say.
         if table is not None:
             raise exists_already(name)
         is_witness = strong.is_witness(agreement)

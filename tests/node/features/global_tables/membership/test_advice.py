@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from stator_node.features.global_tables.links.calls import RegionUnreachable
 from support.global_tables.virtual_regions import (
     in_regions,
     linked,
@@ -157,3 +158,24 @@ async def test_a_strong_table_that_goes_on_alone_is_incomplete(west, east, south
         await give_up(west, each)
     await together(west)
     assert await west.problems() == {"west": "Incomplete"}
+
+
+@in_regions
+async def test_a_source_that_never_heard_of_its_replica_learns_that_it_is_the_full_copy(west, east):
+    async def losing_the_answer(*message):
+        answer = await east.tables.receive(*message)
+        if east.table:
+            west.cut.add("east")
+            raise RegionUnreachable("the answer is lost")
+        return answer
+
+    await linked(west)
+    east.answers = losing_the_answer
+    await west.change("Create", "east")
+    await until(lambda: east.table)
+    await give_up(east, west)
+
+    east.answers, west.cut = None, set()
+    await together(west)
+
+    assert await west.problems() == {"west": "OnlyFullCopy"}
