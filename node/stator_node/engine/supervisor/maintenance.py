@@ -1,4 +1,4 @@
-"""The supervisor's maintenance outside the planner: scrubs, begun merges, empty replicas.
+"""The supervisor's maintenance outside the planner: scrubs, and merges that have begun.
 
 `supervisor.py` calls it in its rounds. Nothing here is recorded, because after a restart it all
 follows from the nodes' reports again.
@@ -13,15 +13,13 @@ from typing import Any
 import orjson
 
 from stator_core.engine.partitions import merge_steps
-from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.format_level import FIRST
 from stator_node import maintenance
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.reports import identifiers_of
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.replicas.scrub_comparison import WHOLE, WITHOUT_MINUTES, outvoted
 from stator_node.engine.supervisor.actions import ClusterActions
-from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import Clock
 
 logger = logging.getLogger(__name__)
@@ -135,33 +133,3 @@ class Merges:
     def any_frozen(self) -> bool:
         """Whether clients may be waiting for a merge."""
         return bool(self._frozen)
-
-
-async def clear_empty(catalog: Catalog, view: ClusterView, actions: ClusterActions) -> None:
-    """Destroy replicas that never had a state, if their group has removed them or was merged away.
-
-    The planner does not see them, because they cannot say which table they belong to.
-    """
-    empty = [
-        (node.node_id, each["partition_id"], each["replica_id"])
-        for node in view.fresh()
-        for each in node.report.get("empty", ())
-    ]
-    if not empty:
-        return
-    tables = *catalog.tables.values(), *catalog.deleted.values()
-    leaders = [
-        replica
-        for identifier in (SYSTEM_IDENTIFIER, *(i for each in tables for i in identifiers_of(each)))
-        for replica in view.leaders_of(identifier)
-    ]
-    led = {each.descriptor.partition_id: each.descriptor for each in leaders}
-    absorbed = {partition_id for each in leaders for partition_id in each.said["absorbed"]}
-    for node_id, partition_id, replica_id in empty:
-        was_removed = (
-            (descriptor := led.get(partition_id)) is not None
-            and descriptor.replica(replica_id) is None
-            and replica_id < descriptor.next_replica_id
-        )
-        if was_removed or partition_id in absorbed:
-            await actions.destroy(node_id, partition_id, replica_id)

@@ -52,8 +52,9 @@ from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.cluster_level import ClusterLevel, first_level
 from stator_node.engine.supervisor.descriptions import Descriptions
+from stator_node.engine.supervisor.empty_replicas import EmptyReplicas
 from stator_node.engine.supervisor.lacking_copies import LackingCopies
-from stator_node.engine.supervisor.maintenance import Merges, Scrubs, clear_empty
+from stator_node.engine.supervisor.maintenance import Merges, Scrubs
 from stator_node.engine.supervisor.membership import Membership
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.supervisor.specification import made_before, specified_tables
@@ -133,6 +134,7 @@ class Supervisor:
         self.lacking_copies = LackingCopies(self._record, store, clock)
         self.warming = Warming(catalog, view, self.membership, configuration)
         self.descriptions = Descriptions(catalog, view, self.actions, self.ready)
+        self._empty_replicas = EmptyReplicas(catalog, view, self.actions)
         self.merges = Merges(view, self.actions, clock)
         self.scrubs = Scrubs(view, self.actions, clock)
         # The actions for which no pod is asked.
@@ -203,7 +205,7 @@ class Supervisor:
             return
         if behind := self.level.due():
             self._start(self.level.tell(behind))
-        await clear_empty(self._catalog, self._view, self.actions)
+        await self._empty_replicas.clear(self._clock.monotonic())
         facts = self._facts()
         is_idle = self._is_idle(facts)
         if not is_idle or self.descriptions.are_missing:

@@ -4,7 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from stator_node.engine.supervisor.maintenance import clear_empty
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_node.engine.supervisor.empty_replicas import UNKNOWN_SECONDS, EmptyReplicas
 from support import virtual_time
 
 
@@ -14,6 +15,22 @@ class Actions:
 
     async def destroy(self, *replica):
         self.destroyed.append(replica)
+
+
+def destroyed(partition_id, replica_id, times=(0,), led_to=HASH_SPACE):
+    descriptor = SimpleNamespace(partition_id=1, replica={3: "member"}.get, next_replica_id=5)
+    descriptor.range = SimpleNamespace(start=0, end=led_to)
+    leader = SimpleNamespace(descriptor=descriptor, said={"absorbed": [2]})
+    empty = {"partition_id": partition_id, "replica_id": replica_id}
+    nodes = [
+        SimpleNamespace(node_id="n1", report={}, replicas={1: leader}),
+        SimpleNamespace(node_id="n4", report={"empty": [empty]}, replicas={}),
+    ]
+    view, actions = SimpleNamespace(fresh=lambda: nodes, leaders_of=lambda _: [leader]), Actions()
+    replicas = EmptyReplicas(SimpleNamespace(tables={}, deleted={}), view, actions)
+    for now in times:
+        virtual_time.run(replicas.clear(now))
+    return actions.destroyed
 
 
 @pytest.mark.parametrize(
@@ -27,13 +44,13 @@ class Actions:
     ],
 )
 def test_which_empty_replicas_are_destroyed(partition_id, replica_id, is_destroyed):
-    descriptor = SimpleNamespace(partition_id=1, replica={3: "member"}.get, next_replica_id=5)
-    leader = SimpleNamespace(descriptor=descriptor, said={"absorbed": [2]})
-    empty = {"partition_id": partition_id, "replica_id": replica_id}
-    node = SimpleNamespace(node_id="n4", report={"empty": [empty]})
-    view = SimpleNamespace(fresh=lambda: [node], leaders_of=lambda _: [leader])
-    catalog, actions = SimpleNamespace(tables={}, deleted={}), Actions()
+    assert destroyed(partition_id, replica_id) == [("n4", partition_id, replica_id)] * is_destroyed
 
-    virtual_time.run(clear_empty(catalog, view, actions))
 
-    assert actions.destroyed == [("n4", partition_id, replica_id)] * is_destroyed
+def test_one_whose_table_was_deleted_while_its_node_was_away_is_destroyed():
+    late = UNKNOWN_SECONDS + 1
+
+    assert destroyed(3, 4, times=(0, late)) == [("n4", 3, 4)]
+    assert not destroyed(3, 4, times=(late, late + 1)), "a split may have just created it"
+    assert not destroyed(3, 4, times=(0, late), led_to=HASH_SPACE // 2), "it may hold the rest"
+    assert not destroyed(1, 3, times=(0, late))
