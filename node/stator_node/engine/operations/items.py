@@ -20,7 +20,7 @@ from stator_core.capacity import merge_consumed, read_units
 from stator_core.engine.partitions.partition import WriteRequest
 from stator_core.engine.partitions.state import place_key
 from stator_core.engine.throttling.refusals import THROTTLED
-from stator_core.errors import DynamoDBError
+from stator_core.errors import DynamoDBError, ResourceNotFoundException
 from stator_core.limits import BATCH_GET_PARTITION_BYTES_MAX, PAGE_BYTES_MAX, READ_UNIT_BYTES
 from stator_core.model.expressions.translated import PAGE_BYTES, Translated
 from stator_core.model.formats import item_format
@@ -192,8 +192,20 @@ class ItemOperations:
 
     def _page(self, read: RangeRead, charge: Charge) -> Answer:
         if read.table.strong and read.consistent_read:
-            return self._caught_up([read.table], partial(self._executor.read_page, read, charge))
-        return self._executor.read_page(read, charge)
+            page = self._caught_up([read.table], partial(self._executor.read_page, read, charge))
+        else:
+            page = self._executor.read_page(read, charge)
+        return page if isinstance(page, bytes) else self._unless_deleted([read.table], page)
+
+    def _unless_deleted(self, tables: list[Table], reading: Pending[bytes]) -> Pending[bytes]:
+        """Fail a read that outlasts one of its tables, since its later steps found no items."""
+
+        def checked(answer: bytes) -> bytes:
+            if any(self._serving(each.name).identifier != each.identifier for each in tables):
+                raise ResourceNotFoundException("Requested resource not found")
+            return answer
+
+        return then(reading, checked)
 
     def _batch_get_item(self, body: dict[str, Any]) -> Answer:
         request = batch_get_item.parse(body)
@@ -211,7 +223,8 @@ class ItemOperations:
         steps = self._answer_batch_get(request, tables, stored_keys)
         asked = zip(request.tables, tables, strict=True)
         strong = [table for wanted, table in asked if table.strong and wanted.consistent_read]
-        return self._caught_up(strong, lambda: in_steps(steps))
+        answer = self._caught_up(strong, lambda: in_steps(steps))
+        return answer if isinstance(answer, bytes) else self._unless_deleted(tables, answer)
 
     def _answer_batch_get(
         self, request: BatchGetItem, tables: list[Table], stored_keys: list[list[bytes]]

@@ -5,6 +5,7 @@ import asyncio
 import orjson
 import pytest
 
+from stator_core.errors import ResourceNotFoundException
 from stator_node.engine.commit.request_steps import portions
 from stator_node.pending import Pending, wait
 from support.one_node import Node, item, key, table_body
@@ -66,6 +67,20 @@ def test_a_later_step_of_a_batch_shows_no_write_before_it_is_durable():
         assert not reading.done
         node.store.release()
         await wait(reading)
+
+    run(story())
+
+
+@pytest.mark.parametrize(
+    "operation, body", [("BatchGetItem", BATCH_GET), ("Scan", {"TableName": "Music"})]
+)
+def test_a_read_that_outlasts_its_table_does_not_answer_with_what_is_left(operation, body):
+    async def story():
+        node = await filled(10, 150_000)
+        reading = node.send(operation, body)
+        node.catalog.withdraw("Music")
+        with pytest.raises(ResourceNotFoundException):
+            await wait(reading)
 
     run(story())
 

@@ -35,6 +35,8 @@ async def until_joined(scene, copy):
     while copy in copy.table.copies:
         shown = await replication_of(copy)
         if shown["State"] in ("ACTIVE", "PLAIN"):
+            if "feed_batch_entries" in scene.run.plan.limits:
+                scene.run.allow_time()  # Such a fill takes half a minute, and others wait for it.
             await tables.open_to_clients(copy)
             return
         if shown["State"] == "ABSENT":
