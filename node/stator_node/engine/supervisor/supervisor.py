@@ -63,7 +63,7 @@ from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions import deleted_tables
-from stator_node.interfaces import Clock
+from stator_node.interfaces import Clock, StorageFailed
 
 logger = logging.getLogger(__name__)
 
@@ -281,8 +281,12 @@ class Supervisor:
             logger.exception("a plan of the supervisor failed")
         has_news, self._plan_at, self._idle_until = self._idle_until != math.inf, 0.0, 0.0
         if decision is not None and next_id == self._record.next_partition_id:
-            with contextlib.suppress(StoreAway):  # The next round says so.
+            try:
                 self._follow(decision, began, may_idle=not has_news)
+            except StoreAway:
+                pass  # The next round says so.
+            except StorageFailed as error:
+                logger.error("a plan of the supervisor is not recorded: %s", error)
 
     def _follow(self, decision: Decision, began: float, *, may_idle: bool = True) -> None:
         self.reasons = decision.reasons

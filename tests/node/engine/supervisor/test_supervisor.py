@@ -361,3 +361,21 @@ def test_an_action_that_is_sent_again_is_logged_once(caplog) -> None:
     virtual_hosts.run(run())
 
     assert caplog.text.count("is cut at") == 1
+
+
+def test_a_long_plan_that_cannot_be_recorded_is_logged_and_made_again(monkeypatch, caplog) -> None:
+    monkeypatch.setattr(supervisor, "PLAN_IN_THREAD_REPLICAS", 0)
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+
+            def failing_once(_actions):
+                del cluster.supervisor._take_on
+                raise StorageFailed("No space left on device")
+
+            cluster.supervisor._take_on = failing_once
+            await cluster.create_table()
+
+    virtual_hosts.run(run())
+
+    assert "a plan of the supervisor is not recorded: No space left" in caplog.text
