@@ -85,10 +85,17 @@ async def _each_key_takes_a_write(copy):
 
 def _only_damage_is_repaired(run):
     """A repair would hide a fault from the other clauses, and one difference needs only one."""
-    found = [line for line in run.journal if line.endswith("differs from its other replicas")]
+    found = []
+    for line in run.journal:
+        if line.endswith("differs from its other replicas"):
+            found.append(line)
+        elif line.endswith(" starts") and run.counts["step damage_item"]:
+            # A power cut may have undone the beginning of that node's repair.
+            found = [each for each in found if f" {line.split()[1]}:" not in each]
     if len(found) > run.counts["step damage_item"]:
         raise PromiseBroken(f"more is repaired than was damaged: {found}")
     found = [line for line in run.journal if "check of table" in line]
+    found = [line for line in found if "CheckUndecided" not in line]  # It must be over by now.
     if found and not run.has_recovered:
         raise PromiseBroken(f"a check has found damage: {found}")
 
