@@ -63,6 +63,10 @@ class Network:
         """Give one direction a copy of these settings."""
         self._links[source, target] = replace(settings)
 
+    def set_everywhere(self, name: str, value: float) -> None:
+        for each in (self.settings, *self._links.values()):
+            setattr(each, name, value)
+
     def settings_of(self, source: str, target: str) -> LinkSettings:
         """The settings of one direction, for reading."""
         return self._links.get((source, target), self.settings)

@@ -152,7 +152,9 @@ async def cut_regions(scene):
 @fault()
 async def lossy_network(scene):
     name, share = scene.one_of((("loss", 0.1), ("reset", 0.01)))
-    await _set(scene, scene.run.world.network.settings, name, share, 0.0)
+    scene.run.world.network.set_everywhere(name, share)
+    await scene.a_while()
+    scene.run.world.network.set_everywhere(name, 0.0)
 
 
 @fault(causes=("election",))

@@ -40,6 +40,8 @@ async def lose_region(scene):
         _forget(copy)
     await scene.a_while()
     eventual = [each.table for each in copies if not each.table.is_strong]
+    for table in eventual:
+        await _until_acquainted(scene, table)
     for survivor in [it for table in eventual for it in table.copies]:
         await _give_up(survivor, lost)
     for table in strong:
@@ -67,6 +69,18 @@ def _forget(copy):
         table.expiring[-1].ended = inf  # The others may not have heard that it was switched off.
     if copy.region is table.home and not copy.region.is_lost:
         table.home = None  # The history of its hot keys cannot go on without the lost writes.
+
+
+async def _until_acquainted(scene, table, without=None):
+    """Wait until the surviving Regions list each other, as the manual demands."""
+    while len(survivors := [each for each in table.copies if each is not without]) > 1:
+        shown = {each.region.name: await replication_of(each) for each in survivors}
+        if any(each["State"] not in ("ACTIVE", "JOINING") for each in shown.values()):
+            return
+        listed = [{name, *(it["Name"] for it in each["Regions"])} for name, each in shown.items()]
+        if all(each >= shown.keys() for each in listed):
+            return
+        await scene.client.wait(f"surviving Regions do not list each other: {shown}")
 
 
 async def _give_up(survivor, lost):
@@ -209,6 +223,7 @@ async def give_up_too_early(scene):
         with _unreachable(scene, region):
             await scene.a_while()
             for copy in run.copies(lambda it: it.region is region and not it.table.is_strong):
+                await _until_acquainted(scene, copy.table, without=copy)
                 if await _is_known_elsewhere(copy):
                     _forget(copy)
                     given_up[copy] = [await _give_up(it, region) for it in list(copy.table.copies)]

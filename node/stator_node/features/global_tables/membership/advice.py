@@ -51,6 +51,18 @@ def diverged(region: str, parted: str, mark: str) -> Problem:
     return Problem("Diverged", f"{said}, and would bring deleted items back. {known}{_CHOOSE}")
 
 
+def refused(region: str, why: str) -> Problem:
+    return Problem("ReplicaRefused", f"{region} has refused the new replica: {why}")
+
+
+def separated(region: str) -> Problem:
+    return Problem(
+        "RegionSeparated",
+        f"{region} has given up all Regions that it knew of. Its table is now a plain one, and no "
+        f"writes are replicated to or from it. {_CHOOSE}",
+    )
+
+
 def loss(name: str, region: str, how_to_accept: str) -> Problem:
     """Explain why the last full replica is not given up."""
     return Problem(

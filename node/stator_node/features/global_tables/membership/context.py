@@ -34,7 +34,7 @@ Members = dict[str, Any]
 Ask = Callable[[str, str, Members], Awaitable[Members]]
 Operation = Callable[[Members], Awaitable[Members]]
 UNREADABLE = (ValueError, TypeError, LookupError, AttributeError)
-REFUSAL_SECONDS = 3_600.0
+DROPPED_SECONDS = 3_600.0
 ANSWER_SECONDS = 7.0  # less than a gateway waits for its supervisor
 
 
@@ -99,7 +99,7 @@ class RegionsContext:
         self.contacts: dict[str, Contact] = {}
         self.links: dict[str, Link] = defaultdict(Link)  # by the member's key
         self.failures: dict[str, Problem] = {}  # why a table did not become strong, by TableId
-        self.refusals: dict[str, Problem] = {}  # why a table's latest new replica was dropped
+        self.dropped: dict[str, Problem] = {}  # why a table has lost a replica, by TableId
         self.news = asyncio.Event()
         self.changed_at = clock.monotonic()
         self._ask = ask
@@ -144,17 +144,16 @@ class RegionsContext:
                 logger.warning("table %s is a plain table again (%s)", table.name, why)
         return after
 
-    def note_refusal(self, table: Table, region: str, why: str) -> None:
-        """Report it for a while: the request was answered, and the replica just disappears."""
-        problem = Problem("ReplicaRefused", f"{region} has refused the new replica: {why}")
-        if table.table_id not in self.refusals:
-            forget = partial(self._forget_refusal, table.table_id, problem)
-            asyncio.get_running_loop().call_later(REFUSAL_SECONDS, forget)
-            self.refusals[table.table_id] = problem
+    def note_dropped(self, table: Table, problem: Problem) -> None:
+        """Report for a while why a replica has disappeared, which nobody here has asked for."""
+        if table.table_id not in self.dropped:
+            forget = partial(self._forget_dropped, table.table_id, problem)
+            asyncio.get_running_loop().call_later(DROPPED_SECONDS, forget)
+            self.dropped[table.table_id] = problem
 
-    def _forget_refusal(self, table_id: str, problem: Problem) -> None:
-        if self.refusals.get(table_id) is problem:
-            del self.refusals[table_id]
+    def _forget_dropped(self, table_id: str, problem: Problem) -> None:
+        if self.dropped.get(table_id) is problem:
+            del self.dropped[table_id]
 
     def wake(self) -> None:
         self.changed_at = self.clock.monotonic()

@@ -181,14 +181,17 @@ class Exchange:
         if end == "refused":
             logger.error("table %s gets no replica in %s: %s", name, region, why)
             if not table.strong:
-                self._context.note_refusal(table, region, str(why))
+                self._context.note_dropped(table, advice.refused(region, str(why)))
         if table.strong and end in ("absent", "deleting", "parted", "refused"):
             strong_tables.receive_end(self._context, table, agreement, member, word)
         elif end in ("parted", "refused") or (end == "absent" and member.state > State.ACTIVE):
             agreement.move(member.key, State.GONE)
             was_dropped = why == membership.ALONE and member.state <= State.ACTIVE
             reason = membership.GIVEN_UP if was_dropped else membership.ALONE
-            self._context.save(table, agreement, reason)
+            after = self._context.save(table, agreement, reason)
+            if was_dropped and after.replication and agreement.me.state <= State.ACTIVE:
+                logger.error("table %s is no longer replicated with %s", name, region)
+                self._context.note_dropped(table, advice.separated(region))
         elif end == "absent":
             link.trouble = member_missing(region)
         elif end == "later":

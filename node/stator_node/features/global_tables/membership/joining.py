@@ -165,7 +165,7 @@ def invite(
     endpoint, added = context.endpoint(region), int(context.clock.now() * 1000)
     member = Member(new_key(), region, endpoint, table_id, agreement.own, there is None, added)
     membership.invite(agreement, member)
-    context.refusals.pop(agreement.me.table_id, None)
+    context.dropped.pop(agreement.me.table_id, None)
     return member
 
 

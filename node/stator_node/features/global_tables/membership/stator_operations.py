@@ -237,7 +237,7 @@ class StatorOperations:
             or self._specs.regions(name)
             or name in self._strong.specs
             or table.table_id in self._context.failures
-            or table.table_id in self._context.refusals
+            or table.table_id in self._context.dropped
         ]
 
     def _answer(self, names: list[str]) -> Members:
@@ -258,7 +258,7 @@ class StatorOperations:
             problem = context.failures.get(table.table_id)
         problem = problem or advice.of_table(table, context.region)
         problem = problem or self._strong.trouble(name, context.region)
-        problem = problem or context.refusals.get(table.table_id)
+        problem = problem or context.dropped.get(table.table_id)
         others = dict.fromkeys(each.region for each in agreement.others()) if agreement else {}
         regions = [
             self._region(table, each, agreement.in_region(each) if agreement else None)

@@ -96,3 +96,16 @@ async def test_a_refused_replica_is_reported_until_it_is_asked_for_again(west, e
     await west.change("Create", "east")
     await together(west, east)
     assert await west.problems() == {}
+
+
+@in_regions
+async def test_the_others_report_a_region_that_has_gone_on_alone(west, east, south):
+    await linked(west, east, south)
+    west.cut = {"east", "south"}
+    for name in west.cut:
+        await west.steer("GIVE_UP", name)
+
+    west.cut = {"south"}
+    await together(east, south)
+
+    assert await east.problems() == {"east": "RegionSeparated"}
