@@ -348,7 +348,7 @@ class PageInSlices:
     for their sync like any read.
     """
 
-    __slots__ = ("_charge", "_executor", "_reader", "_walk", "answer", "read")
+    __slots__ = ("_charge", "_executor", "_has_paused", "_reader", "_walk", "answer", "read")
 
     def __init__(
         self, executor: ItemExecutor, read: RangeRead, charge: Charge, walk: Cursor | None = None
@@ -359,6 +359,7 @@ class PageInSlices:
         self._reader = PageReader(read)
         self._executor = executor
         self._walk: Cursor | LocalIndexScan | None = walk
+        self._has_paused = False  # since its cursor was opened
 
     def syncing_group(self) -> Group | None:
         """Return the group that must be durable before reading goes on, if any."""
@@ -379,6 +380,7 @@ class PageInSlices:
 
     def go_on_later(self, syncing: Group | None) -> None:
         """Continue in the next slice, or when `syncing` is durable."""
+        self._has_paused = self._walk is not None
         if syncing is None:
             scheduler_of(self._executor.loop).call_in_slice(WorkClass.PAGES, self._go_on)
         else:
@@ -442,7 +444,8 @@ class PageInSlices:
         for (key, _), payload, size in zip(found, *contents_of(found), strict=True):
             base_key = read.base_key(payload)
             stored = store.get(base_key)
-            if stored is None:  # Deleted since the snapshot of the cursor.
+            # Since the cursor's snapshot, the item may have been deleted or got another sort key.
+            if stored is None or (self._has_paused and store.get_from("indexes", key) is None):
                 continue
             base_payload, base_size = payload_and_size(base_key, stored)
             if reader.feed_fetched(key, size, base_payload, base_size):

@@ -1,7 +1,9 @@
 """A page reads little more from the store than it returns, and little in one loop iteration."""
 
+import orjson
 import pytest
 
+from stator_node.pending import wait
 from support.one_node import Node, item, table_body
 from support.storage.counted_reads import CountedReads
 from support.table_bodies import index
@@ -74,5 +76,21 @@ def test_an_empty_local_index_is_not_scanned_in_one_go():
 
         assert reads.entries < 300
         assert (await node.call("Scan", TableName="Music", IndexName="by-b"))["Count"] == 0
+
+    run(story())
+
+
+def test_an_item_that_moves_in_a_local_index_amid_a_page_is_not_shown_in_its_old_place():
+    async def story():
+        keys_only = LOCAL[1] | {"Projection": {"ProjectionType": "KEYS_ONLY"}}
+        items = (item(sk=str(each), b=each) for each in range(900))
+        node = await filled(items, LocalSecondaryIndexes=[keys_only])
+        query = {"TableName": "Music", "IndexName": "by-b", "Select": "ALL_ATTRIBUTES", **OF_A}
+
+        reading = node.send("Query", query)
+        await node.call("PutItem", TableName="Music", Item=item(sk="899", b=5))
+
+        found = orjson.loads(await wait(reading))["Items"]
+        assert [int(each["b"]["N"]) for each in found] == [*range(899)]
 
     run(story())
