@@ -34,6 +34,8 @@ async def pass_judgement(scene):
     history.histories_are_serializable(run)
     for copy in run.copies():
         await _each_key_takes_a_write(copy)
+        if copy.table.is_strong:
+            run.allow_time()  # Each of the judge's own requests has crossed Regions.
     for region in run.regions:
         if region.differences:
             skip_time(region, 2 * HOUR)

@@ -139,6 +139,8 @@ async def without_replicas(scene):
 async def delete_table(scene):
     """The next table takes its name, unless a write to this one may still arrive."""
     copy = await without_replicas(scene)
+    if not all(each.is_open or each is copy.region for each in scene.run.regions):
+        raise Refused("the manual says to delete nothing while another Region is given up")
     table, copy.serves = copy.table, False
     await when_free(copy, "DeleteTable", done_if="ResourceNotFound")
     await until_gone(copy)
