@@ -84,11 +84,12 @@ class Client:
             try:
                 return await self.once(region, operation, body)
             except Refused as error:
-                if may_be_done and done_if is not None and re.search(done_if, str(error)):
+                if retry_if is not None and retry_if in str(error):
+                    await self.wait(error)
+                elif may_be_done and done_if is not None and re.search(done_if, str(error)):
                     return None
-                if retry_if is None or retry_if not in str(error):
+                else:
                     raise
-                await self.wait(error)
             except Failed as error:
                 may_be_done |= isinstance(error, Unknown)
                 await self.wait(error)

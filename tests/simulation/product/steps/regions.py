@@ -101,9 +101,8 @@ async def remove_replica(scene):
         raise Refused("a replica is joining or leaving")
     leaving.serves = False
     try:
-        await asked.call(
-            "UpdateTable", leaving, done_if="", ReplicaUpdates=_updates("Delete", leaving.region)
-        )
+        body = {"ReplicaUpdates": _updates("Delete", leaving.region)}
+        await tables.when_free(asked, "UpdateTable", about=leaving, done_if="", **body)
     except Refused:
         leaving.serves = not (leaving.is_lost or asked.is_lost)
         raise
