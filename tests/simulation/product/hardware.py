@@ -36,6 +36,7 @@ from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.storage.worker.worker_walks import WorkerWalker
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.resource_use import ResourceUse
+from stator_node.engine.supervisor.cluster_level import first_level
 from stator_node.engine.supervisor.disk_watch import FileProbe
 from stator_node.features.encryption.key_sources.kms_key_source import KmsKeySource
 from stator_node.features.encryption.key_sources.kms_plugin import KmsPlugin
@@ -111,6 +112,8 @@ def _limits(limits):
     }
     if "files_from_bytes" in limits:
         found[is_worth_files] = lambda items, _size, _passed, left: items > 0 and left > 0
+    if "format_level" in limits:
+        found[first_level] = lambda _: limits["format_level"]
     return found
 
 

@@ -2,7 +2,8 @@
 
 import contextlib
 import pkgutil
-from unittest import mock
+
+import pytest
 
 from stator_core.clock import stamp_at
 from stator_core.format_level import FIRST
@@ -98,19 +99,14 @@ CONSTANTS = {
         f"{ENGINE}.supervisor.supervisor.PLAN_IN_THREAD_REPLICAS",
     ],
     "reports_per_second": [f"{ENGINE}.cluster_client.view.REPORTS_PER_SECOND"],
-    "format_level": [
-        "stator_node.processes.local.NEWEST",
-        f"{ENGINE}.supervisor.supervisor.first_level",
-    ],
+    "format_level": ["stator_node.processes.local.NEWEST"],
 }
 
 
 def _in_the_form_of(usual, value):
     if isinstance(usual, Limit):
         return Limit(value, usual.size)
-    if isinstance(usual, tuple):
-        return (value,)
-    return (lambda *_: value) if callable(usual) else value
+    return (value,) if isinstance(usual, tuple) else value
 
 
 @contextlib.contextmanager
@@ -121,7 +117,7 @@ def in_force(limits):
         for name, value in (ALWAYS | limits).items()
         for target in CONSTANTS.get(name, ())
     }
-    with contextlib.ExitStack() as stack:
+    with pytest.MonkeyPatch.context() as constants:
         for target, value in wanted.items():
-            stack.enter_context(mock.patch(target, value))
+            constants.setattr(target, value)
         yield

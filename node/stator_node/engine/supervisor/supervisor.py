@@ -44,7 +44,7 @@ from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.format_level import FIRST
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
-from stator_node import maintenance, periodic
+from stator_node import machine, maintenance, periodic
 from stator_node.engine.cluster_client.action_text import describe_action
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
@@ -127,7 +127,7 @@ class Supervisor:
         self.ready = made_before(catalog)  # identifiers of tables whose partitions all have leaders
         self.gone: set[int] = set()  # identifiers of recorded tables of which nothing is left
         self._record = supervisor_record.read(store) or SupervisorRecord(
-            format_level=FIRST if Catalog.is_begun(store) else first_level(view)
+            format_level=FIRST if Catalog.is_begun(store) else machine.part(first_level)(view)
         )
         self.level = ClusterLevel(self._record, store, view)
         self.membership = Membership(self._record, store, view, self.actions, clock)

@@ -108,6 +108,7 @@ class StatorOperations:
         if name not in context.tables:
             return self._table(name)
         table, joins = context.tables[name], stays and not is_strong
+        context.dropped.pop(table.table_id, None)  # Each Region of a spec has its own reason.
         agreement, refusal = Agreement.of(table), None
         accepted = body.get("AcceptLossOf", ())
         if stays and agreement and _needs_acceptance(agreement, given_up, accepted):

@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.sdk_metrics import page
-from support.global_tables.virtual_regions import in_regions, linked, refusal, together
+from support.global_tables.virtual_regions import in_regions, linked, refusal, together, want
 from support.storage.slow_disk import SlowDisk
 
 
@@ -109,3 +109,4 @@ async def test_the_others_report_a_region_that_has_gone_on_alone(west, east, sou
     await together(east, south)
 
     assert await east.problems() == {"east": "RegionSeparated"}
+    assert "Trouble" not in want(east, east, south), "a GlobalTable without west is as desired"
