@@ -217,12 +217,23 @@ async def answer_to(asked: bytes | Pending[bytes]) -> bytes:
 
 
 async def side_by_side(works: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
-    """Their results, in order. The first error ends them all."""
+    """Run them concurrently, and return their results in order. The first error ends them all.
+
+    It is no `TaskGroup`. Before Python 3.13, a group that fails leaves its caller marked as
+    cancelled, and up to 3.11.2 the caller's next timeout then ends it without an error.
+    """
+    tasks: list[asyncio.Task[T]] = []
     try:
-        async with asyncio.TaskGroup() as group:
-            tasks = [group.create_task(work) for work in works]
-    except ExceptionGroup as errors:
-        raise errors.exceptions[0] from None
+        tasks += map(asyncio.create_task, works)
+        if tasks:
+            await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
+    finally:
+        errors = [it.exception() for it in tasks if it.done() and not it.cancelled()]
+        if running := [each for each in tasks if each.cancel()]:
+            await asyncio.gather(*running, return_exceptions=True)
+    for error in errors:
+        if error is not None:
+            raise error
     return [task.result() for task in tasks]
 
 

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from stator_node.pending import Pending, doubling_pauses, wait
+from stator_node.pending import Pending, doubling_pauses, side_by_side, wait, wait_until_set
 from support.virtual_time import run
 
 
@@ -64,3 +64,36 @@ def test_pauses_double_up_to_their_limit() -> None:
     pauses = doubling_pauses(1, 5)
 
     assert [next(pauses) for _ in range(5)] == [1, 2, 4, 5, 5]
+
+
+async def ending_slowly(ended):
+    try:
+        await asyncio.sleep(60)
+    finally:
+        await asyncio.sleep(1)
+        ended.append(True)
+
+
+def test_a_task_outlives_its_next_timeout_after_work_side_by_side_has_failed() -> None:
+    async def failing():
+        await asyncio.sleep(1)
+        raise OSError
+
+    async def story():
+        with pytest.raises(OSError):
+            await side_by_side([ending_slowly(ended := []), failing()])
+        assert ended and not asyncio.current_task().cancelling()
+        assert not await wait_until_set(asyncio.Event(), 1)
+
+    run(story())
+
+
+def test_work_side_by_side_keeps_its_order_and_ends_with_its_caller() -> None:
+    async def story():
+        assert await side_by_side([]) == []
+        assert await side_by_side(asyncio.sleep(each, each) for each in (2, 1)) == [2, 1]
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(side_by_side([ending_slowly(ended := [])]), 1)
+        assert ended
+
+    run(story())

@@ -18,6 +18,7 @@ from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.items import saving
 from stator_node.features.console.items.paging import units_of
 from stator_node.item_files.schemas import Schema, texts_of
+from stator_node.pending import side_by_side
 
 REQUESTS_AT_ONCE: Final = 8
 BATCH_BYTES_MAX: Final = 1 << 20
@@ -173,9 +174,7 @@ async def _each(do: Callable[[_Work], Awaitable[None]], work: Iterable[_Work]) -
         except Problem as problem:
             problems.append(problem)
 
-    async with asyncio.TaskGroup() as group:
-        for _ in range(REQUESTS_AT_ONCE):
-            group.create_task(go_on())
+    await side_by_side(go_on() for _ in range(REQUESTS_AT_ONCE))
     if problems:
         raise problems[0]
 
