@@ -20,7 +20,9 @@ from stator_core.model.values.item import Item, item_size
 from stator_node.engine.storage.worker.range_walks import Step, Steps
 from stator_node.features.backups.files.writing import Packed, Packer, change_line, item_line
 
-ItemChange = tuple[bytes, bytes, bytes, int]  # a stored key, old and new JSON or b"", a stamp
+# The stored key, the JSON before and after the period, the last write's timestamp, and the JSON
+# after the period's first millisecond, if the item was written in that. Absent items are b"".
+ItemChange = tuple[bytes, bytes, bytes, int, bytes | None]
 
 
 class Asked(NamedTuple):
@@ -50,8 +52,11 @@ def of_changes(asked: Asked, changes: Sequence[ItemChange], checksum: int) -> St
     shown, table = asked.shown, from_json(asked.table)
     selection, packer, read = Selection(shown, table), Packer(checksum), 0
     has_old = shown[PERIOD]["ExportViewType"] == "NEW_AND_OLD_IMAGES"
-    for key, before, after, stamp in changes:
+    for key, before, after, stamp, early in changes:
         (old, old_size), (new, size) = (_selected(selection, key, it) for it in (before, after))
+        if old == new and early is not None:
+            # A full export of the period's start has that write, so its readers need the undoing.
+            old, _ = _selected(selection, key, early)
         if old != new:
             keys, time = stored_key_attributes(table, None, key), milliseconds_of(stamp) * 1000
             images = old if has_old else None, new

@@ -12,6 +12,7 @@ from contextlib import aclosing
 from functools import partial
 from typing import Any, Final
 
+from stator_core.clock import milliseconds_of, stamp_at
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.transfers.export_table import PERIOD
@@ -114,9 +115,20 @@ class _Source:
                 await scheduler.give_way(WorkClass.JOBS, len(batch))
 
     async def _changes(self, start: bytes) -> AsyncGenerator[tuple[Any, int]]:
-        scheduler = running_scheduler()
-        async with self._reader.changes(self._task.facts["since"], self._moment) as changed:
+        scheduler, since = running_scheduler(), self._task.facts["since"]
+        first_millisecond = self._moment._replace(
+            stamp=stamp_at(milliseconds_of(since + 1) + 1) - 1
+        )
+        async with (
+            self._reader.changes(since, first_millisecond) as changed_early,
+            self._reader.changes(since, self._moment) as changed,
+        ):
+            early = next(changed_early, None)
             for change in changed:
+                while early is not None and early.key < change.key:
+                    early = next(changed_early, None)
+                image = early.new if early is not None and early.key == change.key else None
                 if change.key >= start:
-                    yield tuple(change), len(change.key) + len(change.old) + len(change.new)
+                    size = len(change.key) + len(change.old) + len(change.new) + len(image or b"")
+                    yield (*change, image), size
                 await scheduler.give_way(WorkClass.JOBS)

@@ -101,6 +101,29 @@ def test_an_incremental_export_has_what_differs_between_its_ends(view):
         ]
 
 
+def test_an_incremental_export_continues_a_full_one_of_the_same_time():
+    """Both have the writes of that millisecond, so one that is undone later must not vanish."""
+
+    @in_a_harbour
+    async def _(harbour):
+        since = await fill(harbour)
+        await put(harbour, boat("a", 8), boat("job"))
+        await harbour.let_pass(1)
+        await put(harbour, ITEMS[0])
+        await harbour.node.call("DeleteItem", TableName="boats", Key=boat("job"))
+        await harbour.let_pass(900)
+
+        full = await lines(harbour, await start(harbour, ExportTime=since))
+        period = {"IncrementalExportSpecification": {"ExportFromTime": since}}
+        rows = await lines(harbour, await start(harbour, ExportType="INCREMENTAL_EXPORT", **period))
+
+        assert {"Item": boat("job")} in full
+        assert [(each["OldImage"], each.get("NewImage")) for each in rows if "Keys" in each] == [
+            (boat("a", 8), ITEMS[0]),
+            (boat("job"), None),
+        ]
+
+
 @pytest.mark.parametrize("member", ["KeyConditionExpression", "FilterExpression"])
 def test_a_filter_selects_items_and_attributes(member):
     @in_a_harbour
