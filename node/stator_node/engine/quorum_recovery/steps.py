@@ -56,13 +56,13 @@ async def take(host: ReplicaHost, step: Step) -> None:
         case Action.CARVE, Result() as result:
             state = states.carved(_replica(host, step)[1], host.node_id, result, _stamp(host))
             _check_unserved(host, state)
-            host.lifecycle.create(state, lambda: None)
+            host.lifecycle.create(state, lambda: None, takes_keys=True)
         case Action.CREATE_EMPTY, Result() as result:
             table = await _description(host, result.identifier)
             state = states.empty(table, host.node_id, result, _stamp(host))
             _check_unserved(host, state)
             delete_owned(host.store, state, ())  # An unfinished snapshot may have left items.
-            host.lifecycle.create(state, lambda: None)
+            host.lifecycle.create(state, lambda: None, takes_keys=True)
         case Action.DISCARD, _:
             host.lifecycle.destroy(step.partition_id, step.replica_id, lambda: None)
     await host.sync.durable()

@@ -14,6 +14,9 @@ left commits MERGE once that is durable on all nodes, and each node applies it o
 right replica is frozen, and so has every write. The right thaws only when MERGE can no longer apply
 (the core's `partitions/merge_steps.py`). Thawing after a timeout would give its keys two owners.
 
+A pod that is behind may hear of a child before it has created the parent. Whichever claims the keys
+first keeps them (`other_owners`), or the parent would replay old writes over the child's snapshot.
+
 A destroyed replica leaves a tombstone. Without that, a late message would create it again, with no
 memory of its votes.
 """
@@ -34,7 +37,7 @@ from stator_core.raft.messages import Configuration
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.replicas.context import ReplicaContext
 from stator_node.engine.replicas.hosted_replica import HostedReplica
-from stator_node.engine.replicas.owned_data import delete_owned
+from stator_node.engine.replicas.owned_data import delete_owned, share_data
 from stator_node.engine.storage.log_store import (
     NOTHING_PROMISED,
     ReplicaRecord,
@@ -78,7 +81,7 @@ class ReplicaLifecycle:
         # away.
         self._destroyed: dict[int, int] = {}
         self._leaving: set[int] = set()  # partitions whose destruction is not durable yet
-        self._coming: set[int] = set()  # and those whose first records are not
+        self._coming: dict[int, PartitionState] = {}  # and those whose first records are not
 
     @property
     def tombstones(self) -> Mapping[int, int]:
@@ -100,16 +103,21 @@ class ReplicaLifecycle:
         for partition_id, record in left:
             self._clear_destroyed(partition_id, record)
 
-    def create(self, state: PartitionState, done: Callable[[], None]) -> None:
+    def create(
+        self, state: PartitionState, done: Callable[[], None], *, takes_keys: bool = False
+    ) -> None:
         """Create this node's replica of a new partition, and call `done` when it is durable.
 
-        A repeated request changes nothing. Raises ValueError.
+        A repeated request changes nothing. Nor does one that comes after a snapshot of the
+        partition's child: this replica then gets a snapshot too. Only a quorum recovery
+        `takes_keys` from another replica, which serves nobody. Raises ValueError.
         """
         self.check_identifiers(state)
         partition_id = state.descriptor.partition_id
         member = state.descriptor.replica_on(self._host.node_id)
         known = self._partitions.get(partition_id)
-        if partition_id in self._destroyed or member is None:
+        is_late = not takes_keys and self.other_owners(state)
+        if partition_id in self._destroyed or member is None or is_late:
             done()
             return
         record = ReplicaRecord(member.replica_id, state, first_configuration(state.descriptor))
@@ -122,7 +130,7 @@ class ReplicaLifecycle:
             return
 
         def durable() -> None:
-            self._coming.discard(partition_id)
+            self._coming.pop(partition_id, None)
             if partition_id not in self._partitions:
                 hosted = self._host.adopt(partition_id, record)
                 hosted.range_since = self._host.now()
@@ -130,18 +138,31 @@ class ReplicaLifecycle:
                     self._host.loop.call_later(NEW_CAMPAIGN_SECONDS, self._host.campaign, hosted)
             done()
 
-        self._coming.add(partition_id)
+        self._coming[partition_id] = state
         self._host.sync.append(first_records(partition_id, record), durable)
 
     def _fill_blank(
         self, blank: HostedReplica, record: ReplicaRecord, done: Callable[[], None]
     ) -> None:
         partition_id = blank.partition_id
-        if self._partitions.get(partition_id) is blank and is_blank(blank, record.replica_id):
+        assert record.state is not None
+        is_here = self._partitions.get(partition_id) is blank
+        if is_here and is_blank(blank, record.replica_id) and not self.other_owners(record.state):
             self._store.write(first_records(partition_id, record, blank.log.promised), sync=True)
             del self._partitions[partition_id]
             self._host.adopt(partition_id, record)
         done()
+
+    def other_owners(self, state: PartitionState) -> list[int]:
+        """Return the other partitions that own some of its keys here, or are being created to."""
+        own = state.descriptor
+        held = (each.state for each in self._partitions.values() if each.state is not None)
+        return [
+            other.descriptor.partition_id
+            for other in (*held, *self._coming.values())
+            if other.descriptor.table_identifier == own.table_identifier
+            if other.descriptor.partition_id != own.partition_id and share_data(state, other)
+        ]
 
     def check_identifiers(self, state: PartitionState) -> None:
         """Raise ValueError if the partition's id or identifier belongs to another table here."""

@@ -26,7 +26,6 @@ from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
-from stator_node.engine.replicas.owned_data import share_data
 from stator_node.engine.replicas.snapshot_fetch import KEEP_AFTERWARDS_SECONDS, SnapshotFetch
 from stator_node.engine.replicas.snapshot_parts import Offer
 from stator_node.engine.replicas.snapshot_resources import SnapshotResources
@@ -229,11 +228,9 @@ class Snapshots:
         for other in ended:
             if self._is_awaited(other, hosted):
                 raise ChunkRefused(f"partition {other.partition_id} here is being taken over")
-        for other in self._host.partitions.values():
-            if other is hosted or other in ended or other.state is None:
-                continue
-            if share_data(coming, other.state):
-                raise ChunkRefused(f"partition {other.partition_id} here still owns a part of it")
+        for owner in self._lifecycle.other_owners(coming):
+            if owner not in coming.absorbed or owner not in self._host.partitions:
+                raise ChunkRefused(f"partition {owner} here still owns a part of it")
         before = hosted.state
         if hosted.log.applied > until:
             raise ChunkRefused(f"this replica stands at {hosted.log.applied} already")

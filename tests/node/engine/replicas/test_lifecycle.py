@@ -14,6 +14,7 @@ from stator_core.raft.messages import NORMAL, AppendEntries, Entry, Heartbeat, R
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.lifecycle import NEW_CAMPAIGN_SECONDS, ReplicaLifecycle
+from stator_node.engine.replicas.snapshot_transfer import Chunk, ChunkRefused
 from stator_node.engine.storage.log_store import ended_record, read_replica, replica_operation
 from support.engine.lone_pod import HALF, HIGH, LOW, STATE, TABLE, on_lone_pod, settled, stored_key
 from support.engine.scripted_links import music, partition
@@ -249,3 +250,46 @@ async def test_a_replica_that_is_destroyed_during_a_sync_acknowledges_nothing(po
     await pod.release_syncs()
 
     assert pod.sent == []
+
+
+PARENT = other_on("n1", "n2", "n3", partition_id=7)
+CHILD = replace(PARENT, descriptor=partition(OTHER, 8, HALF))
+
+
+def receive_child(pod):
+    """The first chunk of its snapshot. The other nodes have split the parent already."""
+    pod.host.lifecycle.begin_empty(8, 1)
+    pod.host.snapshots.chunk_received(8, Chunk("transfer", 0, 9, 1, [], CHILD, None))
+
+
+@on_lone_pod
+async def test_a_child_gets_no_snapshot_while_its_parent_is_being_created(pod):
+    """The parent would replay the writes from before the split over the child's newer ones."""
+    pod.host.lifecycle.create(PARENT, lambda: None)
+
+    with pytest.raises(ChunkRefused, match="partition 7 here still owns"):
+        receive_child(pod)
+
+
+@on_lone_pod
+async def test_a_quorum_recovery_carves_a_partition_out_of_another(pod):
+    carved = replace(STATE, descriptor=partition(TABLE, 2, HALF))
+
+    pod.host.lifecycle.create(carved, lambda: None, takes_keys=True)
+    await settled()
+
+    assert pod.partitions[2].state == carved
+
+
+@pytest.mark.parametrize("has_voted", [True, False])
+@on_lone_pod
+async def test_a_parent_is_not_created_after_its_child_has_arrived(pod, has_voted):
+    answered = asyncio.Event()
+    if has_voted:
+        pod.host.lifecycle.begin_empty(7, 1)
+    receive_child(pod)
+
+    pod.host.lifecycle.create(PARENT, answered.set)
+    await answered.wait()
+
+    assert 7 not in pod.partitions or pod.partitions[7].state is None

@@ -145,7 +145,8 @@ def test_a_replica_that_is_asked_for_its_vote_before_it_is_made_votes_and_stands
             host.raft_received(PEER, 2, raft_message_format.encode(vote))
             await cluster.until(lambda: host.partitions[2].log.hard_state().vote == candidate)
 
-            state = replace(known, descriptor=replace(known.descriptor, partition_id=2))
+            descriptor = replace(known.descriptor, partition_id=2, table_identifier=2)
+            state = replace(known, descriptor=descriptor)
             created = asyncio.Event()
             host.lifecycle.create(state, created.set)
             await created.wait()
