@@ -15,6 +15,12 @@ def _of_replica(is_so):
     return lambda process: any(it.state and is_so(it) for it in process.replicas)
 
 
+def _is_filling(replica):
+    """A deleted table keeps the idle cursors of a deleted trigger until its stream has expired."""
+    state = replica.state
+    return not state.is_of_deleted and any(each.filled is not None for each in state.cursors)
+
+
 PROBES = {
     "snapshot": _of_replica(lambda it: it.rebuilding),
     "move": _of_replica(lambda it: it.state.descriptor.learners or it.state.descriptor.joint),
@@ -22,7 +28,7 @@ PROBES = {
     "merge": _of_replica(lambda it: it.state.frozen_for is not None or it.has_proposed_merge),
     "description": _of_replica(lambda it: it.awaits_description),
     "election": _of_replica(lambda it: it.raft.leads and not it.may_propose),
-    "backfill": _of_replica(lambda it: any(c.filled is not None for c in it.state.cursors)),
+    "backfill": _of_replica(_is_filling),
     "files": lambda process: bool(process.staging and process.staging.places),
     "prepare": lambda process: holds(process, LOCK),
     "commit": lambda process: holds(process, DECISION),
