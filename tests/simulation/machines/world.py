@@ -19,6 +19,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import random
+import warnings
 from collections import deque
 from collections.abc import Callable
 from heapq import heappop, heappush
@@ -136,8 +137,11 @@ class World:
         """Nothing runs here any more; what was about to is forgotten without a complaint."""
         for node in self.nodes.values():
             node.loop.die()
-        while self.killed_tasks:
-            close_killed(self.killed_tasks.pop())
+        with warnings.catch_warnings():
+            # A `finally` block may begin new work, for which there is no loop.
+            warnings.filterwarnings("ignore", "coroutine .* was never awaited")
+            while self.killed_tasks:
+                close_killed(self.killed_tasks.pop())
 
     def _do(self, action: Callable[..., Any], args: tuple[Any, ...]) -> None:
         try:
