@@ -152,7 +152,7 @@ class ControlWorld(ClusterWorld):
             del product.requests.reported[SUPERVISORS]
         create = product.host.lifecycle.create
 
-        def watched(state, done):
+        def watched(state, done, **options):
             of = state.descriptor
             owners = {("identifier", of.table_identifier): state.table.table_id}
             owners["partition", of.partition_id] = state.table.table_id, of.node_ids
@@ -160,7 +160,7 @@ class ControlWorld(ClusterWorld):
                 if self._owners.setdefault(number, owner) != owner:
                     twice = PromiseBroken(f"{number[0]} {number[1]} is given twice")
                     self.world.fail(node.name, "a partition is created", twice)
-            create(state, done)
+            create(state, done, **options)
 
         product.host.lifecycle.create = watched
 
