@@ -147,7 +147,7 @@ def test_an_unknown_table_and_a_large_file_are_refused(server, seed, monkeypatch
 @pytest.mark.parametrize("batches", [0, 1])
 def test_an_interrupted_seed_is_finished_or_the_table_is_not_served(server, seed, batches):
     file, server.batches_left = seed([{"pk": str(number)} for number in range(40)]), batches
-    with pytest.raises(BaseExceptionGroup):
+    with pytest.raises(Killed):
         server.start(file)
     server.batches_left = 99
     with pytest.raises(CannotStart, match="Things has only a part of its seed"):
