@@ -253,7 +253,8 @@ class ClusterView:
             if table.access_revision >= known.access_revision:  # Answers may overtake each other.
                 self._newest.recorded[table.identifier] = table
                 self._changed.add(table.identifier)
-        self._combine()
+        if self._changed:
+            self._combine()
 
     def statistics(self, table: Table) -> TableStatistics:
         """Add up the counts and sizes that the table's partitions have reported."""

@@ -8,7 +8,6 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
-from functools import partial
 from typing import Any, NamedTuple
 
 from stator_core.errors import DynamoDBError, InternalServerError
@@ -27,6 +26,7 @@ from stator_node.features.global_tables.replication.progress import LinkState, R
 from stator_node.features.global_tables.replication.region_log_client import RegionLogState
 from stator_node.interfaces import ApiOperation, Caller, Clock, StorageFailed
 from stator_node.pending import answer_to
+from stator_node.silence_timers import SilenceTimers
 
 logger = logging.getLogger(__name__)
 
@@ -103,6 +103,9 @@ class RegionsContext:
         self.news = asyncio.Event()
         self.changed_at = clock.monotonic()
         self._ask = ask
+        self._dropped_timers = SilenceTimers[str](
+            DROPPED_SECONDS, lambda table_id: self.dropped.pop(table_id, None)
+        )
 
     def table(self, name: str) -> Table:
         if name not in self.tables:
@@ -147,13 +150,8 @@ class RegionsContext:
     def note_dropped(self, table: Table, problem: Problem) -> None:
         """Report for a while why a replica has disappeared, which nobody here has asked for."""
         if table.table_id not in self.dropped:
-            forget = partial(self._forget_dropped, table.table_id, problem)
-            asyncio.get_running_loop().call_later(DROPPED_SECONDS, forget)
             self.dropped[table.table_id] = problem
-
-    def _forget_dropped(self, table_id: str, problem: Problem) -> None:
-        if self.dropped.get(table_id) is problem:
-            del self.dropped[table_id]
+            self._dropped_timers.restart(table.table_id)
 
     def wake(self) -> None:
         self.changed_at = self.clock.monotonic()
