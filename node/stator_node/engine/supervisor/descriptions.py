@@ -89,6 +89,13 @@ class Descriptions:
         """Let `round` send the table's recorded description again."""
         self._coming.pop(table.identifier, None)
 
+    def is_active_only_at_pods(self, name: str) -> bool:
+        """Return whether the pods report a table as ACTIVE that is recorded as CREATING."""
+        recorded, reported = self._catalog.tables.get(name), self._view.tables.get(name)
+        if recorded is None or reported is None or recorded.identifier != reported.identifier:
+            return False
+        return (recorded.status, reported.status) == ("CREATING", "ACTIVE")
+
     def has_filled(self, table: Table, index: Index) -> bool:
         """Return whether every partition has sent its existing items to a new index."""
         name = partition_state.index_consumer(index.identifier)

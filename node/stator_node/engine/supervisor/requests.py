@@ -25,6 +25,7 @@ from stator_core.engine.placement.types import (
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.format_level import NEWEST
+from stator_core.requests.members.constraints import table_name_of
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.cluster_client.reports import NodeView
@@ -35,6 +36,7 @@ from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.leadership import Unconfirmed
+from stator_node.engine.tables.describing import READS
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import ApiOperation, Caller, Clock, StorageFailed
@@ -47,6 +49,8 @@ LEADER_SECONDS_MAX = 4.0  # to wait for a partition whose leader ends or hands o
 MERGE_SECONDS_MAX = 5.0  # the command waits for ten seconds in all
 LOOK_SECONDS = 0.05
 FREEZE_SECONDS_MAX = 1.0  # until a round has seen that it is frozen
+ACTIVATION_SECONDS_MAX = 3.0
+TABLE_MEMBERS = ("TableName", "TableArn", "ResourceArn")
 
 
 class NotPossible(Exception):
@@ -105,6 +109,8 @@ class SupervisorRequests:
             logger.error("a table operation that cannot be read: %r", error)
             request.answer(Status.UNAVAILABLE, b"")
             return
+        if members["operation"] not in READS:
+            await self._wait_for_activation(body)
         try:
             request.answer(Status.RESULT, await answer_to(operation(body, caller)))
         except StoreAway:
@@ -116,6 +122,20 @@ class SupervisorRequests:
         except StorageFailed as error:
             logger.error("the control store refuses: %s", error)
             request.answer(Status.REFUSED, refusal(InternalServerError("Internal server error")))
+
+    async def _wait_for_activation(self, body: Members) -> None:
+        """Wait until the request's table is recorded as ACTIVE, if the pods already say so.
+
+        Without a supervisor, gateways describe tables as the pods do. A client that has seen
+        ACTIVE there must not be told by the next supervisor that the table is being created.
+        """
+        for text in map(body.get, TABLE_MEMBERS):
+            if isinstance(text, str):
+                until = self._clock.monotonic() + ACTIVATION_SECONDS_MAX
+                while self._supervisor.descriptions.is_active_only_at_pods(table_name_of(text)):
+                    if self._clock.monotonic() > until:
+                        return
+                    await asyncio.sleep(LOOK_SECONDS)
 
     async def _answer(self, sender: Hello, request: Request) -> None:
         if request.operation == OperationCode.TABLE_OPERATION:

@@ -14,6 +14,7 @@ from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.leadership import Unconfirmed
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.interfaces import StorageFailed
+from support.one_node import table_body
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
 
@@ -81,3 +82,19 @@ def test_a_gateway_may_repeat_an_operation_only_if_nothing_was_done(error, statu
     told = run(ask(requests, "TABLE_OPERATION", operation="CreateTable", body={}, caller=[""] * 3))
 
     assert told[0] is status and said in told[1] and "private" not in told[1]
+
+
+def test_a_table_that_the_pods_show_as_active_is_not_refused_as_being_created():
+    async def main():
+        async with SmallCluster(other_gateways=True) as cluster:
+            await cluster.execute("CreateTable", **table_body("Music"))
+            await cluster.until(lambda: any(it.is_served for it in cluster.view.tables.values()))
+            await cluster.begin_supervisor_anew()
+            assert cluster.catalog.tables["Music"].status == "CREATING"
+            parts = cluster.view, cluster.supervisor, cluster.clock, cluster.tables.operations()
+            asked = {"operation": "DeleteTable", "body": {"TableName": "Music"}, "caller": [""] * 3}
+            return await ask(SupervisorRequests("c", *parts), "TABLE_OPERATION", **asked)
+
+    status, answer = run(main())
+
+    assert status is Status.RESULT, answer
