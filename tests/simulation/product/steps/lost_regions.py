@@ -92,11 +92,14 @@ async def _give_up(survivor, lost):
         if "NotFound" in str(error) and survivor in table.copies and not survivor.serves:
             table.copies.remove(survivor)  # Its Region has never heard of it.
         elif "--accept-loss" in str(error):
-            for each in (each for writes in table.writes.values() for each in writes):
-                each.may_be_lost = True
+            earlier = [each for writes in table.writes.values() for each in writes]
             await survivor.call("StatorUpdateReplication", done_if="", AcceptLoss=True, **body)
             while "Incomplete" not in str(shown := await replication_of(survivor)):
+                if shown["State"] in ("ACTIVE", "PLAIN") and "Trouble" not in shown:
+                    return False  # The fill has ended meanwhile, so the judge demands every item.
                 await lost.run.client.wait(f"an accepted loss is not named: {shown}")
+            for each in earlier:
+                each.may_be_lost = True
             return True
     return False
 
