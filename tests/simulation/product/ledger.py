@@ -128,6 +128,7 @@ class Table:
     cold: list[str]
     is_strong: bool = False
     has_whole_twins: bool = True  # A restored replica may begin with half of a transaction.
+    known_since: float = -inf  # Its archive may be older than its history after a quorum recovery.
     copies: list[Copy] = field(default_factory=list)
     writes: dict[str, list[Write]] = field(default_factory=lambda: defaultdict(list))
     sightings: list[Sighting] = field(default_factory=list)

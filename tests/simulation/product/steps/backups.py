@@ -63,6 +63,8 @@ async def _restorable_time(scene, copy):
 def saw_state(what, source, found, since, until):
     """Note that these items claim to be the table's state at one instant of the period."""
     table = source.table
+    if since < table.known_since:
+        return
     since = -inf if table.is_strong else since - CLOCK_SECONDS  # Its Region may apply late.
     values = table.saw_all(what, source, found, since, until + CLOCK_SECONDS)
     has_whole_twins = source.region is table.home and table.has_whole_twins

@@ -44,6 +44,7 @@ async def _lose_and_recover(scene, pool, copies):
         each.serves = each.has_recovery = False
         each.table.copies.clear()
     await asyncio.sleep(REQUEST_SECONDS)
+    idle_since = run.now
     while (plan := await scene.client.call(pool, "StatorDescribeQuorumLoss"))["Partitions"]:
         try:
             run.has_recovered = True
@@ -56,4 +57,5 @@ async def _lose_and_recover(scene, pool, copies):
     for old in copies:
         copy, found = await backups.filled(scene, old.table, pool, old.table.name)
         old.table.saw_all("a recovered table", old, found, since, run.now)
+        copy.table.known_since = idle_since
         await backups.adopt(run, copy, found)
