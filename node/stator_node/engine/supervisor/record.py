@@ -29,8 +29,8 @@ class SupervisorRecord:
     - `replaced`: nodes that were given up, by a person or because their folder was found empty.
     - `members`: by node, its `host`, `port`, `zone` and `pod`, so that an absent one is waited for.
     - `leaving`: deleted tables whose partitions may be destroyed.
-    - `deleted`: the TableId by identifier of tables and indexes that were deleted while a node was
-      away, which may still have their replicas. A release ignores it.
+    - `deleted`: the TableId by identifier of tables and indexes that were deleted, of which an
+      absent or slow node may still have replicas. A release ignores it.
     - `lacking_since`: see `lacking_copies.py`. A release ignores it.
     - `format_level`: see `cluster_level.py`. It is stored only above the first.
     """

@@ -91,6 +91,9 @@ NEAR_SPLIT_PART = 0.5
 # lease.
 PLAN_IN_THREAD_REPLICAS = 3_000
 PLAN_IN_THREAD_SECONDS = 0.05  # Likewise after a plan has taken this long, as on a starved machine.
+# A slow node may still be creating a replica of a new table when that is deleted, and reports it
+# only afterwards. So the record always keeps this many of the newest deleted tables and indexes.
+DELETIONS_KEPT = 32
 
 
 class Supervisor:
@@ -483,8 +486,9 @@ class Supervisor:
         # Replicas of an unknown table are left alone, so an absent node would keep its own.
         if (table_id := self._table_id(identifier)) is not None:
             self._record.deleted[identifier] = table_id
-        if len(self._view.fresh()) == len(self._view.nodes):
-            self._record.deleted = self._left_over()
+        if sum(not each.has_hanging_disk for each in self._view.fresh()) == len(self._view.nodes):
+            newest = sorted(self._record.deleted.items())[-DELETIONS_KEPT:]
+            self._record.deleted = dict(newest) | self._left_over()
         self._record.recorded = {
             partition_id: descriptor
             for partition_id, descriptor in self._record.recorded.items()

@@ -17,6 +17,7 @@ from stator_node.interfaces import StorageFailed
 from support import virtual_hosts
 from support.backups.restoring import Restoring
 from support.small_cluster import CONFIGURATION, Pod, SmallCluster
+from support.storage.slow_syncs import SlowSyncs
 from support.table_bodies import attributes, index
 
 
@@ -288,7 +289,11 @@ async def test_a_replica_that_has_no_state_yet_goes_with_its_table():
 
 @pytest.mark.parametrize("whole_table", [True, False], ids=["a table", "an index"])
 @virtual_hosts.in_virtual_time
-async def test_a_node_that_missed_a_deletion_catches_up_under_the_next_supervisor(whole_table):
+async def test_a_node_that_missed_a_deletion_catches_up_under_the_next_supervisor(
+    whole_table, monkeypatch
+):
+    monkeypatch.setattr("stator_node.engine.supervisor.supervisor.DELETIONS_KEPT", 1)
+
     async def create_and_delete_another():
         await cluster.create_table("Other")
         await cluster.execute("DeleteTable", TableName="Other")
@@ -320,7 +325,22 @@ async def test_a_node_that_missed_a_deletion_catches_up_under_the_next_superviso
         assert list(away.partitions) == ([] if whole_table else [1])
         assert len([*away.node.host.store.cursor("items", b"", b"\xff")]) == (not whole_table)
         await create_and_delete_another()
-        assert record.read(cluster.store).deleted == {}
+        assert list(record.read(cluster.store).deleted) == [cluster.catalog.next_identifier - 1]
+
+
+@virtual_hosts.in_virtual_time
+async def test_a_replica_that_a_slow_disk_creates_after_its_tables_deletion_is_destroyed():
+    async with SmallCluster() as cluster:
+        syncs = SlowSyncs(slow := cluster.pods[2])
+        await cluster.create_table()
+        await cluster.execute("DeleteTable", TableName="Music")
+        await cluster.until(lambda: not cluster.catalog.tables)
+
+        syncs.seconds = 0
+        await cluster.until(lambda: slow.partitions)
+        await asyncio.sleep(3)
+
+        assert not slow.partitions
 
 
 @virtual_hosts.in_virtual_time
