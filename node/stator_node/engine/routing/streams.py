@@ -24,6 +24,7 @@ from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partial_changes import shown
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.reports import FeedView, cover_all_hashes
 from stator_node.engine.cluster_client.view import ClusterView
@@ -56,20 +57,22 @@ class ClusterStreams:
     def streams(self, horizon: int, table_arn: str | None = None) -> Iterator[Stream]:
         """Yield all streams. Raises ServiceUnavailable while pods have yet to report."""
         self._view.check_informed()
-        feeds: dict[int, list[FeedView]] = {}
+        all_feeds: dict[int, list[FeedView]] = {}
+        feeds: dict[int, list[FeedView]] = {}  # that have shards
         for feed in self._view.feeds.values():
-            if not feed.shards or table_arn not in (None, feed.table.arn):
-                continue
-            feeds.setdefault(feed.table.identifier, []).append(feed)
+            if table_arn in (None, feed.table.arn):
+                all_feeds.setdefault(feed.table.identifier, []).append(feed)
+                if feed.shards:
+                    feeds.setdefault(feed.table.identifier, []).append(feed)
         for table in list(self._catalog.tables.values()):  # The caller may pause in between.
             if table_arn not in (None, table.arn):
                 continue
             if table.identifier not in feeds and table.stream_view is not None:
                 yield from stream.streams_of(table, (), horizon, deleted=table.status == "DELETING")
-        for of_table in feeds.values():
+        for identifier, of_table in feeds.items():
             present = self._present(of_table[0].table)
             shards = [shard for feed in of_table for shard in feed.shards]
-            described = of_table[0].table if present is None else present
+            described = shown(present, all_feeds[identifier]) if present else of_table[0].table
             # Partitions end their shards before the catalog drops the table.
             deleted = present is None or all(feed.table.status == DELETED for feed in of_table)
             yield from stream.streams_of(described, shards, horizon, deleted=deleted)

@@ -1,0 +1,44 @@
+"""Shows a change of a stream or a key as under way while only some partitions have it.
+
+The supervisor sends partitions the description that the table will have once it is ACTIVE again.
+A gateway that showed it as it is would promise a stream that still misses some partitions' writes.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+
+from stator_core.engine.partitions.descriptor import gaps_between
+from stator_core.model.tables.status import DELETED
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster_client.reports import FeedView
+from stator_node.engine.cluster_client.view import ClusterView
+
+
+def shown_tables(view: ClusterView) -> dict[str, Table]:
+    """Return all tables by name, for clients. Raises ServiceUnavailable if some may be missing."""
+    feeds: dict[int, list[FeedView]] = defaultdict(list)
+    for each in view.feeds.values():
+        feeds[each.table.identifier].append(each)
+    return {name: shown(it, feeds[it.identifier]) for name, it in view.all_tables().items()}
+
+
+def shown(table: Table, feeds: Sequence[FeedView]) -> Table:
+    """Return the table as clients should see it, given the feeds of its partitions."""
+    if not table.is_served or any(each.table.status == DELETED for each in feeds):
+        return table
+    if _is_partial(table, feeds, lambda it: (it.stream_view, it.latest_stream_label)):
+        return table.changed(status="UPDATING", change_under_way="STREAM")
+    if _is_partial(table, feeds, lambda it: it.key_name):
+        return table.changed(change_under_way="ENCRYPTION")
+    return table
+
+
+def _is_partial(
+    table: Table, feeds: Sequence[FeedView], setting: Callable[[Table], object]
+) -> bool:
+    """An outdated replica of a merged partition does not count, since others hold its hashes."""
+    wanted = setting(table)
+    agreeing = [it.descriptor.range for it in feeds if setting(it.table) == wanted]
+    return len(agreeing) < len(feeds) and any(gaps_between(sorted(agreeing)))
