@@ -41,6 +41,8 @@ async def pass_judgement(scene):
             skip_time(region, 2 * HOUR)
         for clause in endings.CLAUSES:
             await _eventually(run, clause, region)
+            if region.differences and clause is endings.no_problem_is_reported:
+                run.allow_time()  # Damage stays reported for a minute after its repair.
     _only_damage_is_repaired(run)
     await _exports_add_up(scene)
     if "teardown" in run.plan.features:
