@@ -19,7 +19,9 @@ from stator_core.errors import (
     BackupInUseException,
     ItemCollectionSizeLimitExceededException,
     ResourceInUseException,
+    ServiceUnavailable,
     TableNotFoundException,
+    ValidationException,
 )
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import backup, overrides, restore, restore_all
@@ -199,12 +201,20 @@ class Restores:
         caller = Caller("", *job.facts["caller"])
         return self._loader.begin(job, job.facts["definition"], caller, job.facts["summary"])
 
+    def _table_of(self, job: RestoreJob) -> Table:
+        """Return the job's table. That of a pool's restore is created only now."""
+        try:
+            return self._loader.table_of(job) or self._begin(job)
+        except ValidationException as error:
+            # The definition was checked, so its key has failed since. The job waits for that.
+            raise ServiceUnavailable(error.message.partition(" (Service: ")[0]) from None
+
     async def _work(self, job: RestoreJob) -> None:
         facts, loop = job.facts, asyncio.get_running_loop()
         shown_until = loop.time() + facts["shown_seconds"]
         if not facts["is_filled"] and job.failure is None:
             try:
-                await self.fill(job, self._loader.table_of(job) or self._begin(job))
+                await self.fill(job, self._table_of(job))
                 facts["is_filled"] = True
             except FINAL as error:
                 name, job.failure = facts["definition"]["TableName"], str(error)

@@ -2,12 +2,13 @@
 
 import asyncio
 import secrets
+from types import SimpleNamespace
 
 import pytest
 
 from stator_core.model.keys import keys
 from stator_node.engine.storage.pool_key import PoolKey
-from stator_node.features.encryption.key_sources.key_source import KeyUnknown
+from stator_node.features.encryption.key_sources.key_source import KeyUnavailable, KeyUnknown
 from stator_node.features.encryption.table_keys import TableKeys
 from stator_node.features.vectors.rows import entry_of
 from support.backups.archived_pool import ArchivedPool, in_virtual_time
@@ -213,12 +214,16 @@ async def test_what_is_in_its_way_is_named_before_anything_is_made():
         assert refusal.startswith(("ValidationException", "SerializationException"))
 
 
-@in_virtual_time
-async def test_a_table_s_missing_key_is_named_before_anything_is_made():
+async def lost_pool_with_a_key():
     old = await ArchivedPool().make("Ann", "Bob")
     sse = {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "alias/payroll"}
     old.process.life.save(old.tables["Bob"].changed(sse=sse, key_name="payroll"))
-    pool = await old.lose()
+    return await old.lose()
+
+
+@in_virtual_time
+async def test_a_table_s_missing_key_is_named_before_anything_is_made():
+    pool = await lost_pool_with_a_key()
 
     assert "Bob needs the encryption key payroll" in await pool.refusal("StatorRestoreAll")
     pool.process.life.keys = TableKeys(
@@ -232,6 +237,26 @@ async def test_a_table_s_missing_key_is_named_before_anything_is_made():
 class NoKeys:
     def check(self, name):
         raise KeyUnknown(name)
+
+
+@in_virtual_time
+async def test_a_restore_waits_for_a_key_that_fails_before_its_table_is_created():
+    def check(_name):
+        if is_down and pool.process.backups.jobs.running():
+            raise KeyUnavailable("the KMS is down")
+
+    pool, is_down = await lost_pool_with_a_key(), True
+    pool.process.life.keys = TableKeys(
+        SimpleNamespace(check=check), pool.process.catalog, {}, pool.process.clock, None, None
+    )
+    await pool.ask(ClientToken="one")
+    await asyncio.sleep(10)
+
+    shown = await pool.ask(ClientToken="one")
+    assert (shown["Status"], shown["Message"][:21]) == ("IN_PROGRESS", "Bob: KMS key disabled")
+    is_down = False
+    assert (await pool.restore_all())["Status"] == "COMPLETED"
+    assert await pool.keys("Bob") == ["first"]
 
 
 @in_virtual_time
