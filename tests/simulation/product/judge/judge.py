@@ -89,14 +89,19 @@ async def _each_key_takes_a_write(copy):
 
 def _only_damage_is_repaired(run):
     """A repair would hide a fault from the other clauses, and one difference needs only one."""
-    found = []
+    found, damaged, is_spreading = [], 0, False
     for line in run.journal:
-        if line.endswith("differs from its other replicas"):
+        if line.endswith("has damaged items"):
+            damaged, is_spreading = damaged + 1, True
+        elif is_spreading and ("gets a replica" in line or "is cut at" in line):
+            damaged += 1  # A snapshot may copy the damage, and a split divide it.
+        elif line.endswith("differs from its other replicas"):
             found.append(line)
-        elif line.endswith(" starts") and run.counts["step damage_item"]:
+            is_spreading = False
+        elif line.endswith(" starts") and damaged:
             # A power cut may have undone the beginning of that node's repair.
             found = [each for each in found if f" {line.split()[1]}:" not in each]
-    if len(found) > run.counts["step damage_item"]:
+    if len(found) > damaged:
         raise PromiseBroken(f"more is repaired than was damaged: {found}")
     found = [line for line in run.journal if "check of table" in line]
     found = [line for line in found if "CheckUndecided" not in line]  # It must be over by now.

@@ -242,6 +242,7 @@ async def damage_item(scene):
             payload, size, *version = item_format.read(key, stored)
             resized = item_format.encode(key, payload, size + 1, *version)
             victim.store.write([("items", key, resized if is_silent else stored + b" ")], sync=True)
+        scene.run.note(f"{victim} has damaged items")
         victim.region.differences += 1
         skip_time(victim.region, 2 * HOUR)
         await asyncio.sleep(1)
