@@ -3,22 +3,32 @@
 A gateway normally learns them from the table's partitions, which need a leader to store a new
 description. Without one, the table's replicas still serve eventual reads, and its global indexes
 serve queries. So the gateway asks the supervisor about such tables, once a second.
+
+A new gateway cannot tell that a table had no leader a moment ago, and still lacks a policy which
+its predecessor enforced. So it reads the control store's descriptions once.
 """
 
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
 import orjson
 
+from stator_core.engine.system_partition.records import Section
 from stator_core.errors import DynamoDBError
+from stator_core.model.formats.item_format import Damaged, payload_of
 from stator_core.model.tables.table import Table, from_json, to_json
 from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.system_partition.client import StoreAway, SystemClient
+from stator_node.engine.tables.catalog import TABLE_PREFIX
 from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import answer_to
+
+logger = logging.getLogger(__name__)
 
 NEWER_ACCESS: Final = "StatorGetNewerAccess"
 ASK_SECONDS: Final = 1.0
@@ -53,3 +63,25 @@ async def follow_access(view: ClusterView, ask: ApiOperation, may_ask: Callable[
         await asyncio.sleep(ASK_SECONDS)
         with suppress(DynamoDBError):  # An unavailable supervisor accepts no new policy either.
             await refresh_access(view, ask, may_ask, view.leaderless_tables())
+
+
+async def learn_stored_access(client: SystemClient) -> None:
+    """Give a new view the control store's policies and tags, if the store answers.
+
+    Raises ServiceUnavailable while the view may lack tables.
+    """
+    view = client.view
+    view.check_informed()
+    start = "" if view.epoch else None  # An early release's supervisor has the records to itself.
+    try:
+        while start is not None:
+            page = await client.page(Section.RECORDS, start, by="new gateway")
+            stored = (
+                orjson.loads(payload_of(name, record))
+                for name, record in page.records.items()
+                if name.startswith(TABLE_PREFIX)
+            )
+            view.learn_access(each for each in map(from_json, stored) if each.access_revision)
+            start = page.next
+    except (StoreAway, Damaged, ValueError) as error:
+        logger.warning("this gateway knows tables' policies only from their partitions: %s", error)

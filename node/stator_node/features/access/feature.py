@@ -133,6 +133,7 @@ def _access_files(path: Path, account: str) -> AccessFiles:
 
 def _fetched(role: GatewayRole, calls: PartitionCalls) -> AccountCache:
     """The account of a gateway whose control role is another process."""
+    from stator_node.engine.routing.leaderless_tables import learn_stored_access
     from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
     from stator_node.engine.system_partition.client import SystemClient
     from stator_node.features.access.accounts.account_cache import AccountCache
@@ -146,8 +147,10 @@ def _fetched(role: GatewayRole, calls: PartitionCalls) -> AccountCache:
         pool_key = PoolKey(settings.pool_key)
     except PoolKeyRefused as error:
         raise CannotStart(str(error)) from None
-    replicas = ReplicaAccount(SystemClient(calls), pool_key, settings.account)
-    fetching = AccountSync(directory, remote.ask, role.clock, settings.account, replicas)
+    client = SystemClient(calls)
+    replicas = ReplicaAccount(client, pool_key, settings.account)
+    learn = partial(learn_stored_access, client)
+    fetching = AccountSync(directory, remote.ask, role.clock, settings.account, replicas, learn)
     role.operations = fetching.following(role.operations)
     if role.control.seeks_supervisor:
         role.run(fetching.run)

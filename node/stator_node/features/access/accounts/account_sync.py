@@ -23,6 +23,7 @@ from typing import Any, Final
 
 import orjson
 
+from stator_core.errors import ServiceUnavailable
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.accounts.actions import CHANGES
 from stator_core.features.access.accounts.entities import entity_of
@@ -53,8 +54,14 @@ class AccountSync:
         clock: Clock,
         number: str,
         replicas: ReplicaAccount | None = None,
+        before_users: Callable[[], Awaitable[None]] | None = None,
     ) -> None:
-        """`number`: the 12 digits of the account."""
+        """`number`: the 12 digits of the account.
+
+        If the first snapshot has keys or roles, it is used only after `before_users` has returned.
+        That may raise ServiceUnavailable.
+        """
+        self._before_users = before_users
         self._replicas = replicas
         self._directory = directory
         self._ask = ask
@@ -113,6 +120,11 @@ class AccountSync:
                 account = await self._replicas.read(known)
             if account is None:
                 return False
+            if known is None and self._before_users and (account.keys or account.roles):
+                try:
+                    await self._before_users()
+                except ServiceUnavailable:
+                    return False
             directory.take(account, asked_at)
             self._has_received.set()
             return True

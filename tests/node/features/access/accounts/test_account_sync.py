@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from stator_core.errors import ServiceUnavailable
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answer
 from stator_node.features.access.accounts.account_cache import AccountCache
@@ -22,11 +23,11 @@ NEWER = Answer(Status.RESULT, b'{"format":3}')
 class Gateway:
     """`instead`: what its supervisor answers, if not the account."""
 
-    def __init__(self, iam, instead=None, has_supervisor=True):
+    def __init__(self, iam, instead=None, has_supervisor=True, **options):
         self.iam, self.instead, self.snapshots = iam, instead, 0
         self.now = self.monotonic = asyncio.get_running_loop().time
         self.directory = AccountCache(self, patience_seconds=60)
-        self.fetching = AccountSync(self.directory, self.ask, self, NUMBER)
+        self.fetching = AccountSync(self.directory, self.ask, self, NUMBER, **options)
         self.tasks = [asyncio.create_task(self.fetching.run())] if has_supervisor else []
         if not has_supervisor:
             self.fetching.do_without()
@@ -113,5 +114,26 @@ def test_a_gateway_starts_without_its_supervisor_and_says_once_why_it_waits(capl
             gateway.directory.find("KEY", "")
         await asyncio.sleep(30)
         assert caplog.text.count("neither a supervisor nor a majority") == 1
+
+    run(story())
+
+
+def test_a_new_gateway_serves_users_only_once_it_knows_the_tables_policies():
+    tries = []
+
+    async def learn():
+        tries.append(await asyncio.sleep(1))
+        if len(tries) == 1:
+            raise ServiceUnavailable("No pod has reported yet.")
+
+    async def story():
+        key = (iam := Iam()).user_with_key()
+        gateway = Gateway(iam, before_users=learn)
+        await asyncio.sleep(2)
+        with pytest.raises(ServiceUnavailable):
+            gateway.directory.find(key, "")
+        await asyncio.sleep(5)
+
+        assert gateway.directory.find(key, "") and len(tries) == 2
 
     run(story())
