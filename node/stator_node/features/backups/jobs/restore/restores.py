@@ -207,7 +207,7 @@ class Restores:
             return self._loader.table_of(job) or self._begin(job)
         except ValidationException as error:
             # The definition was checked, so its key has failed since. The job waits for that.
-            raise ServiceUnavailable(error.message.partition(" (Service: ")[0]) from None
+            raise ServiceUnavailable(str(error).partition(" (Service: ")[0]) from None
 
     async def _work(self, job: RestoreJob) -> None:
         facts, loop = job.facts, asyncio.get_running_loop()
