@@ -84,6 +84,7 @@ class Copy:
     asked_at: float = -inf
     serves: bool = False
     is_lost: bool = False  # or given up
+    is_leaving: bool = False
     arn: str = ""
     table_id: str = ""
     streams: dict[str, Stream] = field(default_factory=dict)

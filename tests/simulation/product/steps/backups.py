@@ -177,6 +177,8 @@ async def exported(scene, copy, **members):
     made = await scene.client.call(region, "ExportTableToPointInTime", **members)
     arn = made["ExportDescription"]["ExportArn"]
     shown = await _finished(scene, region, "DescribeExport", "ExportStatus", ExportArn=arn)
+    if "slice_bytes" in scene.run.plan.limits:
+        scene.run.allow_time()  # Tiny objects take half a minute to read, and other exports wait.
     objects = region.outside.store.bucket(BUCKET).objects
     listing = objects[orjson.loads(objects[shown["ExportManifest"]])["manifestFilesS3Key"]]
     files = [objects[orjson.loads(line)["dataFileS3Key"]] for line in listing.splitlines()]

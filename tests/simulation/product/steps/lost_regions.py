@@ -257,8 +257,14 @@ async def _take_back(scene, old, *, is_only_full_copy):
     """The returned table must be plain, have its own writes, and say what has happened to it."""
     run, table = scene.run, old.table
     returned = Copy(table, old.region, asked_at=run.now)
-    shown = await _until_state(returned, "PLAIN")
     reasons = ["OnlyFullCopy"] if is_only_full_copy else ["OnlyFullCopy", "GivenUp", "Incomplete"]
+    while (shown := await replication_of(returned))["State"] != "PLAIN":
+        missing = [each["Name"] for each in shown["Regions"] if "ReplicaMissing" in str(each)]
+        if missing and "RegionSeparated" in str(shown):  # A replica was deleted while it was away.
+            body = {"Action": "GIVE_UP", "RegionName": missing[0]}
+            await returned.call("StatorUpdateReplication", done_if="", **body)
+            reasons.append("RegionSeparated")
+        await scene.client.wait(f"a replica does not become PLAIN: {returned}: {shown}")
     if shown.get("Trouble", {}).get("Reason") not in reasons:
         raise PromiseBroken(f"a returned table does not report {reasons}: {shown}")
     found = await returned.scan(ConsistentRead=True)

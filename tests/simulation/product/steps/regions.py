@@ -99,12 +99,15 @@ async def remove_replica(scene):
     await scene.until(lambda: leaving.serves)
     if not (asked.serves and leaving.serves):
         raise Refused("a replica is joining or leaving")
-    leaving.serves = False
+    leaving.serves, leaving.is_leaving = False, True
     try:
         body = {"ReplicaUpdates": _updates("Delete", leaving.region)}
-        await tables.when_free(asked, "UpdateTable", about=leaving, done_if="", **body)
+        if not await tables.when_free(asked, "UpdateTable", about=leaving, done_if="", **body):
+            for each in (await replication_of(asked))["Regions"]:
+                if each["Name"] == leaving.region.name and each["State"] != "LEAVING":
+                    raise Refused("the first request was lost, and the second refused")
     except Refused:
-        leaving.serves = not (leaving.is_lost or asked.is_lost)
+        leaving.serves, leaving.is_leaving = not (leaving.is_lost or asked.is_lost), False
         raise
     await tables.until_gone(leaving)
 

@@ -97,7 +97,7 @@ async def open_to_clients(copy):
         run.tables.append(table)
     if copy not in table.copies:
         table.copies.append(copy)
-    copy.serves = not (copy.is_lost or copy.region.is_lost)
+    copy.serves = not (copy.is_lost or copy.is_leaving or copy.region.is_lost)
 
 
 async def until_gone(copy):
