@@ -116,7 +116,7 @@ class TableRules:
             return
         shown = {report.node_id for report in seen.members.values()} if seen else set()
         silent = descriptor.node_ids - shown
-        if any(self.view.state_of(node_id) is NodeState.ALIVE for node_id in silent):
+        if any(self.view.state_of(it) in (NodeState.ALIVE, NodeState.DRAINING) for it in silent):
             self.ledger.decide(CreatePartition(descriptor))
         else:
             self.ledger.skip(subject, "its nodes are silent, or elect a leader")
@@ -147,6 +147,8 @@ class TableRules:
         Spreading the table's own partitions comes before emptiness, or a new node would get them
         all. A zone that is silent but not given up still gets its replica. The table then serves
         with two copies like any other, and its third is filled or replaced in the same way.
+
+        A draining node is the last resort, because a partition of two replicas survives no loss.
         """
         limits, view = self.view.configuration, self.view
         strict = view.is_zone_strict(table.replication)
@@ -155,7 +157,7 @@ class TableRules:
         open_nodes = [
             node
             for node in view.nodes.values()
-            if node.state is NodeState.ALIVE or view.is_awaited(node)
+            if node.state is NodeState.ALIVE or view.is_awaited(node) or self._still_drains(node)
             if self.ledger.has_space_for(node, 0, limits.filled_fraction_max)
         ]
 
@@ -167,11 +169,16 @@ class TableRules:
             fitting = [n for n in open_nodes if not (zones[n.zone] and (strict or n in chosen))]
             if not fitting:
                 break
+            fitting = [n for n in fitting if n.state is not NodeState.DRAINING] or fitting
             counts = self._new_replicas, self.ledger.replica_count
             best = min(fitting, key=lambda node: (zones[node.zone], rank(node, *counts)))
             chosen.append(best)
             zones[best.zone] += 1
         return sorted(chosen, key=lambda n: rank(n, self._new_leaders, self.ledger.leader_count))
+
+    def _still_drains(self, node: Node) -> bool:
+        """Return whether it drains and still holds a replica, so that it is not about to leave."""
+        return node.state is NodeState.DRAINING and self._held[node.node_id] > 0
 
     # ------------------------------------------------------------------------------------- delete
 

@@ -61,6 +61,18 @@ def test_a_new_table_gets_its_partitions_a_replica_in_each_zone() -> None:
     assert nodes == [{"a1", "b1", "c1"}, {"a2", "b1", "c1"}]
 
 
+@pytest.mark.parametrize("more, third", [({}, "c1"), ({"c2": "c"}, "c2"), ({"d1": "d"}, "d1")])
+def test_a_draining_node_gets_a_new_replica_only_if_it_would_otherwise_be_missing(more, third):
+    world = World(THREE | more)
+    world.table("a1 b1 c1")
+    world.tables[2] = TableSpecification("New", 2, "CREATING", partitions_on_creation=1)
+    world.machines["c1"].is_draining = True
+
+    (created,) = (each for each in planned(world) if isinstance(each, CreatePartition))
+
+    assert created.descriptor.node_ids == {"a1", "b1", third}
+
+
 def test_a_pinned_table_is_made_in_one_partition() -> None:
     assert len(planned(creating(THREE, partitions=4, pinned=True))) == 1
 
