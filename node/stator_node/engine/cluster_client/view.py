@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 from collections.abc import Callable, Collection, Iterable, Mapping
 from itertools import islice
 from typing import Any
@@ -103,6 +104,7 @@ class ClusterView:
         self._by_partition: dict[int, ReportedReplica] = {}  # the one that was reported last
         self._changed: set[int] = set()  # identifiers of tables that have changed
         self._believed: set[str] = set()  # the nodes that reported a moment ago
+        self._reconnected_at = -math.inf  # when a node reported again after all had been silent
         self._combined_at: dict[str, float] = {}  # when each node's first report was combined
         self._feeds: dict[int, dict[int, FeedView]] = {}
         self._described: dict[int, tuple[bool, Table]] = {}  # and whether a leader says so
@@ -172,10 +174,15 @@ class ClusterView:
                 found = None
         if found is None or not found.is_served:
             self.check_informed()
-            if not self.fresh():  # The table may have been created while this process was cut off.
+            if self._was_just_cut_off():  # The table may have been created meanwhile.
                 raise ServiceUnavailable(NOT_INFORMED)
             raise ResourceNotFoundException("Requested resource not found")
         return found
+
+    def _was_just_cut_off(self) -> bool:
+        is_recent = self._clock.monotonic() < self._reconnected_at + FIRST_REPORTS_SECONDS
+        is_partial = is_recent and len(self._believed) < len(self.nodes)
+        return is_partial or not (self._believed and self.fresh())
 
     def partition_of(self, identifier: int, place: int) -> PartitionDescriptor | None:
         """The partition that holds this hash of a table or global index, as far as is known."""
@@ -492,6 +499,8 @@ class ClusterView:
                 self._changed |= {
                     each.descriptor.table_identifier for each in node.replicas.values()
                 }
+        if fresh and self._combined_at and not self._believed:
+            self._reconnected_at = self._clock.monotonic()
         self._believed = fresh
         for node_id in fresh - self._combined_at.keys():
             self._combined_at[node_id] = self._clock.monotonic()
@@ -563,8 +572,9 @@ class ClusterView:
             if other is None or applied > other.applied:
                 feed = FeedView(applied, each.descriptor, each.table, each.shards)
                 feeds[each.descriptor.partition_id] = feed
-        with_leader = (each.descriptor.partition_id for each in leaders)
-        if (newest := self._newest.choose(identifier, own, with_leader)) is not None:
+        # A leader that is frozen for a merge can store no new description.
+        writable = (it.descriptor.partition_id for it in leaders if not it.said.get("frozen_for"))
+        if (newest := self._newest.choose(identifier, own, writable)) is not None:
             self._described[identifier] = newest
 
     def leaders_of(self, identifier: int) -> list[ReportedReplica]:

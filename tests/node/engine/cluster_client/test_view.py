@@ -494,6 +494,24 @@ def test_a_gateway_that_hears_no_pod_does_not_say_that_a_table_is_missing(seen):
         view.serving("CreatedMeanwhile")
 
 
+def test_a_gateway_that_was_cut_off_waits_for_more_pods_before_a_table_is_missing(seen):
+    seen.receive(n1=[], n2=[], n3=[])
+    seen.clock.advance(REPORT_AGE_SECONDS_MAX + 1)
+    seen.receive()
+
+    with pytest.raises(ServiceUnavailable):
+        seen.receive(n1=[]).serving("CreatedMeanwhile")
+    with pytest.raises(ResourceNotFoundException):
+        seen.receive(n1=[], n2=[], n3=[]).serving("NeverCreated")
+
+
+def test_a_table_whose_only_leader_is_frozen_for_a_merge_counts_as_leaderless(seen):
+    table = music()
+    frozen = replica(table, partition(table), leads=True) | {"frozen_for": [7, 1]}
+
+    assert seen.receive(n1=[frozen], n2=[], n3=[]).leaderless_tables() == [table]
+
+
 def test_recorded_tags_hold_at_once_and_a_late_answer_does_not_undo_them(seen):
     table = music()
     view = seen.receive(n1=[replica(table, partition(table))], n2=[], n3=[])
