@@ -41,6 +41,7 @@ class Descriptions:
         self._view = view
         self._actions = actions
         self._ready = ready
+        self._first_own_identifier = catalog.next_identifier
         self._coming: dict[int, Table] = {}  # by identifier: descriptions on their way
         # By table identifier and node: the description that is being sent there.
         self._sending: dict[tuple[int, str], Table] = {}
@@ -90,11 +91,12 @@ class Descriptions:
         self._coming.pop(table.identifier, None)
 
     def is_active_only_at_pods(self, name: str) -> bool:
-        """Return whether the pods report a table as ACTIVE that is recorded as CREATING."""
+        """Return whether pods report a table as ACTIVE that a predecessor has left CREATING."""
         recorded, reported = self._catalog.tables.get(name), self._view.tables.get(name)
         if recorded is None or reported is None or recorded.identifier != reported.identifier:
             return False
-        return (recorded.status, reported.status) == ("CREATING", "ACTIVE")
+        is_inherited = recorded.identifier < self._first_own_identifier
+        return is_inherited and (recorded.status, reported.status) == ("CREATING", "ACTIVE")
 
     def has_filled(self, table: Table, index: Index) -> bool:
         """Return whether every partition has sent its existing items to a new index."""

@@ -84,12 +84,16 @@ def test_a_gateway_may_repeat_an_operation_only_if_nothing_was_done(error, statu
     assert told[0] is status and said in told[1] and "private" not in told[1]
 
 
-def test_a_table_that_the_pods_show_as_active_is_not_refused_as_being_created():
+@pytest.mark.parametrize("is_successor, expected", [(True, Status.RESULT), (False, Status.REFUSED)])
+def test_only_a_successor_lets_a_change_wait_for_a_table_that_pods_show_as_active(
+    is_successor, expected
+):
     async def main():
         async with SmallCluster(other_gateways=True) as cluster:
             await cluster.execute("CreateTable", **table_body("Music"))
             await cluster.until(lambda: any(it.is_served for it in cluster.view.tables.values()))
-            await cluster.begin_supervisor_anew()
+            if is_successor:
+                await cluster.begin_supervisor_anew()
             assert cluster.catalog.tables["Music"].status == "CREATING"
             parts = cluster.view, cluster.supervisor, cluster.clock, cluster.tables.operations()
             asked = {"operation": "DeleteTable", "body": {"TableName": "Music"}, "caller": [""] * 3}
@@ -97,4 +101,4 @@ def test_a_table_that_the_pods_show_as_active_is_not_refused_as_being_created():
 
     status, answer = run(main())
 
-    assert status is Status.RESULT, answer
+    assert status is expected, answer
