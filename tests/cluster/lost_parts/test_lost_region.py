@@ -82,8 +82,9 @@ def test_a_restored_region_undoes_no_write_of_the_survivor(start, kind):
     assert "do not merge the restored one" in run(restore, eu)
     assert us.items() == old
     group = [{"RegionName": EU}, {"RegionName": US}]
-    joined = eu.call("CreateGlobalTable", {"GlobalTableName": "Notes", "ReplicationGroup": group})
-    assert "has items" in joined.message
+    body = {"GlobalTableName": "Notes", "ReplicationGroup": group}
+    join = lambda: None if (it := eu.call("CreateGlobalTable", body)).status == 503 else it
+    assert "has items" in wait_for(join, "the link to the new Region").message
     run(deletion + ADD, eu)
 
     assert eu.items() == us.items() == {"kept": "old", "updated": "new"}
