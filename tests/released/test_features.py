@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+
 import pytest
 
 from released import answers, features, stores, story
@@ -51,8 +53,7 @@ def test_all_regions_are_read_written_restored_and_verified(release, tmp_path):
         regions.each(check)
         assert features.write_shared_tables(regions, 70) != expected["shared"]
         for name, found in expected["regions"].items():
-            now = regions.metrics(name)  # A figure without a series is not on the page.
-            assert narrowings({k: v for k, v in found["metrics"].items() if k in now}, now) == {}
+            the_metrics_are_kept(regions, name, found["metrics"])
         regions[CLUSTER].settle()
         regions.each(lambda _, deployment: deployment.stop())
         regions.each(lambda name, deployment: deployment.verify(*regions.key_of(name)))
@@ -64,6 +65,18 @@ def the_unsent_write_arrives(regions, unsent, shared):
     assert arrived["bk"] == unsent["bk"]
     now["Global"].remove(arrived)
     assert now == shared
+
+
+def the_metrics_are_kept(regions, name, then):
+    """A metric shows its labels only with a series, and the costs get theirs after some seconds."""
+
+    def lost():
+        now = regions.metrics(name)  # Some metrics are not on the page without a series.
+        return narrowings({k: v for k, v in then.items() if k in now}, now)
+
+    with contextlib.suppress(AssertionError):
+        story.wait_until(lambda: not lost(), "the metrics have their series")
+    assert lost() == {}
 
 
 def everything_is_answered_alike(deployment, found):
