@@ -15,7 +15,7 @@ from functools import partial
 from stator_core.exposition import Family, one
 from stator_node import machine, periodic
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
-from stator_node.engine.cluster_client.partial_changes import shown_tables
+from stator_node.engine.cluster_client.partial_changes import ShownTables
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.recent_keys import RecentKeys
 from stator_node.engine.cluster_client.view import ClusterView
@@ -83,7 +83,7 @@ async def _serve(settings: GatewaySettings) -> int:
     links = Links(hello, clock, chance.random, tls=tls)
     links.too_large.problems = health.problems
     view = ClusterView(links, clock, settings.zone, health.problems)
-    reading = TableReading(partial(shown_tables, view), view.statistics, clock, settings.account)
+    reading = TableReading(partial(ShownTables, view), view.statistics, clock, settings.account)
     remote = RemoteTables(links, view.poll, reading, lambda: view.epoch, view.knows_epoch)
     partition_calls = trace_partition_calls(
         settings.telemetry, PartitionCalls(view, clock, chance.random)

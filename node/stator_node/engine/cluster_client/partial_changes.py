@@ -6,8 +6,7 @@ A gateway that showed it as it is would promise a stream that still misses some 
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from stator_core.engine.partitions.descriptor import gaps_between
 from stator_core.model.tables.status import DELETED
@@ -16,12 +15,23 @@ from stator_node.engine.cluster_client.reports import FeedView
 from stator_node.engine.cluster_client.view import ClusterView
 
 
-def shown_tables(view: ClusterView) -> dict[str, Table]:
-    """Return all tables by name, for clients. Raises ServiceUnavailable if some may be missing."""
-    feeds: dict[int, list[FeedView]] = defaultdict(list)
-    for each in view.feeds.values():
-        feeds[each.table.identifier].append(each)
-    return {name: shown(it, feeds[it.identifier]) for name, it in view.all_tables().items()}
+class ShownTables(Mapping[str, Table]):
+    """All tables by name, for clients. Only a table that is asked for has its partitions read."""
+
+    def __init__(self, view: ClusterView) -> None:
+        """Raises ServiceUnavailable if some tables may be missing."""
+        self._view = view
+        self._tables = view.all_tables()
+
+    def __getitem__(self, name: str) -> Table:
+        table = self._tables[name]
+        return shown(table, self._view.feeds_of(table.identifier))
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._tables)
+
+    def __len__(self) -> int:
+        return len(self._tables)
 
 
 def shown(table: Table, feeds: Sequence[FeedView]) -> Table:

@@ -198,6 +198,10 @@ class ClusterView:
         """What was reported of the replicas of a table or global index."""
         return list(self._by_table.get(identifier, {}).values())
 
+    def feeds_of(self, identifier: int) -> list[FeedView]:
+        """Return the feed of each known partition of a table."""
+        return list(self._feeds.get(identifier, {}).values())
+
     def is_deleted(self, identifier: int) -> bool:
         """Return whether the table was deleted, so that only its stream can still be read."""
         return any(each.table.status == DELETED for each in self.replicas_of(identifier))
@@ -250,7 +254,7 @@ class ClusterView:
             table
             for identifier, (has_leader, table) in self._described.items()
             if not has_leader
-            or not (are_all_up or any(is_up(it.node_id) for it in self.leaders_of(identifier)))
+            or not (are_all_up or any(is_up(it.node_id) for it in self._writers_of(identifier)))
         ]
 
     def learn_access(self, recorded: Iterable[Table]) -> None:
@@ -572,10 +576,14 @@ class ClusterView:
             if other is None or applied > other.applied:
                 feed = FeedView(applied, each.descriptor, each.table, each.shards)
                 feeds[each.descriptor.partition_id] = feed
-        # A leader that is frozen for a merge can store no new description.
-        writable = (it.descriptor.partition_id for it in leaders if not it.said.get("frozen_for"))
+        writable = (each.descriptor.partition_id for each in self._writers_of(identifier))
         if (newest := self._newest.choose(identifier, own, writable)) is not None:
             self._described[identifier] = newest
+
+    def _writers_of(self, identifier: int) -> list[ReportedReplica]:
+        """Return the leaders that can store a new description: one frozen for a merge cannot."""
+        replicas = self.replicas_of(identifier)
+        return [each for each in replicas if self.leads(each) and not each.said.get("frozen_for")]
 
     def leaders_of(self, identifier: int) -> list[ReportedReplica]:
         """The replicas of a table that are believed to lead, in order of their ranges."""

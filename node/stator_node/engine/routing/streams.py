@@ -57,13 +57,10 @@ class ClusterStreams:
     def streams(self, horizon: int, table_arn: str | None = None) -> Iterator[Stream]:
         """Yield all streams. Raises ServiceUnavailable while pods have yet to report."""
         self._view.check_informed()
-        all_feeds: dict[int, list[FeedView]] = {}
-        feeds: dict[int, list[FeedView]] = {}  # that have shards
+        feeds: dict[int, list[FeedView]] = {}
         for feed in self._view.feeds.values():
-            if table_arn in (None, feed.table.arn):
-                all_feeds.setdefault(feed.table.identifier, []).append(feed)
-                if feed.shards:
-                    feeds.setdefault(feed.table.identifier, []).append(feed)
+            if feed.shards and table_arn in (None, feed.table.arn):
+                feeds.setdefault(feed.table.identifier, []).append(feed)
         for table in list(self._catalog.tables.values()):  # The caller may pause in between.
             if table_arn not in (None, table.arn):
                 continue
@@ -72,7 +69,8 @@ class ClusterStreams:
         for identifier, of_table in feeds.items():
             present = self._present(of_table[0].table)
             shards = [shard for feed in of_table for shard in feed.shards]
-            described = shown(present, all_feeds[identifier]) if present else of_table[0].table
+            all_feeds = self._view.feeds_of(identifier)  # also those without shards
+            described = shown(present, all_feeds) if present else of_table[0].table
             # Partitions end their shards before the catalog drops the table.
             deleted = present is None or all(feed.table.status == DELETED for feed in of_table)
             yield from stream.streams_of(described, shards, horizon, deleted=deleted)

@@ -7,7 +7,7 @@ import pytest
 
 from stator_core.engine.placement.tables import even_ranges
 from stator_core.requests.tables import create_table
-from stator_node.engine.cluster_client.partial_changes import shown, shown_tables
+from stator_node.engine.cluster_client.partial_changes import ShownTables, shown
 from stator_node.engine.routing.streams import ClusterStreams
 from support import virtual_hosts
 from support.engine.lost_leaders import lose_leader
@@ -21,7 +21,7 @@ from support.small_cluster import QuietCluster
 async def test_a_stream_is_not_shown_as_enabled_while_a_partition_lacks_it():
     def statuses():
         (stream,) = ClusterStreams(cluster.view, None, cluster.view).streams(0)
-        return shown_tables(cluster.view)["Music"].status, stream.status
+        return ShownTables(cluster.view)["Music"].status, stream.status
 
     async with QuietCluster() as cluster:
         await cluster.create_table()

@@ -512,6 +512,18 @@ def test_a_table_whose_only_leader_is_frozen_for_a_merge_counts_as_leaderless(se
     assert seen.receive(n1=[frozen], n2=[], n3=[]).leaderless_tables() == [table]
 
 
+def test_a_frozen_leader_does_not_hide_that_the_other_leader_has_just_died(seen):
+    table = music()
+    left, right = partition(table, 1, 0, HALF), partition(table, 2, HALF)
+    frozen = replica(table, left, leads=True) | {"frozen_for": [7, 1]}
+    view = seen.receive(n1=[frozen], n2=[replica(table, right, leads=True)], n3=[])
+    assert view.leaderless_tables() == []
+
+    view.links.is_up = lambda node_id: node_id != "n2"
+
+    assert view.leaderless_tables() == [table]
+
+
 def test_recorded_tags_hold_at_once_and_a_late_answer_does_not_undo_them(seen):
     table = music()
     view = seen.receive(n1=[replica(table, partition(table))], n2=[], n3=[])
