@@ -16,6 +16,16 @@ INACCESSIBLE: Final = "INACCESSIBLE_ENCRYPTION_CREDENTIALS"
 MANAGED_ALIAS: Final = "alias/aws/dynamodb"
 KEY_CHARACTERS_MAX: Final = 2048
 _MODEL: Final = "com.amazonaws.services.kms.model"
+_DETAILS: Final = " (Service: AWSKMS; Status Code: 400; "
+
+
+class KeyRefused(ValidationException):
+    """A table's key is disabled or missing."""
+
+    @property
+    def reason(self) -> str:
+        """The message without the details of the request to KMS, which differ each time."""
+        return str(self).partition(_DETAILS)[0]
 
 
 def named_key(table: Table) -> str | None:
@@ -74,8 +84,8 @@ def missing_text(table_arn: str, key: str) -> str:
     return f"Key '{kms_key_arn(table_arn, key)}' does not exist"
 
 
-def _refusal(kind: str, code: str, text: str, request_id: str) -> ValidationException:
-    return ValidationException(
-        f"KMS {kind} error: {_MODEL}.{code}: {text} (Service: AWSKMS; Status Code: 400; "
+def _refusal(kind: str, code: str, text: str, request_id: str) -> KeyRefused:
+    return KeyRefused(
+        f"KMS {kind} error: {_MODEL}.{code}: {text}{_DETAILS}"
         f"Error Code: {code}; Request ID: {request_id}; Proxy: null)"
     )

@@ -20,11 +20,11 @@ import orjson
 
 from stator_core.engine.system_partition.records import Section
 from stator_core.errors import DynamoDBError
-from stator_core.model.formats.item_format import Damaged, payload_of
+from stator_core.model.formats.item_format import Damaged
 from stator_core.model.tables.table import Table, from_json, to_json
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.system_partition.client import StoreAway, SystemClient
-from stator_node.engine.tables.catalog import TABLE_PREFIX
+from stator_node.engine.tables.catalog import TABLE_PREFIX, descriptor_in
 from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import answer_to
 
@@ -77,11 +77,11 @@ async def learn_stored_access(client: SystemClient) -> None:
         while start is not None:
             page = await client.page(Section.RECORDS, start, by="new gateway")
             stored = (
-                orjson.loads(payload_of(name, record))
+                descriptor_in(name, record)
                 for name, record in page.records.items()
                 if name.startswith(TABLE_PREFIX)
             )
-            view.learn_access(each for each in map(from_json, stored) if each.access_revision)
+            view.learn_access(each for each in stored if each.access_revision)
             start = page.next
     except (StoreAway, Damaged, ValueError) as error:
         logger.warning("this gateway knows tables' policies only from their partitions: %s", error)

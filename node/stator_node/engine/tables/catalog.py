@@ -33,6 +33,14 @@ FIRST_IDENTIFIER = 1
 SERVING = frozenset(("ACTIVE", "UPDATING"))
 
 
+def descriptor_in(key: bytes, stored: bytes) -> Table:
+    """Return the table that a record describes. Raises item_format.Damaged, ValueError."""
+    try:
+        return table.from_json(orjson.loads(item_format.payload_of(key, stored)))
+    except (AttributeError, KeyError, TypeError) as error:
+        raise ValueError(f"no table descriptor: {error!r}") from None
+
+
 def read_descriptors(
     store: ItemStore, prefix: bytes = TABLE_PREFIX
 ) -> Iterator[tuple[str, Table | item_format.Damaged | ValueError]]:
@@ -40,12 +48,9 @@ def read_descriptors(
     for key, stored in store.cursor("meta", prefix, successor(prefix)):
         name = key[len(prefix) :].decode("utf-8", "replace")
         try:
-            payload = item_format.payload_of(key, stored)
-            yield name, table.from_json(orjson.loads(payload))
+            yield name, descriptor_in(key, stored)
         except (item_format.Damaged, ValueError) as error:
             yield name, error
-        except (AttributeError, KeyError, TypeError) as error:
-            yield name, ValueError(f"no table descriptor: {error!r}")
 
 
 class Feeds(Protocol):

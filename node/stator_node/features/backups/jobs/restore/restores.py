@@ -21,7 +21,6 @@ from stator_core.errors import (
     ResourceInUseException,
     ServiceUnavailable,
     TableNotFoundException,
-    ValidationException,
 )
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import backup, overrides, restore, restore_all
@@ -29,6 +28,7 @@ from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of, segment_bounds
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.description import description
+from stator_core.model.tables.encryption import KeyRefused
 from stator_core.model.tables.table import Table, from_json, to_json
 from stator_core.requests.references.resolver import is_foreign
 from stator_node import machine
@@ -205,9 +205,8 @@ class Restores:
         """Return the job's table. That of a pool's restore is created only now."""
         try:
             return self._loader.table_of(job) or self._begin(job)
-        except ValidationException as error:
-            # The definition was checked, so its key has failed since. The job waits for that.
-            raise ServiceUnavailable(str(error).partition(" (Service: ")[0]) from None
+        except KeyRefused as error:  # It has failed since the request was checked. The job waits.
+            raise ServiceUnavailable(error.reason) from None
 
     async def _work(self, job: RestoreJob) -> None:
         facts, loop = job.facts, asyncio.get_running_loop()
