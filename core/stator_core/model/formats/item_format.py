@@ -109,6 +109,13 @@ def contents_of(found: Sequence[tuple[bytes, bytes]]) -> tuple[list[bytes], list
     return payloads, sizes
 
 
+def check_all(found: Iterable[tuple[bytes, bytes]]) -> None:
+    """Raise Damaged unless all these stored items have their checksums."""
+    for key, stored in found:
+        if xxh3_64_digest(key + stored[_CHECKSUM_BYTES:]) != stored[:_CHECKSUM_BYTES]:
+            payload_of(key, stored)  # It says what is wrong.
+
+
 def payloads_of(found: Sequence[tuple[bytes, bytes]]) -> list[bytes]:
     """The JSON of many stored items: all that most pages need. Raises Damaged."""
     payloads: list[bytes] = []

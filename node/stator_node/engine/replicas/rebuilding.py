@@ -59,14 +59,18 @@ class DamagedReplicas:
         waiting.would_be_copied |= not isinstance(damage, StorageFailed)
         self._resign(hosted, waiting)
 
+    def has_damaged_item(self, hosted: HostedReplica) -> bool:
+        """Return whether the replica is known to hold an item with a wrong checksum."""
+        return (waiting := self.waiting.get(hosted)) is not None and waiting.would_be_copied
+
     def declines_snapshot(self, hosted: HostedReplica) -> bool:
         """Return whether a peer must give the snapshot, because this one would spread damage.
 
         A leader resigns for that. If the lead keeps coming back, no better copy is left.
         """
-        if (waiting := self.waiting.get(hosted)) is None or not waiting.would_be_copied:
+        if not self.has_damaged_item(hosted):
             return False
-        self._host.guard(hosted, self._resign, hosted, waiting)
+        self._host.guard(hosted, self._resign, hosted, self.waiting[hosted])
         return not hosted.raft.leads
 
     def stop(self) -> None:

@@ -154,6 +154,7 @@ class ReplicaHost:
         self.snapshot_resources: SnapshotResources = SnapshotResources(self)
         self.snapshots: Snapshots = Snapshots(self.snapshot_resources, self.lifecycle)
         self._damaged: DamagedReplicas = DamagedReplicas(self.snapshot_resources)
+        self.snapshot_resources.has_damaged_item = self._damaged.has_damaged_item
         self.snapshot_resources.declines = self._damaged.declines_snapshot
         self.appliers: dict[EntryKind, Applier[HostedReplica]] = {}
 

@@ -60,7 +60,10 @@ class SnapshotResources:
         self.walker = Walker(host.store)  # `node.py` sets these three.
         self.size_of: Callable[[HostedReplica], int] = lambda _: 0  # an estimate, in bytes
         self.room_bytes: Callable[[], int] = lambda: 0  # until the disk counts as full
-        self.declines: Callable[[HostedReplica], bool] = lambda _: False  # see `rebuilding.py`
+        # A snapshot stops at a damaged item, unless its source is known to have one and does not
+        # decline: then no better copy is left. See `rebuilding.py`.
+        self.has_damaged_item: Callable[[HostedReplica], bool] = lambda _: False
+        self.declines: Callable[[HostedReplica], bool] = lambda _: False
         self.clients = Clients(host.served)
         is_scarce = partial(scheduler_of(host.loop).is_scarce_for, self.clients)
         self.limit = ByteLimit(host.loop.time, is_scarce)

@@ -22,6 +22,7 @@ from stator_core.engine.full_disk import Space
 from stator_core.engine.partitions.received import overlap
 from stator_core.engine.partitions.state import OwnedRange
 from stator_core.engine.scheduling import WorkClass
+from stator_core.model.formats import item_format
 from stator_core.model.formats.log_format import entry_key
 from stator_core.raft.messages import NORMAL
 from stator_node import periodic
@@ -58,9 +59,19 @@ SLICE_BYTES: Final = 128 << 10
 
 
 def write_file(
-    place: Place, name: str, partition_id: int, wanted: FileWanted, store: ItemStore
+    place: Place,
+    name: str,
+    partition_id: int,
+    wanted: FileWanted,
+    store: ItemStore,
+    *,
+    checks_items: bool = False,
 ) -> Steps[FileReady | None]:
-    """Write the next file, or return None if `store` is too old. The caller sets `newest`."""
+    """Write the next file, or return None if `store` is too old. The caller sets `newest`.
+
+    With `checks_items` it raises item_format.Damaged for a wrong checksum. Items that are sent
+    without being decrypted are not checked.
+    """
     if applied_index(store, partition_id) < wanted.since:
         return None
     key = b"" if wanted.suits(place.seal_name) else os.urandom(KEY_BYTES)
@@ -74,7 +85,10 @@ def write_file(
                 if key
                 else place.table_writer(name, family)
             )
-            size = yield from _fill(writer, store.cursor(*walked).take, wanted.bytes_max, walked)
+            take: Callable[[int], Entries] = store.cursor(*walked).take
+            if checks_items and family == "items":
+                take = partial(_take_checked, take)
+            size = yield from _fill(writer, take, wanted.bytes_max, walked)
             made = writer.finish(), size
         file, size = made
         if file is not None:
@@ -82,6 +96,11 @@ def write_file(
             rest = *left, *wanted.rest[at + 1 :]
             return FileReady(rest, 0, size, file, key=key, seal_name="" if key else place.seal_name)
     return FileReady((), 0)
+
+
+def _take_checked(take: Callable[[int], Entries], count: int) -> Entries:
+    item_format.check_all(items := take(count))
+    return items
 
 
 def _as_sealed(
@@ -215,17 +234,18 @@ class SnapshotSource:
         if not wanted.rest:
             is_same()
             return FileReady((), hosted.log.applied)
-        portion = partial(write_file, place, next(self._names), hosted.partition_id, wanted)
+        name, checks = next(self._names), not resources.has_damaged_item(hosted)
+        portion = partial(write_file, place, name, hosted.partition_id, wanted, checks_items=checks)
         # Try the worker's open view first. Only if that is older than `since`, open a new one.
         for mark in (hosted.whole_since, walker.mark()):
             try:
                 ready = await walker.read(
                     portion, mark, ALWAYS_WORTH_A_WORKER, WorkClass.REPAIR, resources.clients
                 )
-            except StorageDamaged as damage:
+            except (StorageDamaged, item_format.Damaged) as damage:
                 is_same()
                 self._host.repair(hosted, damage)
-                raise
+                raise StorageDamaged(str(damage)) from damage
             is_same()
             if ready is not None:
                 return replace(ready, newest=hosted.log.applied)

@@ -26,7 +26,7 @@ import orjson
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import WorkClass
-from stator_core.model.formats import raft_message_format
+from stator_core.model.formats import item_format, raft_message_format
 from stator_core.model.formats.entry_format import (
     EntryKind,
     StoredWrite,
@@ -115,9 +115,12 @@ def _message_of(encoded: str | None) -> InstallSnapshot | None:
 
 
 def content_of(
-    store: ItemStore, state: PartitionState, piece_bytes: int
+    store: ItemStore, state: PartitionState, piece_bytes: int, *, checks_items: bool = False
 ) -> Iterator[list[StoredWrite]]:
-    """The stored state of a partition as of now, in pieces. The cursors are opened at once."""
+    """The stored state of a partition as of now, in pieces. The cursors are opened at once.
+
+    With `checks_items`, reading a piece raises item_format.Damaged for a wrong checksum.
+    """
     cursors = [
         (family, store.cursor(family, start, end)) for family, start, end in state.content_ranges()
     ]
@@ -127,6 +130,8 @@ def content_of(
         size = 0
         for family, cursor in cursors:
             for key, value in one_by_one(cursor, most=READ_ENTRIES):
+                if checks_items and family == "items":
+                    item_format.check_all([(key, value)])
                 piece.append((family, key, value))
                 size += len(key) + len(value)
                 if size >= piece_bytes:
@@ -154,7 +159,7 @@ async def send_snapshot(
     """Send a snapshot chunk by chunk. Return whether the receiver has confirmed all of it.
 
     A chunk takes pieces of `content` until it has `chunk_bytes`. What `content` reads of `store` is
-    loaded before. Raises StorageDamaged.
+    loaded before. Raises StorageDamaged, and what `content` raises for a damaged item.
     """
     members: dict[str, Any] = {
         "transfer": machine.new_uuid().hex,

@@ -19,6 +19,7 @@ import orjson
 from stator_core.engine.full_disk import Space
 from stator_core.engine.partitions.received import Received
 from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.formats.item_format import Damaged
 from stator_core.raft.messages import InstallSnapshot
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.raft_commit import size_of
@@ -124,7 +125,11 @@ class Snapshots:
         """Open the cursors now, while the applied state matches the message. Return the sending."""
         host, resources, index = self._host, self._resources, message.snapshot.index
         chunk_bytes = host.settings.snapshot_chunk_bytes
-        content = content_of(host.store, state, min(chunk_bytes, PIECE_BYTES))
+        piece_bytes, checks = (
+            min(chunk_bytes, PIECE_BYTES),
+            not resources.has_damaged_item(partition),
+        )
+        content = content_of(host.store, state, piece_bytes, checks_items=checks)
         sent = partition.partition_id, state, partition.log.newest_timestamp, content, message
 
         async def send() -> int | None:
@@ -136,7 +141,7 @@ class Snapshots:
                 secret = host.secret_for_peer(state)
                 is_sent = await send_snapshot(host.links, node_id, *sent, *means, secret)
                 return index if is_sent else None
-            except StorageDamaged as damage:
+            except (StorageDamaged, Damaged) as damage:
                 host.repair(partition, damage)  # The next leader sends the snapshot.
                 return None
             finally:

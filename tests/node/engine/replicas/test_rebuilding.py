@@ -16,6 +16,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.rebuilding import REQUEST_MILLISECONDS, SnapshotRequests
 from stator_node.interfaces import StorageDamaged
 from support import virtual_hosts
+from support.engine import rebuilding
 from support.small_cluster import QUIET, QuietCluster
 
 DESCRIPTOR = new_partition(7, "Music", 1, WHOLE_SPACE, ("n1", "n2", "n3"))
@@ -111,6 +112,37 @@ def damage_block(pod, *, stays=False):
 def agree(cluster, count):
     first, *others = map(items_of, cluster.pods)
     return len(first) == count and others == [first, first]
+
+
+@pytest.mark.parametrize("files_from_bytes", [0, 1 << 30], ids=["by files", "by items"])
+def test_a_snapshot_does_not_spread_a_damaged_item_that_nobody_has_read(files_from_bytes):
+    async def told(story):
+        good = items_of(story.third)
+        key, value = good[-1]
+        story.leader.store.write([("items", key, value[:-1] + b"!")], sync=True)
+
+        await story.begin()
+        await story.cluster.until(lambda: not story.receiver.partitions[1].rebuilding)
+
+        assert items_of(story.receiver) == good
+        await story.cluster.until(lambda: items_of(story.leader) == good)
+
+    rebuilding.run(told, snapshot_files_from_bytes=files_from_bytes)
+
+
+def test_the_last_copy_is_sent_in_spite_of_a_damaged_item():
+    async def story():
+        async with QuietCluster() as cluster:
+            leader, second, away = await with_item(cluster)
+            await away.kill()
+            damage_item(leader)
+
+            second.node.host.rebuild(second.partitions[1])
+
+            await cluster.until(lambda: not second.partitions[1].rebuilding)
+            await put(cluster, "b")
+
+    virtual_hosts.run(story())
 
 
 def test_a_damaged_replica_keeps_voting_while_a_zone_is_away():
