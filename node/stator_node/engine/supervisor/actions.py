@@ -50,9 +50,18 @@ class ClusterActions:
         self.first_secret: Callable[[Table, int], str] = lambda *_: ""
 
     async def create(self, action: CreatePartition, table: Table) -> bool:
-        """Have every node of the descriptor create its replica."""
-        # The first state must be identical on all nodes, also when one is asked again later.
+        """Have every node of the descriptor create its replica.
+
+        The first state must be identical on all nodes, because the same log follows it. A node
+        that is asked later therefore gets the description that the others began with. If they
+        have applied another by now, it gets a snapshot from their leader instead.
+        """
         first = partition_changes.begun(PartitionState(action.descriptor, table), 0)
+        for each in self._view.replicas_of(action.table_identifier):
+            if each.descriptor.partition_id == action.partition_id:
+                if each.said["description_epoch"] != first.description_epoch:
+                    return True
+                first = partition_changes.begun(PartitionState(action.descriptor, each.table), 0)
         body = partition_state.to_json(first)
         if secret := self.first_secret(table, action.table_identifier):
             body = orjson.dumps(orjson.loads(body) | {"secret": secret})

@@ -22,9 +22,18 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.actions import ACTION_SECONDS_MAX, ClusterActions
 from stator_node.engine.transport.frame_format import Status
-from stator_node.engine.transport.links import Answer
+from stator_node.engine.transport.links import Address, Answer
 from stator_node.memory import ManualClock
-from support.engine.scripted_links import NODES, OK, ScriptedLinks, music, partition, redirect
+from support.engine.scripted_links import (
+    NODES,
+    OK,
+    ScriptedLinks,
+    music,
+    partition,
+    redirect,
+    replica,
+    reports,
+)
 from support.virtual_time import run
 
 TABLE = music()
@@ -94,6 +103,22 @@ def test_without_a_leader_nobody_is_asked(steered: Steered, action: Any) -> None
 
     assert not run(steered.actions.execute(action))
     assert steered.links.asked == []
+
+
+@pytest.mark.parametrize("epoch, sent", [(1, [TABLE] * 3), (2, [])])
+def test_a_repeated_creation_never_gives_a_replica_another_first_state(steered, epoch, sent):
+    descriptor = partition(TABLE, 8)
+    steered.view.join("n1", "z1", Address("127.0.0.1", 1))
+    reported = replica(TABLE, descriptor) | {"description_epoch": epoch}
+    steered.links.answer = reports({"n1": [reported]})
+    run(steered.view.poll())
+    steered.links.asked.clear()
+    steered.links.answer = lambda _: OK
+
+    newer = TABLE.changed(tags=(("added", "since"),))
+    assert run(steered.actions.create(CreatePartition(descriptor), newer))
+
+    assert [partition_state.from_json(each.body).table for each in steered.links.asked] == sent
 
 
 def test_every_node_of_a_new_partition_is_asked_and_all_must_take_it(steered: Steered) -> None:
