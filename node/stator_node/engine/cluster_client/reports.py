@@ -226,6 +226,7 @@ class NodeView:
     replicas: dict[int, ReportedReplica] = field(default_factory=dict)  # by partition
     book: list[Any] | None = None  # the version of its reports that has been read
     members: dict[str, dict[str, Any]] = field(default_factory=dict)
+    has_missed_poll: bool = False  # the latest request for its report has got none
     holds_report: bool = False  # a long poll is under way, which it answers when it has news
 
     @property

@@ -104,6 +104,7 @@ class ClusterView:
         self._by_partition: dict[int, ReportedReplica] = {}  # the one that was reported last
         self._changed: set[int] = set()  # identifiers of tables that have changed
         self._believed: set[str] = set()  # the nodes that reported a moment ago
+        self._answering: set[str] = set()  # those of them that have missed no poll since
         self._reconnected_at = -math.inf  # when a node reported again after all had been silent
         self._combined_at: dict[str, float] = {}  # when each node's first report was combined
         self._feeds: dict[int, dict[int, FeedView]] = {}
@@ -181,8 +182,8 @@ class ClusterView:
 
     def _was_just_cut_off(self) -> bool:
         is_recent = self._clock.monotonic() < self._reconnected_at + FIRST_REPORTS_SECONDS
-        is_partial = is_recent and len(self._believed) < len(self.nodes)
-        return is_partial or not (self._believed and self.fresh())
+        is_partial = is_recent and len(self._answering) < len(self.nodes)
+        return is_partial or not (self._answering and self.fresh())
 
     def partition_of(self, identifier: int, place: int) -> PartitionDescriptor | None:
         """The partition that holds this hash of a table or global index, as far as is known."""
@@ -427,6 +428,7 @@ class ClusterView:
         return {NOTE: of_running(self.links.hello, self.problems)}
 
     def _take_answer(self, node: NodeView, book: list[Any] | None, answer: Answer) -> None:
+        node.has_missed_poll = answer.status is not Status.RESULT
         # Two requests may be under way. A delta since an outdated version is incomplete.
         is_current = node.book == book and self.nodes.get(node.node_id) is node
         if answer.status is Status.RESULT and is_current:
@@ -503,9 +505,10 @@ class ClusterView:
                 self._changed |= {
                     each.descriptor.table_identifier for each in node.replicas.values()
                 }
-        if fresh and self._combined_at and not self._believed:
+        answering = {each for each in fresh if not self.nodes[each].has_missed_poll}
+        if answering and self._combined_at and not self._answering:
             self._reconnected_at = self._clock.monotonic()
-        self._believed = fresh
+        self._believed, self._answering = fresh, answering
         for node_id in fresh - self._combined_at.keys():
             self._combined_at[node_id] = self._clock.monotonic()
         changed, self._changed = self._changed, set()

@@ -505,6 +505,17 @@ def test_a_gateway_that_was_cut_off_waits_for_more_pods_before_a_table_is_missin
         seen.receive(n1=[], n2=[], n3=[]).serving("NeverCreated")
 
 
+def test_a_short_network_partition_also_keeps_a_gateway_from_denying_a_table(seen):
+    seen.receive(n1=[], n2=[], n3=[])
+
+    with pytest.raises(ServiceUnavailable):
+        seen.receive().serving("CreatedMeanwhile")
+    with pytest.raises(ServiceUnavailable):
+        seen.receive(n1=[]).serving("CreatedMeanwhile")
+    with pytest.raises(ResourceNotFoundException):
+        seen.receive(n1=[], n2=[], n3=[]).serving("NeverCreated")
+
+
 def test_a_table_whose_only_leader_is_frozen_for_a_merge_counts_as_leaderless(seen):
     table = music()
     frozen = replica(table, partition(table), leads=True) | {"frozen_for": [7, 1]}
