@@ -116,13 +116,17 @@ class ObservedDisk:
         self._range: dict[int, tuple[int, int, int] | None] = {}  # as of what is applied
         self._of_index: set[int] = set()  # partitions of global indexes
         self._promised: list[tuple[int, bytes, bytes]] = []  # written and not known to be durable
-        self.get = disk.get
+        self._destroyed: list[tuple[int, int]] = []  # likewise: partitions and replicas
+        self.get, self.disk_reads = disk.get, None
         self._take_up()
 
     def _take_up(self) -> None:
         for partition in stored_partitions(self._disk):
             record = self._record_of(partition)
-            if record is None or record.destroyed:
+            if record is None:
+                continue
+            if record.destroyed:
+                self._destroyed.append((partition, record.replica_id))
                 continue
             self._replica[partition] = record.replica_id
             key = log_format.record_key(partition, b"A")
@@ -176,6 +180,8 @@ class ObservedDisk:
         return None if stored is None else _decoded_replica(key, stored)
 
     def _durable(self) -> None:
+        while self._destroyed:
+            self._observer.saw("forgotten", *self._destroyed.pop())
         promised, self._promised = self._promised, []
         for partition, key, stored in promised:
             replica = self._replica.get(partition)
@@ -211,7 +217,7 @@ class ObservedDisk:
         if record.destroyed:
             replica = self._replica.pop(partition, None)
             if replica is not None:
-                self._observer.saw("forgotten", partition, replica)
+                self._destroyed.append((partition, replica))
         else:
             self._replica[partition] = record.replica_id
 

@@ -37,11 +37,11 @@ class OneLeaderPerTermChecker:
         if kind not in ("leader", "vote", "term", "forgotten"):
             return
         partition, replica = event["partition"], event["replica"]
-        if (partition, replica) in self._forgotten:
-            raise PromiseBroken(f"partition {partition}: forgotten replica {replica} acts: {event}")
-        if kind == "forgotten":
+        if kind == "forgotten":  # Each start of its node tells it again.
             self._forgotten.add((partition, replica))
             return
+        if (partition, replica) in self._forgotten:
+            raise PromiseBroken(f"partition {partition}: forgotten replica {replica} acts: {event}")
         self._check_term(partition, replica, event["term"])
         if kind == "leader":
             self._check_leader(partition, replica, event["term"])
