@@ -239,7 +239,7 @@ def switch_on(server: Server, table: str) -> None:
 def latest(server: Server, table: str) -> float:
     described = call(server, "DescribeContinuousBackups", TableName=table)
     recovery = described["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"]
-    return float(recovery["LatestRestorableDateTime"])
+    return float(recovery.get("LatestRestorableDateTime", 0))  # none before the first base
 
 
 def catch_up(server: Server, table: str) -> None:
