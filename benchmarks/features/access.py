@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import argparse
 import contextlib
-import json
 import statistics
 import tempfile
 from pathlib import Path
@@ -20,14 +19,17 @@ import boto3
 from harness.load import Connections, Signer
 from harness.processor_time import given_nanoseconds
 from harness.servers import ACCESS_KEY, SECRET, SIGNER, Server, servers
-from harness.workloads import item, prepare, requests
+from harness.workloads import OWN_KEYS, item, policy, prepare, requests
 
 CLIENTS = 16
 TURN_SECONDS = 0.25
 WORKLOADS = ("GetItem 1 KB", "PutItem 1 KB", "UpdateItem counter", "Query of ten")
-KEYS = {"ForAllValues:StringLike": {"dynamodb:LeadingKeys": "${aws:PrincipalTag/tenant}#*"}}
 NAMES = {"ForAllValues:StringEquals": {"dynamodb:Attributes": [*item(0), "hits", "at"]}}
-CONDITIONS: dict[str, dict[str, Any]] = {"tables": {}, "keys": KEYS, "attributes": KEYS | NAMES}
+CONDITIONS: dict[str, dict[str, Any]] = {
+    "tables": {},
+    "keys": OWN_KEYS,
+    "attributes": OWN_KEYS | NAMES,
+}
 
 
 def main() -> None:
@@ -58,16 +60,10 @@ def user(server: Server, name: str) -> Signer:
         aws_access_key_id=ACCESS_KEY,
         aws_secret_access_key=SECRET,
     )
-    statement = {
-        "Effect": "Allow",
-        "Action": [f"dynamodb:{each}" for each in ("GetItem", "PutItem", "UpdateItem", "Query")],
-        "Resource": [f"arn:aws:dynamodb:*:*:table/{it}" for it in ("items", "counters", "events")],
-        **({"Condition": CONDITIONS[name]} if CONDITIONS[name] else {}),
-    }
-    policy = json.dumps({"Version": "2012-10-17", "Statement": [statement]})
+    document = policy(CONDITIONS[name])
     with contextlib.closing(iam):
         iam.create_user(UserName=name, Tags=[{"Key": "tenant", "Value": "customer"}])
-        iam.put_user_policy(UserName=name, PolicyName="own", PolicyDocument=policy)
+        iam.put_user_policy(UserName=name, PolicyName="own", PolicyDocument=document)
         made = iam.create_access_key(UserName=name)["AccessKey"]
     return Signer(made["AccessKeyId"], made["SecretAccessKey"])
 

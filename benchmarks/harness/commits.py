@@ -11,6 +11,7 @@ from harness.servers import CACHE, ROOT
 
 RELEASE = "a8fa3c1b"
 PACKAGES = ("core", "node")
+COMPILED = ROOT / ".compiled"  # as `make compiled` leaves it
 
 
 def tree_of(commit: str | None) -> Path:
@@ -28,6 +29,10 @@ def tree_of(commit: str | None) -> Path:
             subprocess.run([sys.executable, "-m", "compileall", "-q", "."], cwd=own, check=True)
             own.rename(tree)
     return tree
+
+
+def import_path(tree: Path) -> list[Path]:
+    return [tree] if tree == COMPILED else [tree / each for each in PACKAGES]
 
 
 def git(*words: str) -> bytes:

@@ -8,12 +8,13 @@ import time
 from dataclasses import replace
 from pathlib import Path
 
+from harness.commits import import_path
 from harness.servers import Server
 
 
 def of_tree(stator: Server, name: str, tree: Path, python: str = sys.executable) -> Server:
-    """`stator local` with the source of one working tree."""
-    search = f"PYTHONPATH={tree / 'core'}:{tree / 'node'}"
+    """`stator local` with the source of one working tree, or with the compiled build."""
+    search = "PYTHONPATH=" + ":".join(map(str, import_path(tree)))
     words = ["env", search, python, "-m", "stator_node", *stator.words[1:]]
     return replace(stator, name=name, words=words)
 

@@ -7,6 +7,7 @@ drawn from a fixed seed: every server is asked the same things in the same order
 
 from __future__ import annotations
 
+import json
 import random
 import time
 from collections.abc import Callable, Iterator
@@ -25,6 +26,10 @@ READY_SECONDS = 30.0
 
 # 1 KB by DynamoDB's count: names and values, here with an attribute of most kinds.
 PAYLOAD_BYTES = 860
+
+DOCUMENT_NUMBERS = 200
+# The condition of a user in production. A tag of the user says whose the items are.
+OWN_KEYS = {"ForAllValues:StringLike": {"dynamodb:LeadingKeys": "${aws:PrincipalTag/tenant}#*"}}
 
 Request = tuple[str, dict[str, Any]]
 
@@ -54,12 +59,34 @@ def event(partition: int, number: int) -> dict[str, Any]:
     }
 
 
-def events() -> Iterator[dict[str, Any]]:
-    return (event(partition, n) for partition in range(PARTITIONS) for n in range(ITEMS_EACH))
+def events(partitions: int = PARTITIONS) -> Iterator[dict[str, Any]]:
+    return (event(partition, n) for partition in range(partitions) for n in range(ITEMS_EACH))
+
+
+def policy(condition: dict[str, Any]) -> str:
+    """Return a user's policy that allows the workloads, under a condition unless that is empty."""
+    statement = {
+        "Effect": "Allow",
+        "Action": [f"dynamodb:{each}" for each in ("GetItem", "PutItem", "UpdateItem", "Query")],
+        "Resource": [f"arn:aws:dynamodb:*:*:table/{it}" for it in ("items", "counters", "events")],
+        **({"Condition": condition} if condition else {}),
+    }
+    return json.dumps({"Version": "2012-10-17", "Statement": [statement]})
 
 
 def put_item(number: int) -> Request:
     return "PutItem", {"TableName": "items", "Item": item(number % ITEMS)}
+
+
+def put_document(number: int, chance: random.Random) -> Request:
+    """A put of measurements, as a sensor might send them: ten maps of twenty numbers."""
+
+    def reading() -> dict[str, Any]:
+        values = (round(chance.uniform(-100, 100), 2) for _ in range(DOCUMENT_NUMBERS // 10))
+        return {"M": {f"channel{at}": {"N": str(value)} for at, value in enumerate(values)}}
+
+    readings = {"L": [reading() for _ in range(10)]}
+    return "PutItem", {"TableName": "items", "Item": {"id": key_of(number), "readings": readings}}
 
 
 def get_item(number: int) -> Request:
@@ -78,6 +105,12 @@ def update_item(number: int) -> Request:
         "UpdateExpression": "ADD hits :one",
         "ExpressionAttributeValues": {":one": {"N": "1"}},
     }
+
+
+def update_of_item(number: int) -> Request:
+    """The same update of one of the large table's items."""
+    operation, body = update_item(number)
+    return operation, body | {"TableName": "items", "Key": {"id": key_of(number)}}
 
 
 def query(number: int) -> Request:
@@ -184,29 +217,25 @@ def requests_of(
     return [signer.request(*workload(chance.randrange(ITEMS))) for _ in range(count)]
 
 
+def definition(name: str, range_key: str | None, units: int | None) -> dict[str, Any]:
+    """The CreateTable request of a table on demand, or with so many read and write units."""
+    provisioned = {"ReadCapacityUnits": units, "WriteCapacityUnits": units}
+    keys = [("id", "S", "HASH")] + ([(range_key, "N", "RANGE")] if range_key else [])
+    return {
+        "TableName": name,
+        "KeySchema": [{"AttributeName": key, "KeyType": role} for key, _, role in keys],
+        "AttributeDefinitions": [
+            {"AttributeName": key, "AttributeType": kind} for key, kind, _ in keys
+        ],
+        **({"ProvisionedThroughput": provisioned} if units else {"BillingMode": "PAY_PER_REQUEST"}),
+    }
+
+
 def create_table(
     port: int, signer: Signer, name: str, range_key: str | None = None, units: int | None = None
 ) -> None:
-    """Make a table, on demand or with so many read and write units, and wait until it is ACTIVE."""
-    provisioned = {"ReadCapacityUnits": units, "WriteCapacityUnits": units}
-    keys = [("id", "S", "HASH")] + ([(range_key, "N", "RANGE")] if range_key else [])
-    ask(
-        port,
-        signer,
-        "CreateTable",
-        {
-            "TableName": name,
-            "KeySchema": [{"AttributeName": key, "KeyType": role} for key, _, role in keys],
-            "AttributeDefinitions": [
-                {"AttributeName": key, "AttributeType": kind} for key, kind, _ in keys
-            ],
-            **(
-                {"ProvisionedThroughput": provisioned}
-                if units
-                else {"BillingMode": "PAY_PER_REQUEST"}
-            ),
-        },
-    )
+    """Make a table, and wait until it is ACTIVE."""
+    ask(port, signer, "CreateTable", definition(name, range_key, units))
     deadline = time.monotonic() + READY_SECONDS
     while time.monotonic() < deadline:
         table = ask(port, signer, "DescribeTable", {"TableName": name})["Table"]

@@ -54,7 +54,7 @@ class Client:
         if region.is_lost:
             raise Refused("the Region is lost")
         gateway = gateway or self._run.world.random.choice(region.gateways)
-        request = self._encoded(region, operation, body, **signing)
+        request = self.encoded(region, operation, body, **signing)
         status, content = await self._exchange(gateway, port, request)
         if self._run.is_verbose:
             self._run.note(f"{gateway} {operation} {body!s:.300} -> {status} {content[:300]}")
@@ -124,7 +124,7 @@ class Client:
                     await self.wait(error)
         raise Refused("the Region is lost")
 
-    def _encoded(self, region, operation, body, key=ADMINISTRATOR, invocation=None):
+    def encoded(self, region, operation, body, key=ADMINISTRATOR, invocation=None):
         service, _, name = operation.rpartition(":")
         method, target, content = "POST", "/", orjson.dumps(body).replace(TINY.encode(), b"1E-130")
         headers = {"host": region.name, "content-type": "application/json"}
@@ -157,7 +157,7 @@ class Client:
             await asyncio.sleep(0.001)
             raise NotDone(f"{gateway} does not run")
         try:
-            connection = idle.pop() if idle else await _connect(gateway.name, port)
+            connection = idle.pop() if idle else await connect(gateway.name, port)
         except OSError:
             raise NotDone(f"{gateway} does not listen") from None
         answer, until = connection.ask(request), self._run.now + ANSWER_SECONDS
@@ -171,7 +171,7 @@ class Client:
         return answer.result()
 
 
-async def _connect(host, port):
+async def connect(host, port):
     async with asyncio.timeout(1):
         return (await asyncio.get_running_loop().create_connection(_Connection, host, port))[1]
 

@@ -10,6 +10,7 @@ import random
 import shutil
 import socket
 import uuid
+from collections import namedtuple
 from dataclasses import fields
 from functools import partial
 from types import SimpleNamespace
@@ -56,6 +57,8 @@ PLACEMENT = {
     "split_rest_seconds": 1.0,
 }
 
+DiskUsage = namedtuple("DiskUsage", "total used free")
+
 
 def basic_stand_ins(node):
     """Return the clock, the name and the chance of one life of a machine."""
@@ -74,13 +77,16 @@ def stand_ins(process, plan):
     node, outside = process.node, process.region.outside
     reads = RandomReads(node.loop, random.Random(node.world.random.getrandbits(64)))
     in_memory = SimpleNamespace(of_keys=lambda _: [], of_walk=lambda _: [])
+    items = {
+        RocksItemStore: partial(Database, process),
+        RocksMisses: lambda _: reads if "slow reads" in plan.features else in_memory,
+    }
     return {
         **basic_stand_ins(node),
         **_limits(plan.limits),
+        **({} if "rocksdb" in plan.features else items),  # No seed draws that: see `metered.py`.
         DataFolder: _unlocked_folder,
-        RocksItemStore: partial(Database, process),
         ControlStore: partial(Database, process),
-        RocksMisses: lambda _: reads if "slow reads" in plan.features else in_memory,
         ReaderThreads: reads.threads,
         SyncThread: HangingSyncs,
         WorkerWalker: lambda store, *_: SlowWalker(store, plan.limits.get("scrub_seconds", 0)),
@@ -96,7 +102,7 @@ def stand_ins(process, plan):
         KmsPlugin: outside.kms_plugin,
         Node: lambda *parts, **named: process.watch(Node(*parts, **named)),
         maintenance._process: maintenance._Process(),
-        shutil.disk_usage: lambda _: SimpleNamespace(total=VOLUME_BYTES, free=process.free_bytes),
+        shutil.disk_usage: lambda _: DiskUsage(VOLUME_BYTES, 0, process.free_bytes),
         settle: lambda: None,
         os._exit: lambda _: process.crash(),
     }
@@ -140,7 +146,7 @@ class Database:
     def __init__(self, process, path, **_):
         self._process = process
         self._disk = disk = process.open_disk()
-        self.path = path
+        self.path, self.disk_reads = path, None
         self.failures, self.pace = SimpleNamespace(), SimpleNamespace()
         self.throttle = SimpleNamespace(refusals=0)
         self.get, self.get_from, self.cursor = disk.get, disk.get_from, disk.cursor

@@ -292,7 +292,7 @@ class Run(logging.Handler):
 
 
 @contextlib.contextmanager
-def _undisturbed():
+def undisturbed():
     """Take the product's output, and stop the garbage collector, whose moments would vary.
 
     It runs at the end, where the cleanups of killed processes fail for lack of an event loop.
@@ -312,7 +312,7 @@ def _undisturbed():
         LOGGER.setLevel(level)
 
 
-def _outcome_of(run):
+def outcome_of(run):
     LOGGER.handlers, failure = [run], ""
     try:
         run.to_the_end()
@@ -331,6 +331,6 @@ def simulate(plan, *, is_verbose=False):
     with (
         tempfile.TemporaryDirectory(prefix="stator-", dir=IN_MEMORY) as directory,
         limits.in_force(plan.limits),
-        _undisturbed(),
+        undisturbed(),
     ):
-        return _outcome_of(Run(plan, Path(directory), is_verbose))
+        return outcome_of(Run(plan, Path(directory), is_verbose))
