@@ -5,6 +5,9 @@
 # nothing of it but what it installs comes into the image. The process needs no user of its own, no
 # home, no writable root and no capability: give it a volume for --folder, and any user and group.
 #
+# `--build-arg COMPILED=1` makes the compiled build (docs/design/compiled.md). BUILD_BASE must then
+# have Python's headers, and either gcc or apt-get.
+#
 # `--target dynamodb-local` builds another image, which replaces amazon/dynamodb-local in Compose
 # files and Testcontainers (docs/develop/dynamodb-local.md). Its BASE must be Debian or Ubuntu.
 
@@ -32,12 +35,17 @@ RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-
     && python3 -m compileall -q .
 
 FROM dependencies AS build
+ARG COMPILED=0
+RUN [ "$COMPILED" = 0 ] || command -v gcc \
+    || { apt-get update && apt-get install --yes --no-install-recommends gcc libc6-dev; }
 WORKDIR /src
 COPY pyproject.toml README.md LICENSE ./
+COPY compiling compiling
 COPY core core
 COPY node node
 COPY operator operator
-RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-deps --root /project . \
+RUN HATCH_BUILD_HOOKS_ENABLE=$COMPILED \
+    python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-deps --root /project . \
     && mkdir -p /volumes/home \
     && mkdir -m 1777 /volumes/data /volumes/home/dynamodblocal /volumes/home/dynamodblocal/data
 # Beside the bytecode, the compiled methods of dataclasses: a container cannot write them later.

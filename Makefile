@@ -25,6 +25,12 @@ export STATOR_CACHE ?= $(HOME)/.cache/stator
 export HYPOTHESIS_STORAGE_DIRECTORY ?= $(STATOR_CACHE)/hypothesis
 
 BIN := .venv/bin
+# COMPILED=1 is for `run` and benchmarks. Tests have SERVERS=compiled, because some call `make run`.
+IF_COMPILED := $(if $(filter-out 0,$(COMPILED)),compiled)
+STATOR := $(if $(IF_COMPILED),env PYTHONPATH=$(CURDIR)/.compiled )$(BIN)/stator
+ifeq ($(SERVERS),compiled)
+export STATOR_TEST_SERVERS := $(CURDIR)/.compiled
+endif
 DYNOXIDE := $(STATOR_CACHE)/dynoxide-3.2.0/bin/dynoxide
 DYNOXIDE_FOR_TESTS := $(STATOR_CACHE)/dynoxide-3.2.0-tests/bin/dynoxide
 ETCD_LOAD := $(STATOR_CACHE)/etcd_load/etcd_load
@@ -51,22 +57,22 @@ SEEDED := tests/simulation tests/core tests/fuzz
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help run kind kind-down setup packages-by-uv test test-kind test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
+.PHONY: help run compiled test-compiled kind kind-down setup packages-by-uv test test-kind test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
 	test-long test-long-seeds test-long-processes test-thorough kubernetes-programs search simulate differential fuzz mutate bench \
 	bench-quick bench-headline-quick bench-disk-quick bench-against etcd format screenshot profile proto crds peers version clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: .venv/installed $(if $(FUNCTION)$(RUN_FUNCTIONS),.venv/installed-boto3) ## start `stator local` on 127.0.0.1:8000, its console on 8003 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 DAX=0 CONSOLE=1 ACCESS=FILE AUDIT=FILE ENCRYPTION_KEY=FILE FUNCTION="NAME=TARGET …" TEMPLATE="FILE …" PARAMETER="NAME=VALUE …" SEED="TABLE=FILE …" RUN_FUNCTIONS=0)
+run: .venv/installed $(IF_COMPILED) $(if $(FUNCTION)$(RUN_FUNCTIONS),.venv/installed-boto3) ## start `stator local` on 127.0.0.1:8000, its console on 8003 (COMPILED=0 FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 DAX=0 CONSOLE=1 ACCESS=FILE AUDIT=FILE ENCRYPTION_KEY=FILE FUNCTION="NAME=TARGET …" TEMPLATE="FILE …" PARAMETER="NAME=VALUE …" SEED="TABLE=FILE …" RUN_FUNCTIONS=0)
 ifeq ($(REGIONS),1)
-	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES) $(call cache,0) $(call console,0) $(TEMPLATES) $(addprefix --function=,$(FUNCTIONS))
+	exec $(STATOR) local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES) $(call cache,0) $(call console,0) $(TEMPLATES) $(addprefix --function=,$(FUNCTIONS))
 else ifneq ($(filter 2 3,$(REGIONS)),)
 	@region() { \
 		set -f; functions=; for each in $(FUNCTIONS); do \
 			case $$each in *=runtime:[1-9]*) each=$${each%:*}:$$(($${each##*:} + $$2));; esac; \
 			functions="$$functions --function=$$each"; done; \
-		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) $(SWITCHES) $(call cache,$$2) $(call console,$$2) $$functions $$3 \
+		exec $(STATOR) local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) $(SWITCHES) $(call cache,$$2) $(call console,$$2) $$functions $$3 \
 			$(if $(filter-out - table:%,$(AUDIT)),--audit "$(AUDIT)-$$1") \
 			--port $$(($(PORT) + $$2)) --grpc-port $$(($(GRPC_PORT) + $$2)) \
 			--regions eu-west-1=127.0.0.1:$$(($(PORT) + 2)),us-east-1=127.0.0.1:$$(($(PORT) + 12))$$more; }; \
@@ -81,6 +87,9 @@ else ifneq ($(filter 2 3,$(REGIONS)),)
 else
 	@echo "REGIONS is 1, 2 or 3; for more see docs/global-tables/replicate.md"; exit 2
 endif
+
+compiled: .venv/installed-development ## the compiled build in .compiled/: needs a C compiler and Python's headers
+	$(BIN)/python -m compiling .compiled
 
 kind: ## a pool in three zones on kind, with a table; again after a change of the code (ARCHIVE=0 REGIONS=1 KIND_VALUES=FILE)
 	@examples/kind/kind.sh up
@@ -100,9 +109,12 @@ test-long-seeds: setup ## the simulator (SEEDS=500), properties with all their e
 	$(PYTEST) -n $(WORKERS) $(LONG) --timeout 900 $(SEEDED) $(if $(SEEDS),--seeds $(SEEDS))
 
 # These mostly wait, so they have more workers.
-test-long-processes: setup ## clusters of processes, kills by the dozen, Java clients, every page's commands
+test-long-processes: setup $(SERVERS) ## clusters of processes, kills by the dozen, Java clients, every page's commands (SERVERS=compiled)
 	$(PYTEST) -n $$(($(WORKERS) + 1)) --dist loadfile --no-loadscope-reorder --timeout 400 $(LONG_PROCESSES) \
 		tests $(addprefix --ignore=,tests/differential $(SEEDED))
+
+test-compiled: setup compiled ## the two builds give the same answers and histories, and work in one cluster
+	$(PYTEST) -n $(WORKERS) --timeout 400 tests/compiled
 
 test-kubernetes: setup kubernetes-packages ## what needs Kubernetes: an API server, a cluster of three zones (THOROUGH=0)
 	$(PYTEST) -n auto --dist loadgroup $(if $(ALL),,-m "not thorough") tests/kubernetes
@@ -134,14 +146,14 @@ format: setup ## lay the source out as `check` wants it
 	$(BIN)/ruff check --fix-only .
 	$(BIN)/ruff format .
 
-conformance: setup ## boto3 against a running server: URL=http://host:port, or one started for the test
+conformance: setup $(SERVERS) ## boto3 against a running server: URL=http://host:port, or one started for the test
 	$(PYTEST) tests/conformance $(if $(URL),--url $(URL),$(PARALLEL))
 
 # These mostly wait for tables and replicas, so they have more workers.
-conformance-zones: setup ## the same against three zones
+conformance-zones: setup $(SERVERS) ## the same against three zones (SERVERS=compiled)
 	EXAMPLES=$(or $(EXAMPLES),20) $(PYTEST) -n $$(($(WORKERS) + 1)) --dist loadfile -m "not long" tests/conformance --zones 3
 
-conformance-cache: setup ## the same through the cache
+conformance-cache: setup $(SERVERS) ## the same through the cache
 	EXAMPLES=$(or $(EXAMPLES),20) $(PYTEST) $(PARALLEL) -m "not long" tests/conformance --cached
 
 guides: setup ## the commands and snippets of DynamoDB guides, through the AWS CLI and boto3
@@ -168,7 +180,7 @@ mutate: .venv/installed-mutate ## do the quick tests notice planted mistakes? (A
 		$(addprefix --sample=,$(SAMPLE)) $(addprefix --seed=,$(SEED)) $(if $(ONLY),--only $(ONLY))
 
 # Only `bench` and `bench-pages` change the manual. Every other benchmark prints.
-BENCHMARKS := smoke pages headline overload shapes disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers search vectors cache console fixture start migrate regions capacity metrics encryption access kubernetes
+BENCHMARKS := cost smoke pages headline overload shapes disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers search vectors cache console fixture start migrate regions capacity metrics encryption access kubernetes
 .PHONY: soak $(addprefix bench-,$(BENCHMARKS))
 
 bench: setup $(DYNOXIDE) etcd ## write docs/performance.md and the figures of the README and the sizing page, in 25 minutes; resumes (OPTIONS="--again overload")
@@ -201,8 +213,11 @@ bench-disk: setup ## data larger than memory, and background work: hours, 40 GB 
 bench-disk-quick: setup ## the same in under half an hour (OPTIONS="--cases gets --zones 1")
 	$(BIN)/python benchmarks/disk.py --quick $(if $(ITEMS),--items $(ITEMS)) $(OPTIONS)
 
-bench-against: setup ## a request's processor time over that in COMMIT=..., in four minutes
-	$(BIN)/python benchmarks/against.py $(or $(COMMIT),$(error say what to compare with: COMMIT=...)) $(OPTIONS)
+bench-against: setup $(IF_COMPILED) ## a request's processor time over that in COMMIT=..., in eight minutes (COMPILED=0)
+	$(BIN)/python benchmarks/against.py $(or $(COMMIT),$(error say what to compare with: COMMIT=...)) $(addprefix --,$(IF_COMPILED)) $(OPTIONS)
+
+bench-cost: setup $(IF_COMPILED) ## a request's instructions by role, in three minutes; needs Valgrind (COMMIT=... COMPILED=0 OPTIONS="--case bare-3 --functions 30")
+	PYTHONPATH=benchmarks $(BIN)/python -m cost $(COMMIT) $(addprefix --,$(IF_COMPILED)) $(OPTIONS)
 
 bench-large-pool: setup ## 100 storage pods with 20,000 partitions, by simulation: 10 minutes and 10 GB
 	PYTHONPATH=tests:benchmarks $(BIN)/python -m simulation.measure
@@ -315,7 +330,7 @@ version: ## copy the version of pyproject.toml into the chart
 	@rm charts/stator/Chart.yaml.old
 
 clean: ## remove what was built here (not the data)
-	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .mutation .bench
+	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .mutation .bench .compiled
 
 .venv/bin/pip:
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \

@@ -1,7 +1,7 @@
 """`make bench-against COMMIT=…`: what a request costs in this tree, over what it cost in a commit.
 
-    python benchmarks/against.py COMMIT [--of COMMIT] [--case NAME ...] [--request NAME ...]
-                                 [--seconds 12] [--starts 1] [--python PROGRAM]
+    python benchmarks/against.py COMMIT [--of COMMIT | --compiled] [--case NAME ...]
+                                 [--request NAME ...] [--seconds 12] [--starts 1] [--python PROGRAM]
 
 The cost is the processor time of all of a server's processes. The two servers take turns of a few
 hundred requests, on the same core, so that whatever else the machine does falls on both. The ratio
@@ -25,11 +25,12 @@ from dataclasses import replace
 from functools import partial
 from itertools import chain, product
 from pathlib import Path
+from random import Random
 
 from cluster_events import TABLE, Zones
 from features import access, backups
 from harness.clusters import NO_HOT_SPLITS, stator_single, stator_zones
-from harness.commits import RELEASE, tree_of
+from harness.commits import COMPILED, RELEASE, tree_of
 from harness.comparison import Line, Run, of_pairs, on_generator_core, processes_of
 from harness.load import Connections, Signer
 from harness.partitions import split_evenly
@@ -42,8 +43,10 @@ from harness.workloads import (
     fill,
     get_item,
     item,
+    put_document,
     requests_of,
     strong_read,
+    update_of_item,
 )
 from headline_cases import PRODUCTION_FLAGS
 from pages.performance_page import row
@@ -58,11 +61,14 @@ CASES = {  # the kind of server, whether every feature is on, and the table's pa
     "bare-3": (stator_zones, False, 1),
     "production-3": (stator_zones, True, 1),
     "100-partitions": (stator_zones, False, 100),
+    "production-100": (stator_zones, True, 100),
 }
 REQUESTS: dict[str, Callable[[Signer], list[bytes]]] = {
     "strong-get": partial(requests_of, strong_read),
     "eventual-get": partial(requests_of, get_item),
     "put": partial(changing_puts, TABLE),
+    "update": partial(requests_of, update_of_item),
+    "document": lambda signer: requests_of(partial(put_document, chance=Random(1)), signer),
 }
 COLUMNS = ("ratio", "95 %", "by start", "pairs", "µs", "before", "ratio of all time")
 Compared = tuple[list[tuple[float, float]], float]
@@ -71,14 +77,17 @@ Compared = tuple[list[tuple[float, float]], float]
 def main() -> None:
     parser = argparse.ArgumentParser(description="A request's cost beside that in another commit")
     parser.add_argument("commit", help="what to compare with")
-    parser.add_argument("--of", metavar="COMMIT", help="measure this one, not the working tree")
+    which = parser.add_mutually_exclusive_group()
+    which.add_argument("--of", metavar="COMMIT", help="measure this one, not the working tree")
+    which.add_argument("--compiled", action="store_true", help="measure the compiled build")
     parser.add_argument("--case", action="append", choices=CASES, help="may be repeated")
     parser.add_argument("--request", action="append", choices=REQUESTS, help="may be repeated")
     parser.add_argument("--seconds", type=float, default=12.0, help="for each row and start (12)")
     parser.add_argument("--starts", type=int, default=1, help="of each server (1)")
     parser.add_argument("--python", default=sys.executable, help="of the measured side")
     options = parser.parse_args()
-    trees = (tree_of(options.of), options.python), (tree_of(options.commit), sys.executable)
+    own = COMPILED if options.compiled else tree_of(options.of)
+    trees = (own, options.python), (tree_of(options.commit), sys.executable)
     print(row("case", "request", *COLUMNS), flush=True)
     for case in options.case or CASES:
         results: dict[str, list[Compared]] = {name: [] for name in options.request or REQUESTS}

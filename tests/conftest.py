@@ -16,12 +16,13 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+import orjson
 import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
 from stator_node import dataclass_code
-from support import blackbox
+from support import blackbox, json_guard
 
 # Examples are the same on every run, so that a failure is the change's own. To look for new ones:
 # HYPOTHESIS_PROFILE=search EXAMPLES=1000 make test
@@ -40,6 +41,7 @@ if PROFILE == "repeatable":
     # Hypothesis also draws the constants of whatever source is imported, and has no setting for it.
     pytest.MonkeyPatch().setattr(providers, "is_local_module_file", lambda _: False)
 
+orjson.dumps = json_guard.dumps
 gc.set_threshold(50_000, 20, 100)  # as in a server: few of the product's objects are in cycles
 
 for name in [name for name in os.environ if name.startswith("OTEL_")]:

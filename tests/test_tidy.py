@@ -25,7 +25,7 @@ from stator_operator.resources import custom_resources
 
 ROOT = Path(__file__).resolve().parent.parent
 PRODUCT = ("core", "node", "operator")
-SOURCES = (*PRODUCT, "tests", "benchmarks")
+SOURCES = (*PRODUCT, "tests", "benchmarks", "compiling")
 GENERATED = "node/stator_node/api/generated/"
 # The only files that are no text. tests/released/test_folders.py looks into the archives.
 PACKED = re.compile(r"tests/released/\w+/[\w-]+\.tar\.gz|docs/console/items\.png")

@@ -7,7 +7,7 @@ import logging
 import os
 import sys
 
-from stator_node import dataclass_code
+from stator_node import build, dataclass_code
 from stator_node.printing import LOG_FORMAT, escape_what_cannot_be_printed
 
 # Imports make many objects and no garbage. Collecting among them would be a tenth of a start.
@@ -20,6 +20,7 @@ def main() -> None:
     gc.set_threshold(OBJECTS_BETWEEN_COLLECTIONS)
     logging.basicConfig(level=logging.INFO, format=LOG_FORMAT)
     escape_what_cannot_be_printed()
+    build.refuse_if_stale()
     dataclass_code.keep()
     from stator_node.cli import commands
 

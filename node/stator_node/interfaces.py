@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, get_args
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, Protocol, get_args
 
 from stator_node.pending import Pending
 
@@ -17,13 +17,14 @@ if TYPE_CHECKING:
     from stator_core.model.policies.principal import Principal
 
 Family = Literal["items", "indexes", "changes", "expiries", "transactions", "meta", "log"]
-FAMILIES: tuple[Family, ...] = get_args(Family)
+FAMILIES: Final[tuple[Family, ...]] = get_args(Family)
 
 # (family, key, value); value None deletes the key.
 Operation = tuple[Family, bytes, bytes | None]
 KeyRange = tuple[Family, bytes, bytes]  # [start, end)
 
-TAKE_BYTES = 128 * 1024  # what one `Cursor.take` reads, unless the caller gives another budget
+# What one `Cursor.take` reads, unless the caller gives another budget.
+TAKE_BYTES: Final = 128 * 1024
 
 
 class StorageFailed(Exception):
@@ -160,6 +161,7 @@ class ItemStore(Protocol):
     """Ordered bytes in families, atomic batches, explicit durability."""
 
     get: Callable[[bytes], bytes | None]  # of the family "items": the hot path's point read
+    disk_reads: object  # None, until the process sets the `DiskReads` of a store on a disk
 
     def get_from(self, family: Family, key: bytes) -> bytes | None: ...
 

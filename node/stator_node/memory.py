@@ -61,6 +61,7 @@ class MemoryItemStore:
         self._keys: dict[Family, list[bytes]] = {name: [] for name in FAMILIES}
         self._unsynced: list[tuple[Family, bytes, bytes | None]] = []  # how to undo, newest last
         self.fail_with: str | None = None
+        self.disk_reads: object = None
         self.get: Callable[[bytes], bytes | None] = self._values["items"].get
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:

@@ -13,7 +13,7 @@ import contextlib
 import logging
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Any, Final, Generic, TypeVar
 
 T = TypeVar("T")
 U = TypeVar("U")
@@ -21,7 +21,7 @@ U = TypeVar("U")
 logger = logging.getLogger(__name__)
 
 # A task that nobody listens to logs these errors. Others, such as refusals, are expected.
-BUGS = ArithmeticError, AssertionError, AttributeError, LookupError, RuntimeError, TypeError
+BUGS: Final = ArithmeticError, AssertionError, AttributeError, LookupError, RuntimeError, TypeError
 
 
 class Pending(Generic[T]):
@@ -161,38 +161,38 @@ class Tasks:
     def start(self, work: Coroutine[Any, Any, T]) -> Pending[T]:
         """The result of a coroutine. One that is cancelled has none."""
         result: Pending[T] = Pending()
-
-        async def run() -> None:
-            try:
-                value = await work
-            except Exception as error:  # Who listens answers it.
-                if isinstance(error, BUGS) and not result.has_listeners:
-                    logger.exception("a background task failed unexpectedly")
-                result.fail(error)
-            else:
-                result.resolve(value)
-
-        def ended(task: asyncio.Task[None]) -> None:
-            del self._running[task]
-            work.close()  # It may have been cancelled before it began.
-
-        task = asyncio.get_running_loop().create_task(run())
+        task = asyncio.get_running_loop().create_task(_run(work, result))
         self._running[task] = None
-        task.add_done_callback(ended)
+        task.add_done_callback(partial(self._ended, work))
         return result
+
+    def _ended(self, work: Coroutine[Any, Any, Any], task: asyncio.Task[None]) -> None:
+        del self._running[task]
+        work.close()  # It may have been cancelled before it began.
 
     def cancel(self) -> None:
         for task in self._running:
             task.cancel()
 
 
+async def _run(work: Coroutine[Any, Any, T], result: Pending[T]) -> None:
+    try:
+        value = await work
+    except Exception as error:  # Who listens answers it.
+        if isinstance(error, BUGS) and not result.has_listeners:
+            logger.exception("a background task failed unexpectedly")
+        result.fail(error)
+    else:
+        result.resolve(value)
+
+
+async def _for_ever() -> None:
+    await asyncio.Event().wait()
+
+
 def when_cancelled(stop: Callable[[], object]) -> asyncio.Task[None]:
     """A task that only waits. Cancelling it calls `stop`, also before it has begun."""
-
-    async def for_ever() -> None:
-        await asyncio.Event().wait()
-
-    task = asyncio.get_running_loop().create_task(for_ever())
+    task = asyncio.get_running_loop().create_task(_for_ever())
     task.add_done_callback(lambda _: stop())
     return task
 
@@ -201,14 +201,14 @@ async def wait(pending: Pending[T]) -> T:
     """Await a Pending from a coroutine. Cancelling the waiter does not cancel the work."""
     if not pending.done:
         future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-
-        def wake(_: Pending[T]) -> None:
-            if not future.done():
-                future.set_result(None)
-
-        pending.listen(wake)
+        pending.listen(partial(_wake, future))
         await future
     return pending.result()
+
+
+def _wake(future: asyncio.Future[None], _: Pending[Any]) -> None:
+    if not future.done():
+        future.set_result(None)
 
 
 async def answer_to(asked: bytes | Pending[bytes]) -> bytes:
@@ -223,14 +223,16 @@ async def side_by_side(works: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
     cancelled, and up to 3.11.2 the caller's next timeout then ends it without an error.
     """
     tasks: list[asyncio.Task[T]] = []
+    errors: list[BaseException | None] = []
     try:
         tasks += map(asyncio.create_task, works)
         if tasks:
             await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
-    finally:
-        errors = [it.exception() for it in tasks if it.done() and not it.cancelled()]
-        if running := [each for each in tasks if each.cancel()]:
-            await asyncio.gather(*running, return_exceptions=True)
+    except BaseException as own:  # noqa: BLE001  # Compiled code must not wait in a `finally`.
+        errors.append(own)
+    errors += [it.exception() for it in tasks if it.done() and not it.cancelled()]
+    if running := [each for each in tasks if each.cancel()]:
+        await asyncio.gather(*running, return_exceptions=True)
     for error in errors:
         if error is not None:
             raise error

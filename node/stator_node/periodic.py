@@ -15,6 +15,7 @@ import asyncio
 import functools
 import logging
 from collections.abc import Awaitable, Callable
+from types import MethodType
 from typing import Final, ParamSpec, TypeVarTuple
 from weakref import WeakKeyDictionary
 
@@ -167,4 +168,7 @@ class _Ticks:
 
 def _name_of(work: object) -> str:
     function = work.func if isinstance(work, functools.partial) else work
+    if isinstance(function, MethodType):  # A compiled coroutine does not know its module or class.
+        owner = type(function.__self__)
+        return f"{owner.__module__}.{owner.__name__}.{function.__name__}"
     return f"{function.__module__}.{getattr(function, '__qualname__', type(function).__name__)}"

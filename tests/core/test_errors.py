@@ -10,8 +10,7 @@ from stator_core.errors import (
     SerializationException,
     ValidationException,
 )
-from stator_core.model.values.number import NumberRefused
-from stator_core.model.values.rules import Family, ValueRefused
+from stator_core.model.refusals import Family, NumberRefused, ValueRefused
 
 
 @pytest.mark.parametrize(

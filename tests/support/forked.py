@@ -18,6 +18,8 @@ import time
 from pathlib import Path
 
 STATOR = Path(sys.executable).parent / "stator"
+# The directory of a compiled build, for the servers alone: tests replace parts of what they import.
+BUILD = {"PYTHONPATH": path} if (path := os.environ.get("STATOR_TEST_SERVERS")) else {}
 FORK_SERVER = Path(__file__).with_name("fork_server.py")
 # Variables that are read once: by the loader, by Python, or by a library when it is imported.
 READ_AT_START = ("PYTHON", "LD_", "LANG", "LC_", "TZ", "SSL_", "GRPC_")
@@ -35,6 +37,7 @@ def start(command, folder, environment, log, errors=None):
     So is its standard error, unless `errors` names another file.
     """
     words, errors = [str(word) for word in command], errors or log
+    environment = {**BUILD, **environment}
     log.write_bytes(b"")
     with log.open("ab") as output, errors.open("ab") as other:
         if words[0] == str(STATOR) and _FIXED is not None and _fixed(environment) == _FIXED:
@@ -102,7 +105,7 @@ def _fixed(environment):
     return variables, os.readlink("/proc/thread-self/ns/net")
 
 
-_ENVIRONMENT = dict(os.environ)
+_ENVIRONMENT = {**BUILD, **os.environ}
 _FIXED = _fixed(_ENVIRONMENT)
 
 

@@ -8,14 +8,15 @@ A replica identifier is an integer from 1 up, unique within its group for ever: 
 its disk comes back under a new one, because it no longer remembers what it promised.
 
 All of these are immutable by convention. The classes that every write creates are not declared
-frozen, because a frozen dataclass takes four times as long to create.
+frozen, because a frozen dataclass takes four times as long to create. They also have a written
+`__init__`, because mypyc does not compile one that `dataclass` generates.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import Enum, IntEnum
-from typing import Final, TypeAlias
+from typing import Any, Final, TypeAlias
 
 NO_REPLICA: Final = 0  # in the place of a vote or a leader: nobody
 NO_CONTEXT: Final = 0  # in the place of a read context: no read waits for the answer
@@ -37,8 +38,12 @@ class Role(Enum):
 
 
 # Module-level names are faster: an enumeration looks its members up by name each time.
-FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER = Role
-NORMAL, MEMBERSHIP = EntryKind
+FOLLOWER: Final = Role.FOLLOWER
+PRE_CANDIDATE: Final = Role.PRE_CANDIDATE
+CANDIDATE: Final = Role.CANDIDATE
+LEADER: Final = Role.LEADER
+NORMAL: Final = EntryKind.NORMAL
+MEMBERSHIP: Final = EntryKind.MEMBERSHIP
 
 
 @dataclass(slots=True, unsafe_hash=True)
@@ -49,6 +54,12 @@ class Entry:
     term: int
     kind: EntryKind
     data: bytes
+
+    def __init__(self, index: int, term: int, kind: EntryKind, data: bytes) -> None:
+        self.index = index
+        self.term = term
+        self.kind = kind
+        self.data = data
 
 
 @dataclass(slots=True, unsafe_hash=True)
@@ -61,6 +72,11 @@ class HardState:
     term: int
     vote: int
     commit: int
+
+    def __init__(self, term: int, vote: int, commit: int) -> None:
+        self.term = term
+        self.vote = vote
+        self.commit = commit
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,6 +151,26 @@ class AppendEntries:
     leader_commit: int
     send_time: int  # milliseconds of the leader's clock; the receiver sends it back
 
+    def __init__(
+        self,
+        sender: int,
+        receiver: int,
+        term: int,
+        previous_log_index: int,
+        previous_log_term: int,
+        entries: list[Entry],
+        leader_commit: int,
+        send_time: int,
+    ) -> None:
+        self.sender = sender
+        self.receiver = receiver
+        self.term = term
+        self.previous_log_index = previous_log_index
+        self.previous_log_term = previous_log_term
+        self.entries = entries
+        self.leader_commit = leader_commit
+        self.send_time = send_time
+
 
 @dataclass(slots=True, unsafe_hash=True)
 class AppendEntriesResponse:
@@ -149,8 +185,28 @@ class AppendEntriesResponse:
     success: bool
     index: int
     send_time: int
-    hint_index: int = 0
-    hint_term: int = 0
+    hint_index: int
+    hint_term: int
+
+    def __init__(
+        self,
+        sender: int,
+        receiver: int,
+        term: int,
+        success: bool,
+        index: int,
+        send_time: int,
+        hint_index: int = 0,
+        hint_term: int = 0,
+    ) -> None:
+        self.sender = sender
+        self.receiver = receiver
+        self.term = term
+        self.success = success
+        self.index = index
+        self.send_time = send_time
+        self.hint_index = hint_index
+        self.hint_term = hint_term
 
 
 @dataclass(slots=True, unsafe_hash=True)
@@ -162,7 +218,23 @@ class Heartbeat:
     term: int
     leader_commit: int
     send_time: int
-    read_context: int = NO_CONTEXT
+    read_context: int
+
+    def __init__(
+        self,
+        sender: int,
+        receiver: int,
+        term: int,
+        leader_commit: int,
+        send_time: int,
+        read_context: int = NO_CONTEXT,
+    ) -> None:
+        self.sender = sender
+        self.receiver = receiver
+        self.term = term
+        self.leader_commit = leader_commit
+        self.send_time = send_time
+        self.read_context = read_context
 
 
 @dataclass(slots=True, unsafe_hash=True)
@@ -171,7 +243,16 @@ class HeartbeatResponse:
     receiver: int
     term: int
     send_time: int
-    read_context: int = NO_CONTEXT
+    read_context: int
+
+    def __init__(
+        self, sender: int, receiver: int, term: int, send_time: int, read_context: int = NO_CONTEXT
+    ) -> None:
+        self.sender = sender
+        self.receiver = receiver
+        self.term = term
+        self.send_time = send_time
+        self.read_context = read_context
 
 
 @dataclass(frozen=True, slots=True)
@@ -203,6 +284,12 @@ class Quiesce:
     term: int
     commit: int
 
+    def __init__(self, sender: int, receiver: int, term: int, commit: int) -> None:
+        self.sender = sender
+        self.receiver = receiver
+        self.term = term
+        self.commit = commit
+
 
 Message: TypeAlias = (
     RequestVote
@@ -229,5 +316,5 @@ class SoftState:
 class ReadState:
     """The read asked for under `context` is linearizable once `index` is applied."""
 
-    context: object
+    context: Any
     index: int

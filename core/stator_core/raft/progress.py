@@ -15,11 +15,12 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import dataclass, field
 from enum import Enum
+from typing import Final
 
 from stator_core.raft.messages import NO_CONTEXT
 from stator_core.raft.settings import Settings
 
-NEVER = -1  # before every send time
+NEVER: Final = -1  # before every send time
 
 
 class ProgressState(Enum):
@@ -28,7 +29,9 @@ class ProgressState(Enum):
     SNAPSHOT = "snapshot"
 
 
-PROBE, REPLICATE, SNAPSHOT = ProgressState
+PROBE: Final = ProgressState.PROBE
+REPLICATE: Final = ProgressState.REPLICATE
+SNAPSHOT: Final = ProgressState.SNAPSHOT
 
 
 @dataclass(slots=True, eq=False)

@@ -480,7 +480,7 @@ class Raft:
     def applied_and_replicated(self) -> int:
         """Return the last applied index that all peers are known to have, reachable or not."""
         state = self._state
-        return min([state.log.applied, *(peer.match for peer in state.others)])
+        return min([state.log.applied, *[peer.match for peer in state.others]])
 
     def compact(self, to: int) -> None:
         """Drop the applied entries up to `to` from memory, before the shell deletes them.

@@ -8,8 +8,6 @@ Invariant: a message that acknowledges an entry or gives a vote leaves only when
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from stator_core.raft.election import campaign
 from stator_core.raft.messages import (
     LEADER,
@@ -27,7 +25,6 @@ from stator_core.raft.replication import release_committed_bytes, send_due
 from stator_core.raft.state import ReplicaState
 
 
-@dataclass(slots=True)
 class Ready:
     """Work for the shell. Unless `number` is 0, it calls `persisted` with it after the write.
 
@@ -37,16 +34,34 @@ class Ready:
     the last of them, to be stored together with the applied index.
     """
 
-    number: int
-    hard_state: HardState | None
-    entries: list[Entry]
-    snapshot: SnapshotMetadata | None
-    messages: list[Message]
-    messages_after_persistence: list[Message]
-    committed: list[Entry]
-    configuration: Configuration | None
-    read_states: list[ReadState]
-    soft_state: SoftState | None
+    __slots__ = (
+        "committed", "configuration", "entries", "hard_state", "messages",
+        "messages_after_persistence", "number", "read_states", "snapshot", "soft_state",
+    )  # fmt: skip
+
+    def __init__(
+        self,
+        number: int,
+        hard_state: HardState | None,
+        entries: list[Entry],
+        snapshot: SnapshotMetadata | None,
+        messages: list[Message],
+        messages_after_persistence: list[Message],
+        committed: list[Entry],
+        configuration: Configuration | None,
+        read_states: list[ReadState],
+        soft_state: SoftState | None,
+    ) -> None:
+        self.number = number
+        self.hard_state = hard_state
+        self.entries = entries
+        self.snapshot = snapshot
+        self.messages = messages
+        self.messages_after_persistence = messages_after_persistence
+        self.committed = committed
+        self.configuration = configuration
+        self.read_states = read_states
+        self.soft_state = soft_state
 
 
 def take_ready(state: ReplicaState) -> Ready | None:

@@ -11,6 +11,7 @@ entry of the leader's own term (section 5.4.2).
 from __future__ import annotations
 
 from operator import attrgetter
+from typing import Final
 
 from stator_core.raft.currency import note_commit
 from stator_core.raft.lease import hand_over, renew_lease
@@ -32,7 +33,7 @@ from stator_core.raft.quorum import joint_reached, reached
 from stator_core.raft.refusals import Compacted, MessageRefused
 from stator_core.raft.state import ReplicaState
 
-_MATCH = attrgetter("match")
+_MATCH: Final = attrgetter("match")
 
 # ------------------------------------------------------------------------------- leader: sending
 

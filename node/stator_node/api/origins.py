@@ -53,7 +53,7 @@ def connection_keys(caller: Caller, now: float, region: str = "") -> dict[str, V
     }
 
 
-_time_text = lru_cache(maxsize=1)(time_text)  # Many requests come in the same second.
+_time_text: Final = lru_cache(maxsize=1)(time_text)  # Many requests come in the same second.
 
 
 def grpc_origin(peer: str, is_secure: bool, agent: str | bytes) -> Origin:

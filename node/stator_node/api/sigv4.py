@@ -76,8 +76,8 @@ class SigningKey:
     def __init__(self, key: bytes) -> None:
         assert len(key) <= _BLOCK_BYTES
         padded = key.ljust(_BLOCK_BYTES, b"\0")
-        self._inner: HASH = sha256(bytes(byte ^ 0x36 for byte in padded))
-        self._outer: HASH = sha256(bytes(byte ^ 0x5C for byte in padded))
+        self._inner: HASH = sha256(bytes([byte ^ 0x36 for byte in padded]))
+        self._outer: HASH = sha256(bytes([byte ^ 0x5C for byte in padded]))
 
     def sign(self, message: bytes) -> bytes:
         """The signature of `message`: 64 hexadecimal digits."""
@@ -119,7 +119,7 @@ class Prepared:
         # An x-amz-date as accepted before, to seconds and to what is signed before the last hash.
         self.dates: dict[bytes, tuple[float, bytes]] = {}
         self.values = _values(names)
-        lines = b"".join(_escaped(name) + b":%b\n" for name in names)
+        lines = b"".join([_escaped(name) + b":%b\n" for name in names])
         self.canonical = b"POST\n/\n\n" + lines + b"\n" + _escaped(claim.signed_headers) + b"\n%b"
         self._scope = credential.scope
 

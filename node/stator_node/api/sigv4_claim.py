@@ -11,6 +11,7 @@ from base64 import b64encode
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from hashlib import sha256
+from typing import Final
 from urllib.parse import quote, unquote_to_bytes
 
 from stator_core.errors import (
@@ -19,18 +20,19 @@ from stator_core.errors import (
     MissingAuthenticationTokenException,
 )
 
-ALGORITHM = b"AWS4-HMAC-SHA256"
-_HEADER_PARAMETERS = (b"Credential", b"Signature", b"SignedHeaders")
-_QUERY_PARAMETERS = (
+ALGORITHM: Final = b"AWS4-HMAC-SHA256"
+_HEADER_PARAMETERS: Final = (b"Credential", b"Signature", b"SignedHeaders")
+_QUERY_PARAMETERS: Final = (
     b"X-Amz-Algorithm",
     b"X-Amz-Credential",
     b"X-Amz-Signature",
     b"X-Amz-SignedHeaders",
     b"X-Amz-Date",
 )
-_SEPARATORS = re.compile(rb"[, \t]+")
-_BASIC_FORMAT = re.compile(rb"(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z", re.ASCII)
-_UNRESERVED = "-_.~"  # beside letters and digits: RFC 3986, AWS: "Create a canonical request"
+_SEPARATORS: Final = re.compile(rb"[, \t]+")
+_BASIC_FORMAT: Final = re.compile(rb"(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z", re.ASCII)
+# Beside letters and digits: RFC 3986, AWS: "Create a canonical request".
+_UNRESERVED: Final = "-_.~"
 
 Headers = dict[bytes, bytes]  # names in lower case; values of a repeated header joined by a comma
 Body = bytes | bytearray
@@ -76,7 +78,7 @@ def split_target(url: bytes) -> tuple[bytes, bytes]:
 
 def query_pairs(query: bytes) -> QueryPairs:
     """The decoded pairs of a query string. A `+` is a plus: signers encode blanks as %20."""
-    pairs = (pair.partition(b"=") for pair in query.split(b"&") if pair)
+    pairs = [pair.partition(b"=") for pair in query.split(b"&") if pair]
     return [(unquote_to_bytes(name), unquote_to_bytes(value)) for name, _, value in pairs]
 
 

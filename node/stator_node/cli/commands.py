@@ -10,6 +10,7 @@ import argparse
 import sys
 from dataclasses import replace
 
+from stator_node import build
 from stator_node.cli import arguments, dynamodb_local
 from stator_node.cli.abbreviations import Parser
 from stator_node.cli.access.arguments import ACCESS
@@ -34,7 +35,7 @@ class _Version(argparse.Action):
     def __call__(self, parser: argparse.ArgumentParser, *_: object, **__: object) -> None:
         from importlib.metadata import version
 
-        print(f"stator {version('stator')}")
+        print(f"stator {version('stator')} ({build.name()})")
         parser.exit()
 
 
@@ -66,7 +67,7 @@ def _read(words: list[str]) -> tuple[Command, object]:
         action=_Version,
         nargs=0,
         dest=argparse.SUPPRESS,
-        help="print the version and exit",
+        help="print the version and the build, and exit",
     )
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     chosen = words[0] if words and words[0] in COMMANDS else None

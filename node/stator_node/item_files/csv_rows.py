@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from stator_core.model.values.number import NumberRefused, canonical
+from stator_core.model.refusals import NumberRefused
+from stator_core.model.values.number import canonical
 from stator_node.item_files.csv_header import BLANK
 from stator_node.item_files.csv_table import CsvTable
 from stator_node.item_files.rows import Row, WrongRow, shown

@@ -9,8 +9,9 @@ from typing import Any, Final
 
 from stator_core.errors import DynamoDBError
 from stator_core.limits import NESTING_LEVELS_MAX
+from stator_core.model.refusals import NumberRefused
 from stator_core.model.values.item import AttributeValue, validate_value
-from stator_core.model.values.number import NOT_CONVERTIBLE, NumberRefused, canonical
+from stator_core.model.values.number import NOT_CONVERTIBLE, canonical
 from stator_node.item_files.json_text import Number, Path, Repeating, written
 
 TYPES: Final = {

@@ -133,12 +133,12 @@ class SlowRequests:
             "running": seconds - waiting,
             "waiting": waiting,
         }
-        calls = (
+        calls = [
             call
             for ended, identifier, call in reversed(self._calls)
             if ended >= began and identifier in named.identifiers
-        )
-        self.write("slow request", {**fields, **next(calls, {})}, began)
+        ]
+        self.write("slow request", {**fields, **(calls[0] if calls else {})}, began)
 
     def write(self, title: str, fields: Fields, began: float) -> None:
         """Write these fields, and what the process has spent its time on since `began`."""
@@ -151,11 +151,11 @@ class SlowRequests:
                 shown[kind] = overlap
         if self._suppressed:
             shown["suppressed"], self._suppressed = self._suppressed, 0
-        words = (
+        words = [
             f"{name}_ms={value * 1000:.0f}" if isinstance(value, float) else f"{name}={value}"
             for name, value in shown.items()
             if value != ""
-        )
+        ]
         logger.info("%s: %s", title, " ".join(words))
 
 

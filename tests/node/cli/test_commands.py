@@ -64,7 +64,7 @@ def test_the_version_is_the_same_in_the_command_the_chart_and_the_changelog(caps
     with pytest.raises(SystemExit, match="0"):
         parse(["--version"])
 
-    assert capsys.readouterr().out == f"stator {project['version']}\n"
+    assert capsys.readouterr().out == f"stator {project['version']} (interpreted)\n"
     assert chart["version"] == chart["appVersion"] == project["version"]
     assert f"\n## {project['version']}\n" in (ROOT / "CHANGELOG.md").read_text()
 

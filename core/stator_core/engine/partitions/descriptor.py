@@ -13,11 +13,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum
-from typing import Any
+from typing import Any, Final
 
 from stator_core.model.keys.key_format import HASH_SPACE
 
-DESCRIPTOR_VERSION = 1
+DESCRIPTOR_VERSION: Final = 1
 
 
 class ChangeRefused(ValueError):
@@ -51,7 +51,7 @@ class HashRange:
         return self.start < other.end and other.start < self.end
 
 
-WHOLE_SPACE = HashRange(0, HASH_SPACE)
+WHOLE_SPACE: Final = HashRange(0, HASH_SPACE)
 
 
 def gaps_between(ranges: Iterable[HashRange]) -> Iterator[HashRange]:

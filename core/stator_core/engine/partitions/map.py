@@ -13,6 +13,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
+from operator import attrgetter
 
 from stator_core.engine.partitions.descriptor import (
     DescriptorRefused,
@@ -60,7 +61,7 @@ class PartitionMap:
     def partitions_of(self, start: int, end: int) -> tuple[PartitionDescriptor, ...]:
         """Return the best guesses for the hashes [start, end), in order."""
         found = self.segments[self._first_touching(start) : bisect_left(self._starts, end)]
-        return tuple(dict.fromkeys(segment.descriptor for segment in found))
+        return tuple(dict.fromkeys([segment.descriptor for segment in found]))
 
     @property
     def partitions(self) -> tuple[PartitionDescriptor, ...]:
@@ -69,7 +70,7 @@ class PartitionMap:
 
     def gaps(self) -> tuple[HashRange, ...]:
         """Return the hashes whose owner was never reported, or only by an outdated descriptor."""
-        return tuple(gaps_between(each.range for each in self.partitions))
+        return tuple(gaps_between([each.range for each in self.partitions]))
 
     def updated(self, news: PartitionDescriptor) -> PartitionMap:
         """Return a map with `news` wherever it is the newest, or this map if it is nowhere."""
@@ -197,7 +198,7 @@ def _overlapping(reports: list[PartitionReport]) -> Iterator[list[PartitionRepor
     """Yield a table's reports in groups that share no hash, in order. Most are one partition's."""
     part: list[PartitionReport] = []
     end = 0
-    for report in sorted(reports, key=lambda each: each.descriptor.range.start):
+    for report in sorted(reports, key=attrgetter("descriptor.range.start")):
         if part and report.descriptor.range.start >= end:
             yield part
             part = []

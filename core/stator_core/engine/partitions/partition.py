@@ -15,7 +15,7 @@ import contextlib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import repeat
-from typing import Any
+from typing import Any, Final
 from zlib import adler32
 
 import orjson
@@ -43,10 +43,10 @@ from stator_core.requests.items.update_item import UpdateItem
 
 WriteRequest = PutItem | UpdateItem | DeleteItem
 IndexWork = tuple[list[IndexChange], list[StoredWrite]]  # and the entries stored with the item
-GIGABYTE = 1024**3
-PROJECTED_IMAGES_FROM_BYTES = 4_096  # Projecting a smaller item costs more than storing it.
+GIGABYTE: Final = 1024**3
+PROJECTED_IMAGES_FROM_BYTES: Final = 4_096  # Projecting a smaller item costs more than storing it.
 
-NOTHING = b"{}"
+NOTHING: Final = b"{}"
 _EXISTED, _EXISTS, _BY_SERVICE, _ARRIVED, _SILENT = map(int, ChangeFlag)  # An enum's | is slow.
 
 
@@ -91,9 +91,27 @@ class Evaluation:
     value: bytes | None
     beside: list[StoredWrite]
     answer: bytes
-    unchanged: bool = False
-    size: int = 0
-    index_changes: Sequence[IndexChange] = ()
+    unchanged: bool
+    size: int
+    index_changes: Sequence[IndexChange]
+
+    def __init__(
+        self,
+        key: bytes,
+        value: bytes | None,
+        beside: list[StoredWrite],
+        answer: bytes,
+        unchanged: bool = False,
+        size: int = 0,
+        index_changes: Sequence[IndexChange] = (),
+    ) -> None:
+        self.key = key
+        self.value = value
+        self.beside = beside
+        self.answer = answer
+        self.unchanged = unchanged
+        self.size = size
+        self.index_changes = index_changes
 
 
 def point_reads(
@@ -336,9 +354,9 @@ def _projected_images(
     to see that it differs.
     """
     names = (*table.key_names, *sorted(table.names_in_indexes))
-    old, new = (
+    old, new = [
         {name: item[name] for name in names if name in item} for item in (before or {}, after or {})
-    )
+    ]
     old_image = orjson.dumps(old) if old else b""
     if any(it.entry and it.index.is_global and it.index.projection.type == "ALL" for it in changes):
         return whole if new == after else (old_image, whole[1])

@@ -11,8 +11,9 @@ identifier, and `table` is the table that the index belongs to.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import astuple, dataclass, replace
-from typing import Any
+from typing import Any, Final
 
 import orjson
 
@@ -28,15 +29,15 @@ from stator_core.model.tables import table
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
 
-STATE_VERSION = 2
+STATE_VERSION: Final = 2
 # Version 2 is written only for a partition that is frozen or has absorbed another, so that a
 # release without merges refuses it. Such a release can still read all other partitions.
-PLAIN_VERSION = 1
+PLAIN_VERSION: Final = 1
 # The name of the consumer that fills the index by expiry. Afterwards writes maintain that index in
 # their own batch. So this consumer reads no feed, and trimming does not wait for it.
-EXPIRIES = "expiries"
-LOCAL_INDEXES = "local indexes"  # the consumer that fills them after `Fill.defers_indexes`
-_INDEX = "index "  # how the names of global indexes begin
+EXPIRIES: Final = "expiries"
+LOCAL_INDEXES: Final = "local indexes"  # the consumer that fills them after `Fill.defers_indexes`
+_INDEX: Final = "index "  # how the names of global indexes begin
 
 # A range of stored keys that belongs to a partition.
 OwnedRange = tuple[StoredFamily, bytes, bytes]
@@ -183,7 +184,7 @@ class PartitionState:
             ("indexes", start, end),
             ("changes", *change_format.feed_bounds(partition_id, feed_from - 1)),
             ("expiries", *expiry.partition_bounds(partition_id)),
-            *(("transactions", kind + start, kind + end) for kind in transaction_format.KINDS),
+            *[("transactions", kind + start, kind + end) for kind in transaction_format.KINDS],
         ]
 
 
@@ -241,7 +242,7 @@ def to_json(state: PartitionState) -> bytes:
         "descriptor": partition_descriptor.to_json(state.descriptor),
         "table": table.to_json(state.table),
         "shards": stream_shards.to_json(state.shards),
-        "followers": state.cursors,
+        "followers": cursors_to_json(state.cursors),
         "trimmed": state.trimmed,
         "description_epoch": state.description_epoch,
     }
@@ -268,7 +269,7 @@ def from_json(stored: bytes) -> PartitionState:
             tuple(map(cursor_of, members["followers"])),
             int(members["trimmed"]),
             int(members["description_epoch"]),
-            spans=tuple(Span(*(int(n, 16) for n in each)) for each in members.get("spans", ())),
+            spans=tuple(Span(*[int(n, 16) for n in each]) for each in members.get("spans", ())),
         )
         if members["version"] == PLAIN_VERSION:
             return plain
@@ -286,6 +287,10 @@ def generation_of(members: Any) -> Generation:
     """Raises ValueError or TypeError."""
     partition_id, range_epoch = members
     return Generation(int(partition_id), int(range_epoch))
+
+
+def cursors_to_json(cursors: Iterable[FeedCursor]) -> list[dict[str, Any]]:
+    return [{"name": it.name, "delivered": it.delivered, "filled": it.filled} for it in cursors]
 
 
 def cursor_of(members: Any) -> FeedCursor:

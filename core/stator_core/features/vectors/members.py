@@ -19,7 +19,8 @@ from stator_core.limits import (
     SEARCH_RESULTS_MAX,
     VECTOR_DIMENSIONS_MAX,
 )
-from stator_core.model.values.number import NumberRefused, canonical
+from stator_core.model.refusals import NumberRefused
+from stator_core.model.values.number import canonical
 from stator_core.model.values.rules import TYPES, check_types
 from stator_core.model.values.vector import ELEMENT_BYTES, packed
 from stator_core.requests.members.constraints import (

@@ -8,12 +8,13 @@ tree weighs some fifty times its text, whatever the text is.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Generic, TypeVar
+from typing import Final, Generic, TypeVar
 
 Made = TypeVar("Made")
 
-TEXT_CHARACTERS_MAX = 512 * 1024  # of all texts of one kind: about 25 MB of trees at the very worst
-TEXT_CHARACTERS_KEPT_MAX = 32 * 1024  # of one entry
+# Of all texts of one kind: about 25 MB of trees at the very worst.
+TEXT_CHARACTERS_MAX: Final = 512 * 1024
+TEXT_CHARACTERS_KEPT_MAX: Final = 32 * 1024  # of one entry
 
 
 class ExpressionCache(Generic[Made]):

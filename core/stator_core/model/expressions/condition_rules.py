@@ -46,8 +46,8 @@ _WITH_PREFIX: Final = frozenset(("S", "B"))
 _WITH_SIZE: Final = frozenset(("S", "B", "SS", "NS", "BS", "L", "M"))
 _TYPE_CODE: Final = frozenset(("S",))
 # In DynamoDB's printing orders.
-_ANY_TYPE = "{NS,SS,L,BS,N,M,B,BOOL,NULL,S}"
-_TYPE_CODES = ("B", "NULL", "SS", "BOOL", "L", "BS", "N", "NS", "S", "M")
+_ANY_TYPE: Final = "{NS,SS,L,BS,N,M,B,BOOL,NULL,S}"
+_TYPE_CODES: Final = ("B", "NULL", "SS", "BOOL", "L", "BS", "N", "NS", "S", "M")
 
 
 def resolved_leaf(leaf: Leaf, names: Mapping[str, str]) -> Leaf:

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from typing import Final
 
 from stator_core.model.expressions import condition_rules
 from stator_core.model.expressions.cache import ExpressionCache
@@ -42,9 +43,13 @@ Values = Mapping[str, AttributeValue]
 Matches = Callable[[Item, Values], bool]
 Reads = Callable[[Item, Values], AttributeValue | None]
 
-_NO_ITEM: Item = {}
-_ORDERS = {"<": (-1,), "<=": (-1, 0), ">": (1,), ">=": (0, 1)}  # what `compare` may give
-_TWO_OPERANDS = {"attribute_type": has_type, "begins_with": begins_with, "contains": contains}
+_NO_ITEM: Final[Item] = {}
+_ORDERS: Final = {"<": (-1,), "<=": (-1, 0), ">": (1,), ">=": (0, 1)}  # what `compare` may give
+_TWO_OPERANDS: Final = {
+    "attribute_type": has_type,
+    "begins_with": begins_with,
+    "contains": contains,
+}
 
 
 class Condition:

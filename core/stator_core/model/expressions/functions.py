@@ -9,11 +9,12 @@ Source: AWS Developer Guide, "Comparison operator and function reference".
 from __future__ import annotations
 
 from binascii import a2b_base64
+from typing import Final
 
 from stator_core.model.values.item import AttributeValue, binary_length
 
 # The member of a set type that its elements would have as values.
-_SET_OF = {"S": "SS", "N": "NS", "B": "BS"}
+_SET_OF: Final = {"S": "SS", "N": "NS", "B": "BS"}
 
 
 def size(value: AttributeValue | None) -> AttributeValue | None:

@@ -83,10 +83,8 @@ class KeyConditionClauses:
         self._check_hash(key_schema)
         ranges = [each for each in key_schema.range if each.name in clauses]
         if len(key_schema.hash) + len(ranges) != len(clauses):
-            unmatched = (each.name for each in key_schema.range if each.name not in clauses)
-            raise ValidationException(
-                f"Query condition missed key schema element: {next(unmatched, '')}"
-            )
+            unmatched = next((it.name for it in key_schema.range if it.name not in clauses), "")
+            raise ValidationException(f"Query condition missed key schema element: {unmatched}")
         hash_values = tuple(
             [self._operands(attribute, is_hash=True)[0] for attribute in key_schema.hash]
         )

@@ -12,6 +12,7 @@ word, path depth.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import Final
 
 from stator_core.model.expressions.cursor import (
     CONDITION_FUNCTIONS,
@@ -46,8 +47,8 @@ from stator_core.model.expressions.tokens import (
     redundant_parentheses,
 )
 
-CONDITION_KEYWORDS = frozenset(("AND", "OR", "NOT", "BETWEEN", "IN"))
-COMPARATORS = frozenset(("=", "<>", "<", "<=", ">", ">="))
+CONDITION_KEYWORDS: Final = frozenset(("AND", "OR", "NOT", "BETWEEN", "IN"))
+COMPARATORS: Final = frozenset(("=", "<>", "<", "<=", ">", ">="))
 
 
 @dataclass(slots=True)

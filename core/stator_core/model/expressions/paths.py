@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from stator_core.errors import ValidationException
 from stator_core.model.expressions.syntax import Arithmetic, Call, Elements, Operand, Path, Value
 from stator_core.model.expressions.tokens import invalid
 
-NESTED_KEY = (
+NESTED_KEY: Final = (
     "Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: "
 )
 

@@ -159,4 +159,4 @@ def compile_attributes_to_get(attributes_to_get: Sequence[str | None]) -> Projec
         if name in seen:
             raise ValidationException(f"{INVALID}Duplicate value in attribute name: {name}")
         seen.add(name)
-    return Projection((name,) for name in names)
+    return Projection([(name,) for name in names])

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import re
 from enum import Enum, auto
-from typing import Any
+from typing import Any, Final
 
 from stator_core.errors import SerializationException, ValidationException
 from stator_core.limits import (
@@ -23,22 +23,25 @@ from stator_core.limits import (
 )
 from stator_core.model.expressions.cache import ExpressionCache
 from stator_core.model.expressions.translated import Translated
+from stator_core.model.refusals import ValueRefused
 from stator_core.model.values.item import AttributeValue, utf8_length, validate_value
-from stator_core.model.values.rules import EMPTY_NAME, LONG_NAME, ValueRefused
+from stator_core.model.values.rules import EMPTY_NAME, LONG_NAME
 
-ENVELOPE = "1 validation error detected: "
-NAMES = "ExpressionAttributeNames"
-VALUES = "ExpressionAttributeValues"
-TOO_LARGE = f"{VALUES} exceeds max size"
+ENVELOPE: Final = "1 validation error detected: "
+NAMES: Final = "ExpressionAttributeNames"
+VALUES: Final = "ExpressionAttributeValues"
+TOO_LARGE: Final = f"{VALUES} exceeds max size"
 
-_NAME_PLACEHOLDER = re.compile(r"#[A-Za-z0-9_]+", re.ASCII)
-_VALUE_PLACEHOLDER = re.compile(r":[A-Za-z0-9_]+", re.ASCII)
-_SURELY_SHORT = ATTRIBUTE_NAME_BYTES_MAX // 4  # characters: no name this short is too long
-_SURELY_FEW = SUBSTITUTIONS_TOTAL_BYTES_MAX // ATTRIBUTE_NAME_BYTES_MAX  # names, of any length
-_NOTHING_USED: frozenset[str] = frozenset()
-_TRANSLATED = (("", ""),)  # no client's names, so none finds what was compiled by wider rules
-_NO_NAMES: dict[str, str] = {}
-_NO_VALUES: dict[str, AttributeValue] = {}
+_NAME_PLACEHOLDER: Final = re.compile(r"#[A-Za-z0-9_]+", re.ASCII)
+_VALUE_PLACEHOLDER: Final = re.compile(r":[A-Za-z0-9_]+", re.ASCII)
+_SURELY_SHORT: Final = ATTRIBUTE_NAME_BYTES_MAX // 4  # characters: no name this short is too long
+# Names, of any length.
+_SURELY_FEW: Final = SUBSTITUTIONS_TOTAL_BYTES_MAX // ATTRIBUTE_NAME_BYTES_MAX
+_NOTHING_USED: Final[frozenset[str]] = frozenset()
+# No client's names, so none finds what was compiled by wider rules.
+_TRANSLATED: Final = (("", ""),)
+_NO_NAMES: Final[dict[str, str]] = {}
+_NO_VALUES: Final[dict[str, AttributeValue]] = {}
 
 
 # Placeholders that came together lately and were found to be well-formed, by their map.

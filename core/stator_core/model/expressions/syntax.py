@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from typing import Final
 
 Element = str | int  # a name (with its `#` while unresolved) or the index of a list element
 Elements = tuple[Element, ...]
@@ -83,7 +84,7 @@ class Or:
 
 
 # Each comparison that a key can be asked, by what it is with its operands exchanged.
-MIRRORED = {"=": "=", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
+MIRRORED: Final = {"=": "=", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
 
 Leaf = Comparison | Between | In | Call
 ConditionTree = Leaf | Not | And | Or

@@ -24,7 +24,7 @@ UNREADABLE: Final = "unreadable"
 END: Final = "end"
 
 # A number never begins with a further zero: `l[00]` is two tokens, and the second one an error.
-_TOKEN = re.compile(
+_TOKEN: Final = re.compile(
     r"""(?P<name>[A-Za-z][A-Za-z0-9_]*)
     |(?P<name_placeholder>\#[A-Za-z0-9_]+)
     |(?P<value_placeholder>:[A-Za-z0-9_]+)

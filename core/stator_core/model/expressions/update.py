@@ -247,7 +247,7 @@ def template_of(
     paths = [action.path for action in compiled]
     operands = [a.operand for a in ordered if a.operand is not None]
     reads = [each for operand in operands for each in walk(operand) if isinstance(each, Path)]
-    nested = [path for path in (*paths, *(each.elements for each in reads)) if len(path) > 1]
+    nested = [path for path in (*paths, *[each.elements for each in reads]) if len(path) > 1]
     return Template(
         actions=compiled,
         flat=all(len(path) == 1 for path in paths),

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from typing import Final
 
 from stator_core.model.expressions.cursor import UPDATE_FUNCTIONS, Cursor, unknown_function
 from stator_core.model.expressions.syntax import (
@@ -30,8 +31,8 @@ from stator_core.model.expressions.tokens import (
     redundant_parentheses,
 )
 
-PARAMETER = "UpdateExpression"
-SECTIONS = frozenset(("SET", "REMOVE", "ADD", "DELETE"))
+PARAMETER: Final = "UpdateExpression"
+SECTIONS: Final = frozenset(("SET", "REMOVE", "ADD", "DELETE"))
 
 
 @dataclass(slots=True)

@@ -35,8 +35,8 @@ DELTAS_FORMAT_LEVEL: Final = 2
 DELTAS_FROM_BYTES: Final = 32 * 1024
 DELTAS_UP_TO_BYTES: Final = 4 * ITEM_SIZE_BYTES_MAX  # two images of text or binary data
 _IS_DELTA: Final = 0x80
-_HEADER = Struct(">BBQ")
-_WRITE = Struct(">BII")
+_HEADER: Final = Struct(">BBQ")
+_WRITE: Final = Struct(">BII")
 _DELETED: Final = 0xFFFFFFFF
 
 StoredFamily = Literal["items", "indexes", "changes", "expiries", "transactions"]

@@ -22,16 +22,16 @@ from typing import Final, NamedTuple
 from xxhash import xxh3_64_digest
 
 VERSION: Final = 1
-_CHECKED = Struct(">BBQHI")
-_CHECKSUM_BYTES = 8
-_HEADER = Struct(">8sBxxxxxxxxxxxI")  # checksum, version and item size of a whole header
+_CHECKED: Final = Struct(">BBQHI")
+_CHECKSUM_BYTES: Final = 8
+_HEADER: Final = Struct(">8sBxxxxxxxxxxxI")  # checksum, version and item size of a whole header
 HEADER_BYTES: Final = _CHECKSUM_BYTES + _CHECKED.size
-_SIZE_AT = HEADER_BYTES - 4
+_SIZE_AT: Final = HEADER_BYTES - 4
 
 assert HEADER_BYTES == _HEADER.size == 24
-_pack = _CHECKED.pack
-_unpack_from = _CHECKED.unpack_from
-_TABLE_AND_HASH_BYTES = 12  # as in `keys/key_format.py`
+_pack: Final = _CHECKED.pack
+_unpack_from: Final = _CHECKED.unpack_from
+_TABLE_AND_HASH_BYTES: Final = 12  # as in `keys/key_format.py`
 
 
 def shown_key(key: bytes, at: int = 0) -> str:

@@ -36,12 +36,12 @@ from stator_core.raft.refusals import ReplicaDamaged
 VERSION: Final = 1
 _VERSION_BYTE: Final = bytes((VERSION,))
 _PREFIX_BYTES: Final = 9  # version and checksum
-_ENTRY_KEY = Struct(">QcQ")
-_RECORD_KEY = Struct(">Qc")
-_ENTRY = Struct(">QB")
-_HARD_STATE = Struct(">QIQ")
-_POSITION = Struct(">QQ")
-_APPLIED = Struct(">QQ")
+_ENTRY_KEY: Final = Struct(">QcQ")
+_RECORD_KEY: Final = Struct(">Qc")
+_ENTRY: Final = Struct(">QB")
+_HARD_STATE: Final = Struct(">QIQ")
+_POSITION: Final = Struct(">QQ")
+_APPLIED: Final = Struct(">QQ")
 PARTITION_MAX: Final = 2**64 - 2  # whose end is a key of eight bytes, too
 REPLICA_MAX: Final = 2**32 - 1
 

@@ -19,8 +19,8 @@ from xxhash import xxh3_64
 
 VERSION: Final = 1
 _CHECKSUM_BYTES: Final = 8
-_HEAD = Struct(">BI")
-_ENTRY = Struct(">II")
+_HEAD: Final = Struct(">BI")
+_ENTRY: Final = Struct(">II")
 
 Entry = tuple[bytes, bytes]  # a stored key and its value
 

@@ -49,11 +49,11 @@ from stator_core.raft.messages import (
 VERSION: Final = 1
 BATCH: Final = PARTITION_MAX + 1
 BATCH_VERSION: Final = 1
-_BATCH_HEADER = Struct(">BI")
+_BATCH_HEADER: Final = Struct(">BI")
 _HEADER: Final = ">BBIIQ"
-_ENTRY = Struct(">QQBI")
-_APPEND_ENTRIES = Struct(_HEADER + "QQQQI")
-_INSTALL_SNAPSHOT = Struct(_HEADER + "Q")
+_ENTRY: Final = Struct(">QQBI")
+_APPEND_ENTRIES: Final = Struct(_HEADER + "QQQQI")
+_INSTALL_SNAPSHOT: Final = Struct(_HEADER + "Q")
 _FIELDS_OF_FIXED_LENGTH: Final[dict[type, str]] = {
     RequestVote: "QQ??",
     RequestVoteResponse: "??",
@@ -182,7 +182,7 @@ def _read_install_snapshot(data: bytes) -> InstallSnapshot:
 def _writer(kind: type) -> Callable[[Any], bytes]:
     """Writes a type whose fields have a fixed length."""
     pack = partial(Struct(_HEADER + _FIELDS_OF_FIXED_LENGTH[kind]).pack, VERSION, _NUMBERS[kind])
-    values = attrgetter(*(field.name for field in fields(kind)))
+    values = attrgetter(*[field.name for field in fields(kind)])
     return lambda message: pack(*values(message))
 
 

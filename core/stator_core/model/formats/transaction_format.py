@@ -39,7 +39,7 @@ DIGEST_BYTES: Final = 16
 QUICK_LOCK_SECONDS: Final = 1  # `Attempt.lock_seconds`, unless it has large items
 DIVIDED_LOCK_SECONDS: Final = 4  # of one that prepares in rounds. A slow one has more.
 NO_DIGEST: Final = bytes(DIGEST_BYTES)
-_LOCK = Struct(">16s12s16s16sB")
+_LOCK: Final = Struct(">16s12s16s16sB")
 
 
 class Effect(IntEnum):

@@ -16,7 +16,7 @@ BLOCK_BYTES_MIN: Final = 2_048
 BLOCKS_MAX: Final = 96
 SHIFT_BYTES_MAX: Final = 4_096  # how far from its expected position a block is looked for
 _PROBE_BYTES: Final = 64
-_PIECE = Struct(">II")
+_PIECE: Final = Struct(">II")
 _LITERAL: Final = 0xFFFFFFFF
 
 

@@ -42,11 +42,11 @@ HASH_SPACE: Final = 2**64
 
 # Made once: every request is routed, and its range checked, by these.
 _IDENTIFIER, _HASH = slice(IDENTIFIER_BYTES), slice(IDENTIFIER_BYTES, PREFIX_BYTES)
-_big_endian = int.from_bytes
+_big_endian: Final = int.from_bytes
 
-_TERMINATOR = b"\x00\x01"
-_ESCAPED_ZERO = b"\x00\xff"
-_BYTES = [bytes((each,)) for each in range(256)]
+_TERMINATOR: Final = b"\x00\x01"
+_ESCAPED_ZERO: Final = b"\x00\xff"
+_BYTES: Final = [bytes((each,)) for each in range(256)]
 
 
 def escape(content: bytes) -> bytes:
@@ -225,11 +225,11 @@ def _key_encoder(layout: Layout) -> Callable[[dict[str, Any]], bytes]:
     if len(layout.hashed) > 1:
         return _several_hashed_encoder(layout)
     opening, index_bytes = layout.opening, layout.index_bytes
-    ((hash_name, hash_type),) = ((each.name, each.type) for each in layout.hashed)
+    ((hash_name, hash_type),) = [(each.name, each.type) for each in layout.hashed]
     encode_hash = COMPONENT[hash_type]
     letter = _LETTER[hash_type]
     if len(layout.ordered) == 1 and layout.index is None:
-        ((range_name, range_type),) = ((each.name, each.type) for each in layout.ordered)
+        ((range_name, range_type),) = [(each.name, each.type) for each in layout.ordered]
         encode_range = LAST_COMPONENT[range_type]
 
         def hash_and_range_key(item: dict[str, Any]) -> bytes:

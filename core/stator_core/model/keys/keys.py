@@ -29,9 +29,6 @@ from stator_core.model.values.item import AttributeValue, Item
 
 Range: TypeAlias = tuple[bytes, bytes]
 
-# Where a Table object keeps its layouts: they follow from the descriptor and never change with it.
-_LAYOUTS = "key_layouts"
-
 
 @dataclass(frozen=True, slots=True)
 class Layouts:
@@ -60,17 +57,18 @@ class KeyCondition:
 
 def layouts(table: Table) -> Layouts:
     """The key layouts of a table, built at the first request to this descriptor."""
-    return table.__dict__.get(_LAYOUTS) or _build_layouts(table)
+    known: list[Layouts] = table.key_layouts
+    if not known:
+        known.append(_build_layouts(table))
+    return known[0]
 
 
 def _build_layouts(table: Table) -> Layouts:
-    built = Layouts(
+    return Layouts(
         table=Layout(table.identifier, table.key_schema.hash, table.key_schema.range),
         indexes={index.identifier: _index_layout(table, index) for index in table.indexes},
         collection_counter=Layout(table.identifier, table.key_schema.hash, (), 0),
     )
-    object.__setattr__(table, _LAYOUTS, built)  # The class is frozen; see Table.__post_init__.
-    return built
 
 
 def _index_layout(table: Table, index: Index) -> Layout:
@@ -91,7 +89,7 @@ def layout(table: Table, index: Index | None) -> Layout:
 
 def item_key(table: Table, item: Item) -> bytes:
     """The stored key of an item, or of a key alone, that `check_item_key` or `check_key` passed."""
-    return (table.__dict__.get(_LAYOUTS) or _build_layouts(table)).table.key(item)
+    return layouts(table).table.key(item)
 
 
 def entry_key(table: Table, index: Index, item: Item) -> bytes:

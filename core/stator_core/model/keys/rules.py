@@ -15,6 +15,7 @@ from typing import Any, Final
 from stator_core.errors import ValidationException
 from stator_core.limits import HASH_KEY_BYTES_MAX, RANGE_KEY_BYTES_MAX
 from stator_core.model.keys.vector_rules import check_vector
+from stator_core.model.refusals import EmptyKey
 from stator_core.model.tables.table import Index, KeyAttribute, KeySchema, Table
 from stator_core.model.values.item import AttributeValue, Item, type_of, value_size
 from stator_core.model.values.rules import INVALID
@@ -31,18 +32,14 @@ UPDATED_TO_UNSUPPORTED_TYPE: Final = (
 UPDATED_BEYOND_SIZE: Final = (
     "The update expression attempted to update the secondary index key beyond allowed size limits"
 )
-_NOT_VALID = "One or more parameter values are not valid. "
-_INDEX_KEY = "A value specified for a secondary index key is not supported. "
-_UPDATED_INDEX_KEY = (
+_NOT_VALID: Final = "One or more parameter values are not valid. "
+_INDEX_KEY: Final = "A value specified for a secondary index key is not supported. "
+_UPDATED_INDEX_KEY: Final = (
     "The update expression attempted to update a secondary index key to a value that is not "
     "supported. "
 )
 # A key text of fewer characters is short enough in any alphabet: UTF-8 has four bytes at most.
-_SURELY_SHORT = RANGE_KEY_BYTES_MAX // 4
-
-
-class EmptyKey(ValidationException):
-    """An empty value for a key of the table or an index: it refuses a whole transaction."""
+_SURELY_SHORT: Final = RANGE_KEY_BYTES_MAX // 4
 
 
 def _cannot_be_empty(kind: str) -> str:

@@ -85,12 +85,13 @@ def _answer(principal: Principal, ask: AccessRequest, resource_policy: Policy | 
         for match in statements(principal, resource_policy)
         if match.part is not None and match.statement.names_action(action)
     ]
-    denied = _any(answer for match, answer in found if not match.statement.allows)
+    denied = _any([answer for match, answer in found if not match.statement.allows])
     allows = [(match.part, answer) for match, answer in found if match.statement.allows]
-    granted = _any(
-        _all(_any(answer for part, answer in allows if part is wanted) for wanted in way)
+    by_way = [
+        _all([_any([answer for part, answer in allows if part is wanted]) for wanted in way])
         for way in ways(principal, ask.resource, resource_policy)
-    )
+    ]
+    granted = _any(by_way)
     return _all([granted, _not(denied)])
 
 
@@ -101,7 +102,7 @@ def _applies(statement: Statement, resource: str, known: Context) -> _Answer:
             covered = _Open(lambda asked: resources.cover(resource, {**asked, **known}), needs)
         elif not resources.cover(resource, known):
             return False
-    return _all([covered, *(_holds(condition, known) for condition in statement.conditions)])
+    return _all([covered, *[_holds(condition, known) for condition in statement.conditions]])
 
 
 def _holds(condition: Condition, known: Context) -> _Answer:
@@ -150,4 +151,4 @@ def _until(deciding: bool, answers: Iterable[_Answer]) -> _Answer:
                 return deciding
         return not deciding
 
-    return _Open(test, frozenset().union(*(one.needs for one in left)))
+    return _Open(test, frozenset().union(*[one.needs for one in left]))

@@ -282,6 +282,8 @@ class Table:
     has_only_feed: bool = field(init=False, compare=False, repr=False)
     is_served: bool = field(init=False, compare=False, repr=False)  # clients reach its items
     strong: Strong | None = field(init=False, compare=False, repr=False)
+    # Empty until `keys/keys.py` first needs the layouts, and then those. Most copies never do.
+    key_layouts: list[Any] = field(init=False, compare=False, repr=False, default_factory=list)
 
     def __post_init__(self) -> None:
         assert len(self.key_schema.hash) == 1

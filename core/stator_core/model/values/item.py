@@ -15,31 +15,32 @@ from __future__ import annotations
 
 from binascii import a2b_base64
 from collections.abc import Callable
-from typing import Any, TypeAlias
+from typing import Any, Final, TypeAlias
 
-from stator_core.limits import ATTRIBUTE_NAME_BYTES_MAX, NESTING_LEVELS_MAX, NUMBER_DIGITS_MAX
+from stator_core.limits import ATTRIBUTE_NAME_BYTES_MAX, NESTING_LEVELS_MAX
+from stator_core.model.refusals import NumberRefused
 from stator_core.model.values import number
-from stator_core.model.values.number import NumberRefused, canonical
+from stator_core.model.values.number import canonical
 from stator_core.model.values.rules import check_names, check_types, check_value, normalise
 
 AttributeValue: TypeAlias = dict[str, Any]
 Item: TypeAlias = dict[str, AttributeValue]
 
-TOO_LARGE = "Item size has exceeded the maximum allowed size"
-UPDATE_TOO_LARGE = "Item size to update has exceeded the maximum allowed size"
+TOO_LARGE: Final = "Item size has exceeded the maximum allowed size"
+UPDATE_TOO_LARGE: Final = "Item size to update has exceeded the maximum allowed size"
 
-_COLLECTION_BYTES = 3  # of a list or a map, and one byte for each of its elements
-_BEFORE_TWO_PADS = "AQgw"  # lowest four bits zero
-_BEFORE_ONE_PAD = "AEIMQUYcgkosw048"  # lowest two bits zero
+_COLLECTION_BYTES: Final = 3  # of a list or a map, and one byte for each of its elements
+_BEFORE_TWO_PADS: Final = "AQgw"  # lowest four bits zero
+_BEFORE_ONE_PAD: Final = "AEIMQUYcgkosw048"  # lowest two bits zero
 
 
 class _Odd(ValueError):
     """The tight pass met something that it leaves to `rules.py`."""
 
 
-# What the tight pass stumbles over: a wrong JSON type shows as a missing method, a value with no or
-# several members as a failed unpacking, bad base64 as a ValueError, an unknown type as a KeyError.
-_STUMBLES = (ValueError, AttributeError, TypeError, KeyError, NumberRefused)
+# What the tight pass stumbles over: a wrong JSON type shows as a missing method, or in compiled
+# code as a TypeError, bad base64 as a ValueError, an unknown type as a KeyError.
+_STUMBLES: Final = (ValueError, AttributeError, TypeError, KeyError, NumberRefused)
 
 
 def utf8_length(text: str) -> int:
@@ -90,18 +91,13 @@ def _explain(value: Any, depth: int) -> None:
     normalise(value)
 
 
-def _accept_members(members: Any, depth: int) -> int:
+def _accept_members(members: dict[str, AttributeValue], depth: int) -> int:
     """Names and values of an item or a map, the values at nesting level `depth`: their bytes."""
-    names = "".join(members)
-    size = len(names) if names.isascii() else len(names.encode())
+    size = utf8_length("".join(members))
     if "" in members or (size > ATTRIBUTE_NAME_BYTES_MAX and _has_long_name(members)):
         raise _Odd
     for value in members.values():
-        ((kind, content),) = value.items()
-        if kind == "S" and content.isascii():
-            size += len(content)
-        else:
-            size += _ACCEPT[kind](value, content, depth)
+        size += _accept(value, depth)
     return size
 
 
@@ -109,24 +105,20 @@ def _has_long_name(members: Item) -> bool:
     return any(len(name.encode()) > ATTRIBUTE_NAME_BYTES_MAX for name in members)
 
 
-def _accept(value: Any, depth: int) -> int:
-    ((kind, content),) = value.items()
-    if kind == "S" and content.isascii():
-        return len(content)
-    return _ACCEPT[kind](value, content, depth)
+def _accept(value: AttributeValue, depth: int) -> int:
+    if len(value) == 1:
+        for kind, content in value.items():
+            if kind == "S":
+                text: str = content
+                return len(text) if text.isascii() else len(text.encode())
+            if kind == "N":
+                return number.size_if_usual(content) or _accept_number(value, content)
+            return _ACCEPT[kind](value, content, depth)
+    raise _Odd
 
 
-def _accept_string(_value: AttributeValue, content: Any, _depth: int) -> int:
-    return len(content) if content.isascii() else len(content.encode())
-
-
-def _accept_number(value: AttributeValue, content: Any, _depth: int) -> int:
-    is_integer = content.isdecimal() and content[0] != "0" and content.isascii()
-    if is_integer and len(content) <= NUMBER_DIGITS_MAX:  # The usual number takes no further call.
-        return (len(content.rstrip("0")) + 3) >> 1
-    text = canonical(content)
-    if text is not content:
-        value["N"] = text
+def _accept_number(value: AttributeValue, content: str) -> int:
+    text = value["N"] = canonical(content)
     return number.size_bytes(text)
 
 
@@ -166,13 +158,7 @@ def _accept_list(_value: AttributeValue, content: Any, depth: int) -> int:
     size = _COLLECTION_BYTES + len(content)
     depth += 1
     for element in content:
-        ((kind, inner),) = element.items()
-        if kind == "S" and inner.isascii():
-            size += len(inner)
-        elif kind == "M" and type(inner) is dict and depth < NESTING_LEVELS_MAX - 1:
-            size += _COLLECTION_BYTES + len(inner) + _accept_members(inner, depth + 1)
-        else:
-            size += _ACCEPT[kind](element, inner, depth)
+        size += _accept(element, depth)
     return size
 
 
@@ -209,9 +195,7 @@ def _accept_binary_set(_value: AttributeValue, content: Any, _depth: int) -> int
     return size
 
 
-_ACCEPT: dict[str, Callable[[AttributeValue, Any, int], int]] = {
-    "S": _accept_string,
-    "N": _accept_number,
+_ACCEPT: Final[dict[str, Callable[[AttributeValue, Any, int], int]]] = {
     "B": _accept_binary,
     "BOOL": _accept_boolean,
     "NULL": _accept_null,
@@ -265,7 +249,7 @@ def _map_size(content: Item) -> int:
     return _COLLECTION_BYTES + len(content) + item_size(content)
 
 
-_MEASURE: dict[str, Callable[[Any], int]] = {
+_MEASURE: Final[dict[str, Callable[[Any], int]]] = {
     "S": utf8_length,
     "N": number.size_bytes,
     "B": binary_length,

@@ -23,8 +23,8 @@ from decimal import Context, Decimal, Inexact
 from functools import lru_cache
 from typing import Final
 
-from stator_core.errors import ValidationException
 from stator_core.limits import NUMBER_DIGITS_MAX, NUMBER_EXPONENT_MAX, NUMBER_EXPONENT_MIN
+from stator_core.model.refusals import NumberRefused
 
 OVERFLOW: Final = (
     "Number overflow. Attempting to store a number with magnitude larger than supported range"
@@ -35,41 +35,30 @@ UNDERFLOW: Final = (
 TOO_PRECISE: Final = "Attempting to store more than 38 significant digits in a Number"
 NOT_CONVERTIBLE: Final = "The parameter cannot be converted to a numeric value"
 
-_GRAMMAR = re.compile(r"([+-]?)([0-9]*)(?:\.([0-9]*))?(?:[eE]([+-]?)([0-9]+))?")
-_EXPONENT_DIGITS_MAX = 19  # of a 64-bit integer; longer texts are not even read as an integer
+_GRAMMAR: Final = re.compile(r"([+-]?)([0-9]*)(?:\.([0-9]*))?(?:[eE]([+-]?)([0-9]+))?")
+# Of a 64-bit integer; longer texts are not even read as an integer.
+_EXPONENT_DIGITS_MAX: Final = 19
 _NEGATIVE, _ZERO, _POSITIVE = 1, 2, 3
 # What most numbers look like that are no small integers; `-0` is the one false friend.
-_CANONICAL = re.compile(r"-?(?:0|[1-9][0-9]*)(?:\.[0-9]*[1-9])?")
+_CANONICAL: Final = re.compile(r"-?(?:0|[1-9][0-9]*)(?:\.[0-9]*[1-9])?")
 # A canonical number that is long only for its zeros, as a storage node gets it from a gateway.
-_PADDED = re.compile(r"-?(?:0\.0{0,129}+[1-9][0-9]{0,37}+(?<!0)|[1-9][0-9]{37}0{0,88}+)")
-_CHARACTERS_MAX = len("-0.") - NUMBER_EXPONENT_MIN - 1 + NUMBER_DIGITS_MAX  # of a canonical number
-_UNPADDED_CHARACTERS_MAX = len("-0.") + NUMBER_DIGITS_MAX
-_CACHED_NUMBERS = 1_024
-_COMPLEMENT = bytes(255 - byte for byte in range(256))
+_PADDED: Final = re.compile(r"-?(?:0\.0{0,129}+[1-9][0-9]{0,37}+(?<!0)|[1-9][0-9]{37}0{0,88}+)")
+# Of a canonical number.
+_CHARACTERS_MAX: Final = len("-0.") - NUMBER_EXPONENT_MIN - 1 + NUMBER_DIGITS_MAX
+_UNPADDED_CHARACTERS_MAX: Final = len("-0.") + NUMBER_DIGITS_MAX
+_CACHED_NUMBERS: Final = 1_024
+_COMPLEMENT: Final = bytes([255 - byte for byte in range(256)])
 # Two decimal digits, read as one hexadecimal byte, to their digit byte with the "more" bit set.
-_DIGIT_BYTE = bytes(2 * (10 * (byte >> 4) + (byte & 15)) % 256 | 1 for byte in range(256))
-_DIGITS_OF_BYTE = bytes((byte // 20) << 4 & 255 | byte // 2 % 10 for byte in range(256))
-_LEADING = {
+_DIGIT_BYTE: Final = bytes([2 * (10 * (byte >> 4) + (byte & 15)) % 256 | 1 for byte in range(256)])
+_DIGITS_OF_BYTE: Final = bytes([(byte // 20) << 4 & 255 | byte // 2 % 10 for byte in range(256)])
+_LEADING: Final = {
     leading: bytes([leading - NUMBER_EXPONENT_MIN])
     for leading in range(NUMBER_EXPONENT_MIN, NUMBER_EXPONENT_MAX + 1)
 }
-_WITHOUT_MORE = [bytes([byte & 254]) for byte in range(256)]
-_SHORT_DIGITS_MAX = NUMBER_DIGITS_MAX - 1  # two of them never need more than 38 digits
+_WITHOUT_MORE: Final = [bytes([byte & 254]) for byte in range(256)]
+_SHORT_DIGITS_MAX: Final = NUMBER_DIGITS_MAX - 1  # two of them never need more than 38 digits
 # The widest exact sum reaches from 9E+125 down to the last of 38 digits at 1E-130.
-_EXACT = Context(prec=400, Emin=-1000, Emax=1000, traps=[Inexact])
-
-
-class NumberRefused(ValidationException):
-    """A text or a result that is no DynamoDB number.
-
-    The two validation layers of DynamoDB word some refusals differently: `message_new` and
-    `message_old` are the bare texts. `message` is the new one.
-    """
-
-    def __init__(self, message_new: str, message_old: str | None = None) -> None:
-        super().__init__(message_new)
-        self.message_new = message_new
-        self.message_old = message_new if message_old is None else message_old
+_EXACT: Final = Context(prec=400, Emin=-1000, Emax=1000, traps=[Inexact])
 
 
 def canonical(text: str) -> str:
@@ -83,6 +72,23 @@ def canonical(text: str) -> str:
     if len(text) <= NUMBER_DIGITS_MAX and text != "-0" and _CANONICAL.fullmatch(text):
         return text
     return _recently_rewritten(text) if len(text) <= _CHARACTERS_MAX else _rewritten(text)
+
+
+def size_if_usual(text: str) -> int:
+    """Return `size_bytes` of a short number that is canonical as it is written, and else 0."""
+    if len(text) > NUMBER_DIGITS_MAX or not text.isascii():
+        return 0
+    whole, point, fraction = text.removeprefix("-").partition(".")
+    if not whole.isdecimal():
+        return 0
+    sign = len(text) - len(whole) - len(point) - len(fraction)
+    if not point:
+        return 0 if whole.startswith("0") else ((len(whole.rstrip("0")) + 3) >> 1) + sign
+    if not fraction.isdecimal() or fraction.endswith("0"):
+        return 0
+    if not whole.startswith("0"):
+        return ((len(whole) + 3) >> 1) + ((len(fraction) + 1) >> 1) + sign
+    return ((len(fraction.lstrip("0")) + 3) >> 1) + sign if len(whole) == 1 else 0
 
 
 def _rewritten(text: str) -> str:
@@ -114,8 +120,8 @@ def _rewritten(text: str) -> str:
 
 
 # An item may have 200,000 such numbers, but only by repeating those of one or two digits.
-_recently_rewritten = lru_cache(maxsize=_CACHED_NUMBERS)(_rewritten)
-_recent_decimal = lru_cache(maxsize=_CACHED_NUMBERS)(Decimal)
+_recently_rewritten: Final = lru_cache(maxsize=_CACHED_NUMBERS)(_rewritten)
+_recent_decimal: Final = lru_cache(maxsize=_CACHED_NUMBERS)(Decimal)
 
 
 def _exponent(text: str, sign: str, digits: str) -> int:

@@ -12,17 +12,17 @@ from __future__ import annotations
 
 from binascii import a2b_base64
 from collections.abc import Iterator
-from enum import Enum, auto
 from itertools import chain
 from typing import Any, Final
 
-from stator_core.errors import SerializationException, ValidationException
+from stator_core.errors import SerializationException
 from stator_core.limits import (
     ATTRIBUTE_NAME_BYTES_MAX,
     NESTING_LEVELS_MAX,
     OLD_LAYER_NESTING_LEVELS,
 )
-from stator_core.model.values.number import NumberRefused, canonical
+from stator_core.model.refusals import Family, NumberRefused, ValueRefused
+from stator_core.model.values.number import canonical
 
 INVALID: Final = "One or more parameter values were invalid: "
 EMPTY_VALUE: Final = (
@@ -53,65 +53,15 @@ TYPES: Final = frozenset(("S", "N", "B", "SS", "NS", "BS", "M", "L", "NULL", "BO
 TRUE_WORDS: Final = frozenset(("true", "t", "yes", "y", "1"))
 FALSE_WORDS: Final = frozenset(("false", "f", "no", "n", "0"))
 
-MODEL = "com.amazonaws.dynamodb.v20120810."
-UNEXPECTED_FIELD = "Unexpected field type"
-UNEXPECTED_VALUE = "Unexpected value type in payload"
-UNEXPECTED_STRUCTURE = "Start of structure or map found where not expected"
-UNEXPECTED_TOKEN = "Unexpected token received from parser"
-_BASE64 = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=")
+MODEL: Final = "com.amazonaws.dynamodb.v20120810."
+UNEXPECTED_FIELD: Final = "Unexpected field type"
+UNEXPECTED_VALUE: Final = "Unexpected value type in payload"
+UNEXPECTED_STRUCTURE: Final = "Start of structure or map found where not expected"
+UNEXPECTED_TOKEN: Final = "Unexpected token received from parser"
+_BASE64: Final = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=")
 # The characters whose lowest four or two bits are zero: what may stand before `==` and before `=`.
-_BEFORE_TWO_PADS = frozenset("AQgw")
-_BEFORE_ONE_PAD = frozenset("AEIMQUYcgkosw048")
-
-
-class Family(Enum):
-    """The kinds of refusal; DynamoDB wraps and prefixes each kind in its own way."""
-
-    NUMBER = auto()
-    SET = auto()  # duplicates
-    EMPTY_SET = auto()
-    NULL_FALSE = auto()
-    NESTING = auto()
-    EMPTY_NAME = auto()
-    EMPTY_VALUE = auto()
-    TWO_MEMBERS = auto()
-
-
-_NO_VALUE = frozenset((Family.EMPTY_VALUE, Family.TWO_MEMBERS))
-
-
-class ValueRefused(ValidationException):
-    """One refused value. `message_new`, `message_old`: the bare texts of the two layers.
-
-    `old_layer`: this very value makes DynamoDB read the whole request by the old layer.
-    """
-
-    def __init__(
-        self,
-        family: Family,
-        message_new: str,
-        message_old: str | None = None,
-        *,
-        old_layer: bool = False,
-    ) -> None:
-        super().__init__(message_new)
-        self.family = family
-        self.message_new = message_new
-        self.message_old = message_new if message_old is None else message_old
-        self.old_layer = old_layer
-
-    @property
-    def names_the_placeholder(self) -> bool:
-        """Whether the new layer too says `... contains invalid value: ... for key :v` of it.
-
-        The old layer says it of every refusal in ExpressionAttributeValues (captured 2026-10).
-        """
-        return self.family in _NO_VALUE
-
-    @property
-    def enveloped_on_writes(self) -> bool:
-        """Whether PutItem, UpdateItem, DeleteItem put `1 validation error detected: ` before it."""
-        return self.family not in _NO_VALUE and not self.old_layer
+_BEFORE_TWO_PADS: Final = frozenset("AQgw")
+_BEFORE_ONE_PAD: Final = frozenset("AEIMQUYcgkosw048")
 
 
 def _unread(value: Any, depth: int) -> Iterator[tuple[dict[str, Any], int]]:
@@ -314,7 +264,7 @@ def _canonical(text: str) -> str:
         raise ValueRefused(Family.NUMBER, refused.message_new, refused.message_old) from refused
 
 
-def _check_set(kind: str, elements: list[str]) -> None:
+def _check_set(kind: str, elements: list[Any]) -> None:
     """A set that is not empty: numbers legal, no member twice (numbers by value)."""
     if kind == "NS":
         numbers = [_canonical(element or "") for element in elements]

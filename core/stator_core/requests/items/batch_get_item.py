@@ -11,7 +11,7 @@ AWS: "BatchGetItem"; the texts and the order of checks are as DynamoDB answers (
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 import orjson
 
@@ -25,10 +25,11 @@ from stator_core.model.expressions.projection import (
 )
 from stator_core.model.expressions.substitutions import Layer, Substitutions, refuse_empty_names
 from stator_core.model.keys.rules import check_key
+from stator_core.model.refusals import ValueRefused
 from stator_core.model.sizes import PAGE_JSON_BYTES_MAX, STORED_ITEM_BYTES_MAX
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, validate_item
-from stator_core.model.values.rules import EMPTY_NAME, ValueRefused, check_names
+from stator_core.model.values.rules import EMPTY_NAME, check_names
 from stator_core.requests.items.batch_echo import echo_reads
 from stator_core.requests.items.batch_members import check_table_names
 from stator_core.requests.members.constraints import (
@@ -53,7 +54,7 @@ from stator_core.requests.members.shapes import (
     check,
 )
 
-SHAPE = Structure(
+SHAPE: Final = Structure(
     "BatchGetItemInput",
     {
         "RequestItems": Map(
@@ -71,15 +72,15 @@ SHAPE = Structure(
         "ReturnConsumedCapacity": STRING,
     },
 )
-_TABLE_MEMBERS = frozenset(
+_TABLE_MEMBERS: Final = frozenset(
     ("Keys", "ConsistentRead", "ProjectionExpression", "ExpressionAttributeNames")
 )
-MIXED = mixing_text(["AttributesToGet"], ["ProjectionExpression"])
-REQUIRED = "The requestItems parameter is required for BatchGetItem"
-DUPLICATES = "Provided list of item keys contains duplicates"
+MIXED: Final = mixing_text(["AttributesToGet"], ["ProjectionExpression"])
+REQUIRED: Final = "The requestItems parameter is required for BatchGetItem"
+DUPLICATES: Final = "Provided list of item keys contains duplicates"
 # A member that `--strict` adds to a request: one partition key gives a megabyte at most.
-BY_PARTITION = "StatorByPartition"
-TOO_MANY = "Too many items requested for the BatchGetItem call"
+BY_PARTITION: Final = "StatorByPartition"
+TOO_MANY: Final = "Too many items requested for the BatchGetItem call"
 
 
 @dataclass(slots=True)
@@ -121,7 +122,7 @@ class BatchGetItem:
 
 
 # 16 MB of items could be a gigabyte of JSON. Beyond this much, the other keys are unprocessed.
-_JSON_BYTES_FULL = PAGE_JSON_BYTES_MAX - STORED_ITEM_BYTES_MAX
+_JSON_BYTES_FULL: Final = PAGE_JSON_BYTES_MAX - STORED_ITEM_BYTES_MAX
 
 
 class BatchGetAnswer:

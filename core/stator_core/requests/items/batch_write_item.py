@@ -12,16 +12,17 @@ of checks are as it answers (captured 2026-10).
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 import orjson
 
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.limits import BATCH_WRITE_REQUESTS_MAX, ITEM_SIZE_BYTES_MAX
 from stator_core.model.keys.rules import check_item_key, check_key
+from stator_core.model.refusals import ValueRefused
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import TOO_LARGE, Item, validate_item
-from stator_core.model.values.rules import EMPTY_VALUE, TWO_MEMBERS, ValueRefused, check_names
+from stator_core.model.values.rules import EMPTY_VALUE, TWO_MEMBERS, check_names
 from stator_core.requests.items.batch_echo import echo_writes
 from stator_core.requests.items.batch_members import add_map_violation, check_table_names
 from stator_core.requests.items.delete_item import DeleteItem
@@ -39,7 +40,7 @@ from stator_core.requests.members.return_values import NONE
 from stator_core.requests.members.rules import collection_metrics, consumed_capacity
 from stator_core.requests.members.shapes import ATTRIBUTE_MAP, STRING, List, Map, Structure, check
 
-SHAPE = Structure(
+SHAPE: Final = Structure(
     "BatchWriteItemInput",
     {
         "RequestItems": Map(
@@ -57,15 +58,15 @@ SHAPE = Structure(
         "ReturnItemCollectionMetrics": STRING,
     },
 )
-REQUIRED = "The requestItems parameter is required for BatchWriteItem"
-DUPLICATES = "Provided list of item keys contains duplicates"
-TOO_MANY = "Too many items requested for the BatchWriteItem call"
-LIST_LENGTHS = (
+REQUIRED: Final = "The requestItems parameter is required for BatchWriteItem"
+DUPLICATES: Final = "Provided list of item keys contains duplicates"
+TOO_MANY: Final = "Too many items requested for the BatchWriteItem call"
+LIST_LENGTHS: Final = (
     "Map value must satisfy constraint: [Member must have length less than or equal to "
     f"{BATCH_WRITE_REQUESTS_MAX}, Member must have length greater than or equal to 1]"
 )
 
-_CONTENTS = (("PutRequest", "Item"), ("DeleteRequest", "Key"))
+_CONTENTS: Final = (("PutRequest", "Item"), ("DeleteRequest", "Key"))
 Write = PutItem | DeleteItem
 
 
@@ -198,7 +199,7 @@ def _parse_in_order(body: dict[str, Any]) -> BatchWriteItem:
     check(body, SHAPE)
     _check_members(body)
     tables: dict[str, list[dict[str, Any]]] = body["RequestItems"]
-    for sent in (write for writes in tables.values() for write in writes):
+    for sent in [write for writes in tables.values() for write in writes]:
         attributes = [sent[member][content] for member, content in _CONTENTS if member in sent]
         for each in attributes:
             check_names({"M": each})

@@ -8,7 +8,7 @@ client may repeat it. AWS: API reference, DeleteItem. The two paths are those of
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from stator_core.errors import DynamoDBError
 from stator_core.model.expressions.evaluate import Condition, compile_condition
@@ -30,8 +30,8 @@ from stator_core.requests.members.return_values import (
 )
 from stator_core.requests.members.shapes import ATTRIBUTE_MAP, Structure
 
-SHAPE = Structure("DeleteItemInput", {**WRITE_MEMBERS, "Key": ATTRIBUTE_MAP})
-_USUAL = SHAPE.members.keys() - LEGACY["DeleteItem"]
+SHAPE: Final = Structure("DeleteItemInput", {**WRITE_MEMBERS, "Key": ATTRIBUTE_MAP})
+_USUAL: Final = SHAPE.members.keys() - LEGACY["DeleteItem"]
 
 
 @dataclass(slots=True)

@@ -24,7 +24,12 @@ class Evaluated:
 
     item: Item | None
     size: int
-    attributes: Item | None = None
+    attributes: Item | None
+
+    def __init__(self, item: Item | None, size: int, attributes: Item | None = None) -> None:
+        self.item = item
+        self.size = size
+        self.attributes = attributes
 
 
 def is_too_large(table: Table, item: Item, size: int) -> bool:

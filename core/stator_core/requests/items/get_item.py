@@ -8,7 +8,7 @@ and nobody decodes it. AWS: API reference, GetItem. The two paths are those of `
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from stator_core.errors import DynamoDBError
 from stator_core.model.expressions.projection import Projection, compile_projection
@@ -29,7 +29,7 @@ from stator_core.requests.members.shapes import (
     Structure,
 )
 
-SHAPE = Structure(
+SHAPE: Final = Structure(
     "GetItemInput",
     {
         "TableName": STRING,
@@ -41,7 +41,7 @@ SHAPE = Structure(
         "ExpressionAttributeNames": STRING_MAP,
     },
 )
-_USUAL = SHAPE.members.keys() - {"AttributesToGet"}
+_USUAL: Final = SHAPE.members.keys() - {"AttributesToGet"}
 
 
 @dataclass(slots=True)
@@ -50,10 +50,26 @@ class GetItem:
 
     table_name: str
     key: Item
-    projection: Projection | None = None
-    consistent_read: bool = False
-    return_consumed_capacity: str = NONE
-    sent_name: str = field(default="", compare=False)  # TableName, where that may have been an ARN
+    projection: Projection | None
+    consistent_read: bool
+    return_consumed_capacity: str
+    sent_name: str = field(compare=False)  # TableName, where that may have been an ARN
+
+    def __init__(
+        self,
+        table_name: str,
+        key: Item,
+        projection: Projection | None = None,
+        consistent_read: bool = False,
+        return_consumed_capacity: str = NONE,
+        sent_name: str = "",
+    ) -> None:
+        self.table_name = table_name
+        self.key = key
+        self.projection = projection
+        self.consistent_read = consistent_read
+        self.return_consumed_capacity = return_consumed_capacity
+        self.sent_name = sent_name
 
     def check(self, table: Table) -> None:
         """The key against the table's schema. Raises ValidationException."""

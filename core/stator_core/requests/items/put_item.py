@@ -12,7 +12,7 @@ them together.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.limits import ITEM_SIZE_BYTES_MAX
@@ -35,8 +35,8 @@ from stator_core.requests.members.return_values import (
 )
 from stator_core.requests.members.shapes import ATTRIBUTE_MAP, Structure
 
-SHAPE = Structure("PutItemInput", {**WRITE_MEMBERS, "Item": ATTRIBUTE_MAP})
-_USUAL = SHAPE.members.keys() - LEGACY["PutItem"]
+SHAPE: Final = Structure("PutItemInput", {**WRITE_MEMBERS, "Item": ATTRIBUTE_MAP})
+_USUAL: Final = SHAPE.members.keys() - LEGACY["PutItem"]
 
 
 @dataclass(slots=True)
@@ -46,12 +46,34 @@ class PutItem:
     table_name: str
     item: Item
     item_size: int
-    condition: Condition | None = None
-    return_values: str = NONE
-    return_values_on_condition_check_failure: str = NONE
-    return_consumed_capacity: str = NONE
-    return_item_collection_metrics: str = NONE
-    sent_name: str = field(default="", compare=False)  # TableName, where that may have been an ARN
+    condition: Condition | None
+    return_values: str
+    return_values_on_condition_check_failure: str
+    return_consumed_capacity: str
+    return_item_collection_metrics: str
+    sent_name: str = field(compare=False)  # TableName, where that may have been an ARN
+
+    def __init__(
+        self,
+        table_name: str,
+        item: Item,
+        item_size: int,
+        condition: Condition | None = None,
+        return_values: str = NONE,
+        return_values_on_condition_check_failure: str = NONE,
+        return_consumed_capacity: str = NONE,
+        return_item_collection_metrics: str = NONE,
+        sent_name: str = "",
+    ) -> None:
+        self.table_name = table_name
+        self.item = item
+        self.item_size = item_size
+        self.condition = condition
+        self.return_values = return_values
+        self.return_values_on_condition_check_failure = return_values_on_condition_check_failure
+        self.return_consumed_capacity = return_consumed_capacity
+        self.return_item_collection_metrics = return_item_collection_metrics
+        self.sent_name = sent_name
 
     def check(self, table: Table) -> None:
         """The item against the keys of the table, then its size. Raises ValidationException."""

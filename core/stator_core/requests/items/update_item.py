@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.limits import ITEM_SIZE_BYTES_MAX, SUBSTITUTIONS_TOTAL_BYTES_MAX
@@ -50,7 +50,7 @@ from stator_core.requests.members.shapes import (
     Structure,
 )
 
-SHAPE = Structure(
+SHAPE: Final = Structure(
     "UpdateItemInput",
     {
         **WRITE_MEMBERS,
@@ -61,7 +61,7 @@ SHAPE = Structure(
         "UpdateExpression": STRING,
     },
 )
-_USUAL = SHAPE.members.keys() - LEGACY["UpdateItem"]
+_USUAL: Final = SHAPE.members.keys() - LEGACY["UpdateItem"]
 
 
 @dataclass(slots=True)
@@ -76,14 +76,38 @@ class UpdateItem:
 
     table_name: str
     key: Item
-    update: Update | None = None
-    condition: Condition | None = None
-    return_values: str = NONE
-    return_values_on_condition_check_failure: str = NONE
-    return_consumed_capacity: str = NONE
-    return_item_collection_metrics: str = NONE
-    request_charge: int = 0
-    sent_name: str = field(default="", compare=False)  # TableName, where that may have been an ARN
+    update: Update | None
+    condition: Condition | None
+    return_values: str
+    return_values_on_condition_check_failure: str
+    return_consumed_capacity: str
+    return_item_collection_metrics: str
+    request_charge: int
+    sent_name: str = field(compare=False)  # TableName, where that may have been an ARN
+
+    def __init__(
+        self,
+        table_name: str,
+        key: Item,
+        update: Update | None = None,
+        condition: Condition | None = None,
+        return_values: str = NONE,
+        return_values_on_condition_check_failure: str = NONE,
+        return_consumed_capacity: str = NONE,
+        return_item_collection_metrics: str = NONE,
+        request_charge: int = 0,
+        sent_name: str = "",
+    ) -> None:
+        self.table_name = table_name
+        self.key = key
+        self.update = update
+        self.condition = condition
+        self.return_values = return_values
+        self.return_values_on_condition_check_failure = return_values_on_condition_check_failure
+        self.return_consumed_capacity = return_consumed_capacity
+        self.return_item_collection_metrics = return_item_collection_metrics
+        self.request_charge = request_charge
+        self.sent_name = sent_name
 
     def check(self, table: Table) -> None:
         """Keys and paths against the table, and the size that the request alone comes to.

@@ -5,6 +5,8 @@ AWS: PutItem, request parameters; Legacy conditional parameters.
 
 from __future__ import annotations
 
+from typing import Final
+
 from stator_core.model.expressions.evaluate import Condition
 from stator_core.requests.members.layers import Reading
 from stator_core.requests.members.return_values import NONE, OLD_OR_NOTHING
@@ -12,7 +14,7 @@ from stator_core.requests.members.rules import OLD_OR_NOTHING_ONLY
 from stator_core.requests.members.shapes import ATTRIBUTE_MAP, EXPECTED, STRING, STRING_MAP, Shape
 
 # The members that all three writes have.
-WRITE_MEMBERS: dict[str, Shape] = {
+WRITE_MEMBERS: Final[dict[str, Shape]] = {
     "TableName": STRING,
     "Expected": EXPECTED,
     "ReturnValues": STRING,

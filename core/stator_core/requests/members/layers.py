@@ -29,8 +29,9 @@ from stator_core.model.expressions.substitutions import (
     Substitutions,
     refuse_empty_names,
 )
+from stator_core.model.refusals import ValueRefused
 from stator_core.model.values.item import validate_item
-from stator_core.model.values.rules import EMPTY_NAME, ValueRefused, check_names
+from stator_core.model.values.rules import EMPTY_NAME, check_names
 from stator_core.requests.members.constraints import CONDITIONAL_OPERATOR
 from stator_core.requests.members.return_values import ANY_RETURN_VALUES, Options, options
 from stator_core.requests.members.rules import (

@@ -12,9 +12,9 @@ from typing import Final
 
 from stator_core.errors import ValidationException
 from stator_core.limits import NESTING_LEVELS_MAX
+from stator_core.model.refusals import NumberRefused, ValueRefused
 from stator_core.model.values.item import AttributeValue, type_of, validate_value
-from stator_core.model.values.number import NumberRefused, canonical
-from stator_core.model.values.rules import ValueRefused
+from stator_core.model.values.number import canonical
 from stator_core.requests.partiql.grammar.terms import EMPTY_NAME, TOO_DEEP
 from stator_core.requests.partiql.grammar.tokens import NUMBER, STRING
 from stator_core.requests.partiql.grammar.tree import Kind, Term

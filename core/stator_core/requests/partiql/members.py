@@ -19,8 +19,8 @@ from stator_core.limits import (
     STATEMENT_CHARACTERS_MAX,
     TRANSACTION_ACTIONS_MAX,
 )
+from stator_core.model.refusals import ValueRefused
 from stator_core.model.values.item import AttributeValue, validate_value
-from stator_core.model.values.rules import ValueRefused
 from stator_core.requests.members import shapes
 from stator_core.requests.members.constraints import (
     RETURN_CONSUMED_CAPACITY,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from stator_core.model.expressions.evaluate import Condition, compile_condition
 from stator_core.model.expressions.projection import Projection, compile_projection
@@ -31,7 +31,7 @@ Options = tuple[
 ]
 
 # The members that both operations have.
-RANGE_MEMBERS: dict[str, Shape] = {
+RANGE_MEMBERS: Final[dict[str, Shape]] = {
     "TableName": STRING,
     "IndexName": STRING,
     "Select": STRING,

@@ -17,7 +17,7 @@ Invariants: `count <= scanned_count`; once `full`, no entry is taken any more.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Final
 
 import orjson
 
@@ -31,8 +31,8 @@ from stator_core.requests.ranges.read import RangeRead
 
 # Each result of orjson keeps a buffer of 4 KB. A page of tiny items would hold 160 MB in them, and
 # take long to free it, so further results are copied.
-UNCOPIED_ITEMS = 100
-_ITEMS = b'"Items":['
+UNCOPIED_ITEMS: Final = 100
+_ITEMS: Final = b'"Items":['
 
 
 def whole_page(stored: Sequence[tuple[bytes, bytes]], bytes_max: int) -> bytes | None:

@@ -12,7 +12,7 @@ that most queries have, of a text that the fast path has taken before.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import Any, ClassVar, Final
+from typing import Any, Final
 
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.limits import HASH_KEY_BYTES_MAX
@@ -44,7 +44,7 @@ from stator_core.requests.ranges.members import (
 )
 from stator_core.requests.ranges.read import RangeRead, after, find_index
 
-SHAPE = Structure(
+SHAPE: Final = Structure(
     "QueryInput",
     {
         **RANGE_MEMBERS,
@@ -58,7 +58,7 @@ NO_KEY_CONDITION: Final = (
     "Either the KeyConditions or KeyConditionExpression parameter must be specified in the request."
 )
 NO_RESTART: Final = "The query can return at most one row and cannot be restarted"
-_USUAL = (SHAPE.members.keys() - LEGACY["Query"]) | {PAGE_BYTES}
+_USUAL: Final = (SHAPE.members.keys() - LEGACY["Query"]) | {PAGE_BYTES}
 
 
 @dataclass(slots=True, kw_only=True)
@@ -169,7 +169,15 @@ class PartitionQuery:
     table_name: str
     attribute: str
     value: AttributeValue
-    consistent_read: ClassVar[bool] = False
+
+    def __init__(self, table_name: str, attribute: str, value: AttributeValue) -> None:
+        self.table_name = table_name
+        self.attribute = attribute
+        self.value = value
+
+    @property
+    def consistent_read(self) -> bool:
+        return False
 
     def bind(self, table: Table) -> RangeRead:
         """As `Query.bind`."""

@@ -48,20 +48,56 @@ class RangeRead:
     table_name: str
     index: Index | None
     ranges: list[keys.Range]
-    reverse: bool = False
-    limit: int | None = None
-    filter: Condition | None = None
-    projection: Projection | None = None
-    select: str | None = None
-    consistent_read: bool = False
-    fetch_base: bool = False
-    interleaved: bool = False
-    return_consumed_capacity: str = "NONE"
+    reverse: bool
+    limit: int | None
+    filter: Condition | None
+    projection: Projection | None
+    select: str | None
+    consistent_read: bool
+    fetch_base: bool
+    interleaved: bool
+    return_consumed_capacity: str
     # Whether entries are answered as they are stored, and nothing beside: see `is_whole`.
-    whole: bool = False
+    whole: bool
     # Where the page ends: less than 1 MB where other partitions have filled a part of it.
-    page_bytes_max: int = PAGE_BYTES_MAX
-    hash_values: tuple[dict[str, Any], ...] = ()  # of a Query
+    page_bytes_max: int
+    hash_values: tuple[dict[str, Any], ...]  # of a Query
+
+    def __init__(
+        self,
+        table: Table,
+        table_name: str,
+        index: Index | None,
+        ranges: list[keys.Range],
+        reverse: bool = False,
+        limit: int | None = None,
+        filter: Condition | None = None,  # noqa: A002
+        projection: Projection | None = None,
+        select: str | None = None,
+        consistent_read: bool = False,
+        fetch_base: bool = False,
+        interleaved: bool = False,
+        return_consumed_capacity: str = "NONE",
+        whole: bool = False,
+        page_bytes_max: int = PAGE_BYTES_MAX,
+        hash_values: tuple[dict[str, Any], ...] = (),
+    ) -> None:
+        self.table = table
+        self.table_name = table_name
+        self.index = index
+        self.ranges = ranges
+        self.reverse = reverse
+        self.limit = limit
+        self.filter = filter
+        self.projection = projection
+        self.select = select
+        self.consistent_read = consistent_read
+        self.fetch_base = fetch_base
+        self.interleaved = interleaved
+        self.return_consumed_capacity = return_consumed_capacity
+        self.whole = whole
+        self.page_bytes_max = page_bytes_max
+        self.hash_values = hash_values
 
     @property
     def family(self) -> Family:

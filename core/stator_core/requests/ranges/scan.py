@@ -12,7 +12,7 @@ client pages through.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.model.expressions.substitutions import Layer, Substitutions
@@ -33,12 +33,12 @@ from stator_core.requests.ranges.members import (
 )
 from stator_core.requests.ranges.read import RangeRead, after, find_index
 
-SHAPE = Structure(
+SHAPE: Final = Structure(
     "ScanInput",
     {**RANGE_MEMBERS, "ScanFilter": CONDITIONS, "TotalSegments": INTEGER, "Segment": INTEGER},
 )
 # Segments and legacy members are rare enough for the slow path.
-_USUAL = SHAPE.members.keys() - {*LEGACY["Scan"], "Segment", "TotalSegments"}
+_USUAL: Final = SHAPE.members.keys() - {*LEGACY["Scan"], "Segment", "TotalSegments"}
 
 
 @dataclass(slots=True)

@@ -7,15 +7,15 @@ DynamoDB answers (captured 2026-10). A start key need not name an existing item.
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Final, Literal
 
 from stator_core.errors import ValidationException
 from stator_core.model.keys.rules import check_key_value, empty_index_key, index_key_mismatch
+from stator_core.model.refusals import Family, ValueRefused
 from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.item import Item, validate_value
-from stator_core.model.values.rules import Family, ValueRefused
 
-INVALID_START = "The provided starting key is invalid"
+INVALID_START: Final = "The provided starting key is invalid"
 
 Operation = Literal["Query", "Scan"]
 

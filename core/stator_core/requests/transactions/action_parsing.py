@@ -18,8 +18,9 @@ from stator_core.model.expressions.projection import compile_projection
 from stator_core.model.expressions.substitutions import VALUES, Layer, Substitutions
 from stator_core.model.expressions.translated import from_gateway
 from stator_core.model.expressions.update import compile_update
+from stator_core.model.refusals import ValueRefused
 from stator_core.model.values.item import TOO_LARGE, UPDATE_TOO_LARGE, item_size, validate_item
-from stator_core.model.values.rules import ValueRefused, check_names
+from stator_core.model.values.rules import check_names
 from stator_core.requests.items.delete_item import DeleteItem
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.items.put_item import PutItem

@@ -11,7 +11,7 @@ from typing import Final
 from stator_core.errors import ValidationException
 from stator_core.limits import TRANSACTION_BYTES_MAX
 from stator_core.model.keys import keys
-from stator_core.model.keys.rules import EmptyKey
+from stator_core.model.refusals import EmptyKey
 from stator_core.model.tables.replication import STRONG_TABLES
 from stator_core.model.tables.table import Table
 from stator_core.requests.items.get_item import GetItem

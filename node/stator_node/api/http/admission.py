@@ -125,7 +125,7 @@ class Admission:
             loop = asyncio.get_running_loop()
             self._timer = loop.call_later(TICK_SECONDS, self._tick, len(self._under_way))
             self._stalled_ticks = self._begun_in_tick = 0
-            self._refusals_allowed = REFUSALS_PER_TICK_MIN
+            self._refusals_allowed = float(REFUSALS_PER_TICK_MIN)
             loop.call_soon(self._turn)
         key = _queue_key(operation, body)
         queue = self._queues.get(key)

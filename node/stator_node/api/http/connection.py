@@ -15,7 +15,7 @@ import math
 from collections import deque
 from dataclasses import replace
 from functools import partial
-from typing import Protocol, cast
+from typing import Final, Protocol, cast
 
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_node.api.http.admission import Admission, Queue, UnderWay
@@ -54,10 +54,10 @@ from stator_node.interfaces import CachePort, Executor, RefusalCallback
 from stator_node.pending import Pending, after_others
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS, Begun
 
-TOO_SLOW = Answer(408, content_type=b"")
-NO_ROOM = Answer(503, error_body(ServiceUnavailable()))
-SKIMMED_HEADERS: Headers = {b"content-type": JSON_TYPE}
-NO_REQUEST: Begun = ("", {}, 0.0, 0.0, None)
+TOO_SLOW: Final = Answer(408, content_type=b"")
+NO_ROOM: Final = Answer(503, error_body(ServiceUnavailable()))
+SKIMMED_HEADERS: Final[Headers] = {b"content-type": JSON_TYPE}
+NO_REQUEST: Final[Begun] = ("", {}, 0.0, 0.0, None)
 
 log = logging.getLogger(__name__)
 
@@ -349,9 +349,9 @@ class HttpConnection(asyncio.Protocol):
                 result.listen(self._settle)
         except NotAnOperation as other:
             self._answer(other.answer)
-        except ForAnotherService as other:
+        except ForAnotherService as taken:
             self._busy = True
-            other.answer.listen(self._settle_other)
+            taken.answer.listen(self._settle_other)
         except Exception as error:  # noqa: BLE001  # _fail logs it
             if not operation:
                 server.turned_away(server.reader.operation_in(headers), {}, error)

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import logging
 from enum import Enum
-from typing import Protocol
+from typing import Final, Protocol
 
 import httptools
 
@@ -21,10 +21,10 @@ from stator_node.api.http.response import Answer, error_body
 from stator_node.api.long_body import LONG_BODY_BYTES, LongBody
 from stator_node.api.sigv4_claim import Body, Headers
 
-BAD_REQUEST = Answer(400, error_body(SerializationException()))
-TOO_LARGE = Answer(413, content_type=b"")
+BAD_REQUEST: Final = Answer(400, error_body(SerializationException()))
+TOO_LARGE: Final = Answer(413, content_type=b"")
 # What says where a request ends, and whether another follows.
-_FRAMING = (b"connection", b"content-length", b"transfer-encoding")
+_FRAMING: Final = (b"connection", b"content-length", b"transfer-encoding")
 
 log = logging.getLogger(__name__)
 
@@ -38,7 +38,9 @@ class Phase(Enum):
 
 
 # By themselves: an enumeration's members cost a lookup by name each time.
-_NOTHING, _HEADERS, _BODY = Phase.NOTHING, Phase.HEADERS, Phase.BODY
+_NOTHING: Final = Phase.NOTHING
+_HEADERS: Final = Phase.HEADERS
+_BODY: Final = Phase.BODY
 
 
 class Refused(Exception):
@@ -75,9 +77,10 @@ class RequestParser:
         "phase",
         "received_bytes",
     )
+    __deletable__ = ("_parser",)  # for mypyc
 
     def __init__(self, sink: RequestSink, limits: HttpLimits) -> None:
-        self.phase = _NOTHING
+        self.phase: Phase = _NOTHING
         self.received_bytes = 0  # of slices that ended inside the request being received
         self._sink = sink
         self._limits = limits

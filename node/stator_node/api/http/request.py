@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from typing import Any
+from typing import Any, Final
 
 import orjson
 
@@ -33,22 +33,24 @@ Verify = Callable[[bytes, bytes, Headers, Body], Caller]  # method, url, headers
 ExtraEndpoint = Callable[[bytes, Body], Answer | Pending[Answer]]  # method, body
 Services = Callable[[bytes, bytes, Headers, Body, Peer], Pending[Answer] | None]  # as for Verify
 
-CONTENT_TYPES = frozenset({JSON_TYPE, PLAIN_JSON_TYPE})
-TARGET_PREFIX = "DynamoDB_20120810."
-STREAMS_TARGET_PREFIX = "DynamoDBStreams_20120810."
+CONTENT_TYPES: Final = frozenset({JSON_TYPE, PLAIN_JSON_TYPE})
+TARGET_PREFIX: Final = "DynamoDB_20120810."
+STREAMS_TARGET_PREFIX: Final = "DynamoDBStreams_20120810."
 # The one operation that answers by which name the client found this server.
-DESCRIBE_ENDPOINTS = "DescribeEndpoints"
+DESCRIBE_ENDPOINTS: Final = "DescribeEndpoints"
 # Whose bodies may hold many values; all others hold keys, conditions and names.
-CARRY_ITEMS = frozenset({
+CARRY_ITEMS: Final = frozenset({
     "BatchWriteItem", "PutItem", "TransactWriteItems", "UpdateItem",
     "BatchExecuteStatement", "ExecuteStatement", "ExecuteTransaction",
 })  # fmt: skip
-STREAMS_OPERATIONS = frozenset({"DescribeStream", "GetRecords", "GetShardIterator", "ListStreams"})
+STREAMS_OPERATIONS: Final = frozenset(
+    {"DescribeStream", "GetRecords", "GetShardIterator", "ListStreams"}
+)
 
-NOT_FOUND = Answer(404, b"<UnknownOperationException/>\n", content_type=b"")
-_PREFLIGHT_MAX_AGE = b"Access-Control-Max-Age: 172800\r\n"
-_LINE_ENDS = b"\r\n\0"
-_NOBODY = Peer()
+NOT_FOUND: Final = Answer(404, b"<UnknownOperationException/>\n", content_type=b"")
+_PREFLIGHT_MAX_AGE: Final = b"Access-Control-Max-Age: 172800\r\n"
+_LINE_ENDS: Final = b"\r\n\0"
+_NOBODY: Final = Peer()
 
 
 class NotAnOperation(Exception):

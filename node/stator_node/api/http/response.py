@@ -13,16 +13,17 @@ import zlib
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from http import HTTPStatus
+from typing import Final
 
 import orjson
 
 from stator_core.errors import DynamoDBError, ThrottlingException
 
-JSON_TYPE = b"application/x-amz-json-1.0"
-PLAIN_JSON_TYPE = b"application/json"
-TEXT_TYPE = b"text/plain"
-PHRASES = {status.value: status.phrase.encode() for status in HTTPStatus}
-CONTINUE = b"HTTP/1.1 100 Continue\r\n\r\n"
+JSON_TYPE: Final = b"application/x-amz-json-1.0"
+PLAIN_JSON_TYPE: Final = b"application/json"
+TEXT_TYPE: Final = b"text/plain"
+PHRASES: Final = {status.value: status.phrase.encode() for status in HTTPStatus}
+CONTINUE: Final = b"HTTP/1.1 100 Continue\r\n\r\n"
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +44,7 @@ def error_body(error: DynamoDBError) -> bytes:
     return orjson.dumps(error.body())
 
 
-OVERLOADED = Answer(
+OVERLOADED: Final = Answer(
     400,
     error_body(ThrottlingException("Too many requests are waiting. Nothing was begun: try again.")),
 )

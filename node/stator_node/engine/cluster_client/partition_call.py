@@ -22,9 +22,9 @@ guess costs one redirect, which corrects the view.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import orjson
 
@@ -44,26 +44,32 @@ from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 if TYPE_CHECKING:
     from stator_node.engine.cluster_client.view import ClusterView
 
-REQUEST_SECONDS_MAX = 5.0  # for one try
-TOTAL_SECONDS_MAX = 8.0  # for all tries together; clients give up after ten and more
-TRY_SECONDS_MIN = 0.05
-HEDGE_SECONDS = 0.05  # how long an eventual read waits before it asks a second replica
-HEDGE_LOOK_SECONDS = 0.01
+REQUEST_SECONDS_MAX: Final = 5.0  # for one try
+TOTAL_SECONDS_MAX: Final = 8.0  # for all tries together; clients give up after ten and more
+TRY_SECONDS_MIN: Final = 0.05
+HEDGE_SECONDS: Final = 0.05  # how long an eventual read waits before it asks a second replica
+HEDGE_LOOK_SECONDS: Final = 0.01
 # Each eventual read earns a fraction of a hedge, and only a few can be saved up. When every replica
 # is slow, twice the load would not help.
-HEDGES_PER_READ = 0.05
-HEDGES_SAVED_MAX = 20.0
+HEDGES_PER_READ: Final = 0.05
+HEDGES_SAVED_MAX: Final = 20.0
 # A read of a recent write waits longer for the leader, because its hedge may lack that write. Many
 # hedges are saved up, so that all such reads can leave a leader that has frozen.
-LEADER_HEDGE_SECONDS = 0.25
-LEADER_HEDGES_SAVED_MAX = 2_000.0
-ROUTED_TRIES_MAX = 4  # After that many redirects, any current replica may answer such a read.
-RETRY_SECONDS_MIN = 0.005
-RETRY_SECONDS_MAX = 0.1
-UNKNOWN_OUTCOME = "The request may or may not have taken effect: its partition did not answer."
-NO_LEADER = "The partition that holds this key has no leader at this moment."
-_OF_A_CURRENT_REPLICA = EVENTUAL | CURRENT
-_SCAN = OperationCode.SCAN  # Bound once, because an enumeration's members cost a lookup each time.
+LEADER_HEDGE_SECONDS: Final = 0.25
+LEADER_HEDGES_SAVED_MAX: Final = 2_000.0
+# After that many redirects, any current replica may answer such a read.
+ROUTED_TRIES_MAX: Final = 4
+RETRY_SECONDS_MIN: Final = 0.005
+RETRY_SECONDS_MAX: Final = 0.1
+UNKNOWN_OUTCOME: Final = (
+    "The request may or may not have taken effect: its partition did not answer."
+)
+NO_LEADER: Final = "The partition that holds this key has no leader at this moment."
+_OF_A_CURRENT_REPLICA: Final = EVENTUAL | CURRENT
+# Bound once, because an enumeration's members cost a lookup each time.
+_SCAN: Final = OperationCode.SCAN
+_NO_AGES: Final[Mapping[str, int | None]] = {}
+_NOBODY: Final[frozenset[str]] = frozenset()
 
 
 class Scattered(Exception):
@@ -109,11 +115,6 @@ class PartitionCall(Pending[bytes]):
     _hedges: Hedges
     _route: Route | None
     _routed_at: float
-    # The nodes that have not served an eventual read since one answered with its age: node id to
-    # that age, or None for another failure. Not set until then.
-    _ages: dict[str, int | None]
-    _refusers: frozenset[str]  # nodes that sent UNAVAILABLE with an error; not set until one does
-    _refusal: DynamoDBError  # the error to give when the time runs out; not set until there is one
 
     def __init__(
         self,
@@ -139,6 +140,11 @@ class PartitionCall(Pending[bytes]):
         self._began, self._deadline = began, began + seconds
         self._tries = 0
         self._hedged = False  # two replicas have been asked, and neither has answered yet
+        # The nodes that have not served an eventual read since one answered with its age: node id
+        # to that age, or None for another failure.
+        self._ages = _NO_AGES
+        self._refusers = _NOBODY  # the nodes that sent UNAVAILABLE with an error
+        self._refusal: DynamoDBError | None = None  # the error to give when the time runs out
 
     def attempt(self, now: float) -> None:
         """Send the next try to the node that the view suggests."""
@@ -201,7 +207,7 @@ class PartitionCall(Pending[bytes]):
         Once a replica has answered with its age, each other reachable one is asked, the leader
         first, and then the least old one without CURRENT. None leaves the choice to `attempt`.
         """
-        view, ages = self._calls.view, getattr(self, "_ages", {})
+        view, ages = self._calls.view, self._ages
         self._flags = _OF_A_CURRENT_REPLICA
         if self._route is not None:
             return self._follow_route(partition)
@@ -211,16 +217,16 @@ class PartitionCall(Pending[bytes]):
         if untried := [each for each in in_reach if each not in ages]:
             leader = view.leader(partition)
             return leader if leader in untried else untried[0]
-        self._ages = {}
-        old = [each for each in in_reach if ages[each] is not None]
+        self._ages = _NO_AGES
+        old = {each: age for each in in_reach if (age := ages[each]) is not None}
         if old:
             self._flags = EVENTUAL
-        return min(old, key=ages.__getitem__, default=None)
+        return min(old, key=old.__getitem__, default=None)
 
     def hedge(self, now: float) -> bool:
         """Ask a second replica too. Return False if none is reachable, or all are old."""
         view = self._calls.view
-        asked = {self._node_id, *getattr(self, "_ages", ())}
+        asked = {self._node_id, *self._ages}
         others = [each for each in view.nearest_first(self._partition) if each not in asked]
         if not others or not view.links.is_up(others[0]) or self._flags == EVENTUAL:
             return False
@@ -308,13 +314,12 @@ class PartitionCall(Pending[bytes]):
     def _missed(self, node_id: str, status: Status, body: bytes) -> None:
         """Retry after this node did not serve, unless a write may have begun there."""
         view = self._calls.view
-        ages = getattr(self, "_ages", {})
         if body.startswith(b'{"age"'):
-            self._ages = ages | {node_id: orjson.loads(body)["age"]}
+            self._ages = {**self._ages, node_id: orjson.loads(body)["age"]}
             self._calls.loop.call_soon(self._retry)  # Even when late: some replica will serve.
             return
-        if ages:
-            ages[node_id] = None
+        if self._ages:
+            self._ages = {**self._ages, node_id: None}
         view.hints.forget(self._partition.partition_id, node_id)  # It is not believed to lead.
         if status is Status.REDIRECT:
             view.learn(body)
@@ -339,7 +344,7 @@ class PartitionCall(Pending[bytes]):
             self._refusal = error
         if is_search and is_passing:
             return False
-        self._refusers = getattr(self, "_refusers", frozenset()) | {node_id}
+        self._refusers |= {node_id}
         voters, is_up = self._partition.voters, self._calls.view.links.is_up
         if is_search:
             return all(each.node_id in self._refusers or not is_up(each.node_id) for each in voters)
@@ -349,7 +354,7 @@ class PartitionCall(Pending[bytes]):
         """Schedule another try with exponential backoff, or fail after the deadline."""
         partition_calls = self._calls
         if partition_calls.clock.monotonic() >= self._deadline:
-            self.fail(getattr(self, "_refusal", None) or ServiceUnavailable(NO_LEADER))
+            self.fail(self._refusal or ServiceUnavailable(NO_LEADER))
         elif at_once:
             partition_calls.loop.call_soon(self._retry)
         else:

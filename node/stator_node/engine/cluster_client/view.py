@@ -16,8 +16,9 @@ import asyncio
 import logging
 import math
 from collections.abc import Callable, Collection, Iterable, Mapping
+from functools import partial
 from itertools import islice
-from typing import Any
+from typing import Any, Final
 
 import orjson
 
@@ -50,26 +51,26 @@ from stator_node.problems import Problems
 
 logger = logging.getLogger(__name__)
 
-POLL_SECONDS = 0.25
-NEWS_SECONDS = 2 * POLL_SECONDS  # until every gateway that reaches a pod has its news
-REPORT_SECONDS_MAX = 1.0
-MANY_NODES = 10  # with more nodes, first reports that arrive close together are combined once
-WHOLE_REPORT_SECONDS = 0.1  # the timeout of a first report, for each pod of the pool
+POLL_SECONDS: Final = 0.25
+NEWS_SECONDS: Final = 2 * POLL_SECONDS  # until every gateway that reaches a pod has its news
+REPORT_SECONDS_MAX: Final = 1.0
+MANY_NODES: Final = 10  # with more, first reports that arrive close together are combined once
+WHOLE_REPORT_SECONDS: Final = 0.1  # the timeout of a first report, for each pod of the pool
 REPORTS_PER_SECOND = 40  # from an idle pool to one gateway; larger pools are long-polled
-HELD_SECONDS_MAX = 3.0
-REPORT_AGE_SECONDS_MAX = 5.0  # an older report says nothing of who leads
+HELD_SECONDS_MAX: Final = 3.0
+REPORT_AGE_SECONDS_MAX: Final = 5.0  # an older report says nothing of who leads
 # Before it serves, a gateway waits for the pods that it has found, but not for one that is silent.
-FIRST_REPORTS_SECONDS = 3.0
-LOOK_SECONDS = 0.05
-TRANSACTIONS = "transactions"  # a member in the report of every node that supports transactions
-SUPERVISORS = "supervisors"  # of every node that can hold the system partition
-RESOURCES = "resources"  # of every node that reports its processor time and its disk's size
-EXCLUDED = "excluded"  # of every node that knows of nodes which a quorum recovery has excluded
-UNREACHED = "unreached"  # of every node that lists the nodes that it cannot call
+FIRST_REPORTS_SECONDS: Final = 3.0
+LOOK_SECONDS: Final = 0.05
+TRANSACTIONS: Final = "transactions"  # a member in the report of every node that supports them
+SUPERVISORS: Final = "supervisors"  # of every node that can hold the system partition
+RESOURCES: Final = "resources"  # of every node that reports its processor time and its disk's size
+EXCLUDED: Final = "excluded"  # of every node that knows whom a quorum recovery has excluded
+UNREACHED: Final = "unreached"  # of every node that lists the nodes that it cannot call
 # The newest format level that a node supports, that of its directory, and by name the level of each
 # older process that is connected to it. Nodes of 0.3.0 report none of them.
 SUPPORTED_LEVEL, STORED_LEVEL, OLDER = "format_level", "stored_format_level", "older_processes"
-NOT_INFORMED = "The storage pods that may know of it have not been heard yet: try again."
+NOT_INFORMED: Final = "The storage pods that may know of it have not been heard yet: try again."
 
 
 class ClusterView:
@@ -78,10 +79,7 @@ class ClusterView:
     def __init__(
         self, links: Links, clock: Clock, zone: str, problems: Problems | None = None
     ) -> None:
-        """`zone` is the gateway's own: eventual reads go there first.
-
-        `problems` are those of this process.
-        """
+        """`zone` and `problems` are this process' own. Eventual reads go to its zone first."""
         self.links = links
         self.problems = problems or Problems()
         self.notes = ProblemNotes(clock)  # why the nodes that this process started have ended
@@ -367,20 +365,21 @@ class ClusterView:
 
     async def poll(self, *, eagerly: bool = False) -> None:
         """Ask every pod once and combine the reports; with `eagerly`, after each answer."""
-        is_informed, answered = self._is_informed(), list[NodeView]()
-
-        async def ask(node: NodeView) -> None:
-            # The members show whether a silent pod has since been removed.
-            book, more = node.book, {} if is_informed else {"members": True}
-            self._take_answer(node, book, await wait(self._request(node, more)))
-            answered.append(node)
-            if not is_informed and not eagerly and len(self.nodes) > MANY_NODES:
-                await asyncio.sleep(LOOK_SECONDS)  # Whole reports take long to combine.
-            if (eagerly or not is_informed) and answered[-1] is node:
-                self._combine()
-
+        ask = partial(self._ask_in_poll, [], self._is_informed(), eagerly)
         await asyncio.gather(*map(ask, tuple(self.nodes.values())))
         self._combine()
+
+    async def _ask_in_poll(
+        self, answered: list[NodeView], is_informed: bool, eagerly: bool, node: NodeView
+    ) -> None:
+        # The members show whether a silent pod has since been removed.
+        book, more = node.book, {} if is_informed else {"members": True}
+        self._take_answer(node, book, await wait(self._request(node, more)))
+        answered.append(node)
+        if not is_informed and not eagerly and len(self.nodes) > MANY_NODES:
+            await asyncio.sleep(LOOK_SECONDS)  # Whole reports take long to combine.
+        if (eagerly or not is_informed) and answered[-1] is node:
+            self._combine()
 
     def fresh(self) -> list[NodeView]:
         """Return the pods whose latest report is recent enough to believe."""
@@ -563,7 +562,7 @@ class ClusterView:
         led = {id(each.descriptor) for each in leaders}  # A follower that shares one adds nothing.
         reports = [
             PartitionReport(each.node_id, each.descriptor, self.leads(each), each.said["term"])
-            for each in (*leaders, *(it for it in replicas if id(it.descriptor) not in led))
+            for each in (*leaders, *[it for it in replicas if id(it.descriptor) not in led])
         ]
         maps, hints = partition_map.from_reports(reports)
         self.maps.update(maps)
@@ -579,7 +578,7 @@ class ClusterView:
             if other is None or applied > other.applied:
                 feed = FeedView(applied, each.descriptor, each.table, each.shards)
                 feeds[each.descriptor.partition_id] = feed
-        writable = (each.descriptor.partition_id for each in self._writers_of(identifier))
+        writable = [each.descriptor.partition_id for each in self._writers_of(identifier)]
         if (newest := self._newest.choose(identifier, own, writable)) is not None:
             self._described[identifier] = newest
 

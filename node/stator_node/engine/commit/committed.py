@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from dataclasses import dataclass, field
 
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.raft.messages import Configuration, Entry
@@ -51,22 +50,22 @@ class Committed:
         self.held_since = None
 
 
-@dataclass(slots=True)
 class Batch:
     """The effects of several committed entries, which are stored in one write."""
 
-    state_before: PartitionState
-    applied_before: int
-    term: int = 0  # of its last entry
-    is_changed: bool = False  # the partition's state or its members have changed
-    operations: list[Operation] = field(default_factory=list)
-    groups: list[Group] = field(default_factory=list)  # the groups whose writers wait on this node
-    # The children of its splits: those that get a replica on this node, and those that get none.
-    children: list[PartitionState] = field(default_factory=list)
-    refused_children: list[PartitionState] = field(default_factory=list)
-    absorbed: PartitionState | None = None
-    # Called with the batch's last index, when the store holds that entry and no later one.
-    when_stored: Callable[[int], None] | None = None
+    def __init__(self, state_before: PartitionState, applied_before: int) -> None:
+        self.state_before = state_before
+        self.applied_before = applied_before
+        self.term = 0  # of its last entry
+        self.is_changed = False  # the partition's state or its members have changed
+        self.operations: list[Operation] = []
+        self.groups: list[Group] = []  # the groups whose writers wait on this node
+        # The children of its splits: those that get a replica on this node, and the others.
+        self.children: list[PartitionState] = []
+        self.refused_children: list[PartitionState] = []
+        self.absorbed: PartitionState | None = None
+        # Called with the batch's last index, when the store holds that entry and no later one.
+        self.when_stored: Callable[[int], None] | None = None
 
     @property
     def ends_here(self) -> bool:

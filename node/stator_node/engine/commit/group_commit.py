@@ -16,7 +16,8 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from typing import Protocol, TypeVar
+from functools import partial
+from typing import Final, Protocol, TypeVar
 
 from stator_core.engine.full_disk import Space
 from stator_core.errors import DynamoDBError, InternalServerError
@@ -36,11 +37,11 @@ logger = logging.getLogger(__name__)
 T = TypeVar("T")
 
 # The event loop itself may sync a group of up to this many writes: see `sync_pace.py`.
-INLINE_WRITES_MAX = 1
+INLINE_WRITES_MAX: Final = 1
 # Small updates of large items write far more than the requests hold. Beyond this, writes wait.
 COLLECTED_BYTES_MAX = 16 << 20
-REOPEN_SECONDS = 1.0
-STORAGE_FAILED = "The request processing has failed because the storage refuses writes."
+REOPEN_SECONDS: Final = 1.0
+STORAGE_FAILED: Final = "The request processing has failed because the storage refuses writes."
 
 
 class Group:
@@ -332,7 +333,7 @@ class GroupCommit:
         if group is None:
             return
         settled: Pending[None] = Pending()
-        group.after.append(lambda: settled.resolve(None))
+        group.after.append(partial(settled.resolve, None))
         await wait(settled)
 
     def _commit(self, pauses: Iterator[float] | None = None) -> None:

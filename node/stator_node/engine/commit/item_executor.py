@@ -13,7 +13,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Protocol
+from typing import Final, Protocol
 
 from stator_core.capacity import read_units
 from stator_core.clock import HybridClock, stamp_at
@@ -48,7 +48,7 @@ from stator_node.engine.commit.group_commit import STORAGE_FAILED, Commit, Group
 from stator_node.engine.commit.page_cursors import LocalIndexScan, page_cursor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import Further, PointRead
-from stator_node.engine.disk_reads.waiting import disk_reads_of
+from stator_node.engine.disk_reads.store_reads import disk_reads_of
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import TAKE_BYTES, Clock, Cursor, Operation
 from stator_node.pending import Pending, as_pending, failed
@@ -56,17 +56,20 @@ from stator_node.scheduler import scheduler_of
 
 # A Query reads this many entries at once, so that a small one never waits for the scheduler.
 SLICE_ENTRIES = 200
-SLICE_BYTES = 256 * 1024
+SLICE_BYTES: Final = 256 * 1024
 STEP_ENTRIES = 25  # The rest of a page, and all of a Scan's, is read in steps of this size.
-STEP_TERMS = 5_000  # Long expressions shorten a step, so that it evaluates about this many terms.
-FETCHED_ITEMS = 1_000  # preloaded for a page of a local index: 1 MB of items of 1 KB
-FETCH_ROUNDS = (2, 30, FETCHED_ITEMS)  # the most that are preloaded together
+# Long expressions shorten a step, so that it evaluates about this many terms.
+STEP_TERMS: Final = 5_000
+FETCHED_ITEMS: Final = 1_000  # preloaded for a page of a local index: 1 MB of items of 1 KB
+FETCH_ROUNDS: Final = (2, 30, FETCHED_ITEMS)  # the most that are preloaded together
 
 # Once a batch has replaced this much of large items, its other writes are left unprocessed.
-BATCH_READ_BYTES_MAX = 4 * STEP_BYTES_MAX
-REPLACES_TOO_MUCH = "The batch replaces too many large items at once. Try again."
-WRITTEN_IN_PART = "The request may have taken effect in part."
-NO_REGIONS = "This table is strongly consistent over Regions, and this server was told of none."
+BATCH_READ_BYTES_MAX: Final = 4 * STEP_BYTES_MAX
+REPLACES_TOO_MUCH: Final = "The batch replaces too many large items at once. Try again."
+WRITTEN_IN_PART: Final = "The request may have taken effect in part."
+NO_REGIONS: Final = (
+    "This table is strongly consistent over Regions, and this server was told of none."
+)
 
 
 Charge = Callable[[float, int], None]  # called with a page's units and its number of items

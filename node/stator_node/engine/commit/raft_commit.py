@@ -22,14 +22,16 @@ import zlib
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
+from typing import Final
 
 from stator_core.engine.full_disk import Space
-from stator_core.errors import DynamoDBError, InternalServerError
+from stator_core.errors import DynamoDBError
 from stator_core.model.formats import item_format
 from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, LARGE_VALUE_BYTES, STEP_BYTES_MAX
 from stator_node.engine.commit.group_commit import Group, WaitObserver
 from stator_node.engine.commit.open_records import OpenRecords
+from stator_node.engine.commit.storage_errors import OutcomeUnknown
 from stator_node.interfaces import Family, ItemStore, Operation
 from stator_node.pending import Pending
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS
@@ -38,25 +40,24 @@ from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 GROUP_BYTES_MAX = BATCH_FILL_BYTES_MAX // 4
 # Once this many bytes wait to be proposed, a disk or a quorum hangs, and further writes are
 # refused.
-WAITING_BYTES_MAX = 32 * 1024 * 1024
+WAITING_BYTES_MAX: Final = 32 * 1024 * 1024
 # The same for the groups of all partitions of a pod, until they are applied. Small groups are not
 # counted, because the gateways' limits on requests bound them.
-POD_BYTES_MAX = 128 * 1024 * 1024
-COUNTED_GROUP_BYTES_MIN = 64 * 1024
+POD_BYTES_MAX: Final = 128 * 1024 * 1024
+COUNTED_GROUP_BYTES_MIN: Final = 64 * 1024
 # How long an uncertain group waits for its outcome. The new leader should be heard well before.
-UNCERTAIN_MILLISECONDS_MAX = 1_000
-SMALL_VALUE_BYTES = 64 * 1024  # All actions of a transaction fit into one step with such items.
-USUAL_GROWTH_MAX = 12  # Only numbers with many zeros grow more as JSON.
-DELETION_COUNTERS = 256
-OUTCOME_UNKNOWN = "The request may or may not have taken effect: its partition lost its leader."
+UNCERTAIN_MILLISECONDS_MAX: Final = 1_000
+# All actions of a transaction fit into one step with such items.
+SMALL_VALUE_BYTES: Final = 64 * 1024
+USUAL_GROWTH_MAX: Final = 12  # Only numbers with many zeros grow more as JSON.
+DELETION_COUNTERS: Final = 256
+OUTCOME_UNKNOWN: Final = (
+    "The request may or may not have taken effect: its partition lost its leader."
+)
 
 
 class NotLeading(Exception):
     """This replica does not lead, or not yet. Nothing was begun, so a retry is safe."""
-
-
-class OutcomeUnknown(InternalServerError):
-    """A proposed write whose outcome this replica cannot tell."""
 
 
 @dataclass(slots=True)
@@ -340,7 +341,7 @@ class RaftCommit:
     def applied(self, group: Group) -> None:
         """Answer the waiters of a group that is committed and applied."""
         if not all(group.values.values()):
-            deleted = (key for key, value in group.values.items() if value is None)
+            deleted = [key for key, value in group.values.items() if value is None]
             self._deletions.update(zlib.crc32(key) % DELETION_COUNTERS for key in deleted)
         for key, value in group.records.items():
             # A later group, of this batch too, may have locked the item again.

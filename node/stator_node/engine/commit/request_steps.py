@@ -8,7 +8,7 @@ answered at once. After a yield, it must check again whatever may have changed m
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable
-from typing import Any, Final, TypeVar
+from typing import Any, TypeVar
 
 from stator_core.engine.scheduling import WorkClass
 from stator_node.pending import Pending
@@ -17,7 +17,7 @@ from stator_node.scheduler import running_scheduler
 T = TypeVar("T")
 RequestSteps = Generator[Pending[Any] | None, None, T]
 
-STEP_BYTES: Final = 256 * 1024  # of items that a step reads, and perhaps parses
+STEP_BYTES = 256 * 1024  # of items that a step reads, and perhaps parses
 
 
 class MoreSteps(Exception):

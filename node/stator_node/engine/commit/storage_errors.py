@@ -47,6 +47,10 @@ class StorageError(InternalServerError):
         return "InternalServerError"
 
 
+class OutcomeUnknown(InternalServerError):
+    """A proposed write whose outcome this replica cannot tell."""
+
+
 def for_client(error: Exception, tables: Iterable[Table]) -> Exception:
     """Log a storage error and return the client's error for it. Return others unchanged."""
     if isinstance(error, Damaged):

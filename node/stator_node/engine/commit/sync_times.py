@@ -9,12 +9,13 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
+from typing import Final
 
 from stator_core.engine.hanging_disk import OVERDUE_SECONDS
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
-LOOK_SECONDS = 0.25
-REMEMBERED_LOOKS = 20  # five seconds
+LOOK_SECONDS: Final = 0.25
+REMEMBERED_LOOKS: Final = 20  # five seconds
 
 
 class SyncTimes:

@@ -18,6 +18,7 @@ from typing import Final
 from stator_node.engine.disk_reads.loads import Loads
 from stator_node.engine.disk_reads.misses import Misses, PointRead, Walk, misses_of
 from stator_node.engine.disk_reads.reader_threads import ReaderThreads
+from stator_node.engine.disk_reads.store_reads import disk_reads_of
 from stator_node.interfaces import Family, ItemStore, KeyRange
 from stator_node.pending import Pending, wait
 
@@ -28,7 +29,6 @@ AHEAD_BYTES: Final = 768 * 1024  # so that a long walk does not wait before ever
 LOOK_SECONDS: Final = 0.02
 WARM_CHECKS_MAX: Final = 2  # in LOOK_SECONDS, while no device is read
 COLD_SECONDS: Final = 10.0  # A walk that gets little time reads the device seldom.
-_ATTRIBUTE: Final = "background_reads"
 
 
 class BackgroundReads:
@@ -43,9 +43,6 @@ class BackgroundReads:
         self._device_was = self.loads.threads.blocks_read()
         self._look_at = self._cold_until = 0.0
         self._checks_left = 0
-
-    def serve(self, store: ItemStore) -> None:
-        setattr(store, _ATTRIBUTE, self)
 
     def is_checking(self) -> bool:
         """Return whether to check now. Checks take time, so few are made while no disk is read."""
@@ -81,18 +78,19 @@ class ReadAhead:
     async def load(self, *rest: KeyRange) -> bool:
         """Load ahead in the remaining ranges before a step. Return whether that had to wait."""
         size = min(max(self._size, 4 * self._step_bytes), STEP_BYTES_MAX)
-        if 2 * self._covered > size or (background := _checking(self._store)) is None:
+        disk = disk_reads_of(self._store)
+        if 2 * self._covered > size or not disk.checks_background():
             return False
         self._covered = size
-        return await _waited(background.loading((), [next_part(*each, size) for each in rest]))
+        return await _waited(disk.load_background((), [next_part(*each, size) for each in rest]))
 
 
 def loading(
     store: ItemStore, reads: Iterable[PointRead] = (), walks: Iterable[Walk] = ()
 ) -> Pending[None] | None:
     """Like `load`, for callers that cannot await. Returns None if nothing needs loading."""
-    background = _checking(store)
-    return None if background is None else background.loading(reads, walks)
+    disk = disk_reads_of(store)
+    return disk.load_background(reads, walks) if disk.checks_background() else None
 
 
 async def load(
@@ -115,11 +113,6 @@ async def load_range(
 def next_part(family: Family, start: bytes, end: bytes, size: int = STEP_BYTES) -> Walk:
     """Return the walk of one step. It loads ahead unless it is smaller than STEP_BYTES."""
     return Walk(family, start, end, False, size, AHEAD_BYTES if size >= STEP_BYTES else 0)
-
-
-def _checking(store: ItemStore) -> BackgroundReads | None:
-    background: BackgroundReads | None = getattr(store, _ATTRIBUTE, None)
-    return background if background is not None and background.is_checking() else None
 
 
 async def _waited(loaded: Pending[None] | None) -> bool:

@@ -24,47 +24,13 @@ from stator_node.engine.disk_reads.misses import (
     misses_of,
 )
 from stator_node.engine.disk_reads.reader_threads import THREADS_MAX, ReaderThreads
+from stator_node.engine.disk_reads.store_reads import DiskReads
 from stator_node.interfaces import ItemStore
-from stator_node.pending import Pending, after, as_pending
+from stator_node.pending import Pending, after
 
 LOOK_SECONDS: Final = 0.02
 QUIET_REQUESTS_MAX: Final = 8  # between two looks: the loop has time to check so many
 COLD_SECONDS: Final = 1.0  # With fewer reads of the device, threads cost more than they save.
-_ATTRIBUTE: Final = "disk_reads"
-
-
-class DiskReads:
-    """A store's disk, as requests see it. This base class is for a store without one."""
-
-    is_watching = False  # While False, a busy process skips `begin`, which would check nothing.
-    is_checking = False  # whether the present operation should call `need`
-
-    def begin(self) -> None:
-        """Decide whether to check the reads of a client's request, at its first try."""
-
-    def begin_background(self) -> None:
-        """Like `begin`, for a request that some process's background work has sent."""
-
-    def need(
-        self,
-        reads: Iterable[PointRead] = (),
-        walks: Iterable[Walk] = (),
-        further: Further | None = None,
-    ) -> None:
-        """Raise NotInMemory on a miss. Call it once, if `is_checking`, before any effect."""
-
-    def load(
-        self, missing: NotInMemory, size: int = 0, *, is_background: bool = False
-    ) -> Pending[None]:
-        """Load what a request of `size` bytes is missing. Fails with ServiceUnavailable."""
-        return as_pending(None)
-
-
-ALL_IN_MEMORY: Final = DiskReads()
-
-
-def disk_reads_of(store: ItemStore) -> DiskReads:
-    return getattr(store, _ATTRIBUTE, ALL_IN_MEMORY)
 
 
 class ThreadedReads(DiskReads):
@@ -88,9 +54,8 @@ class ThreadedReads(DiskReads):
         self._begun = 0  # requests since the last look
 
     def serve(self, store: ItemStore) -> None:
-        """Attach to the store, where `disk_reads_of` and `background.py` look for this."""
-        setattr(store, _ATTRIBUTE, self)
-        self._background.serve(store)
+        """Have the store's readers ask this object."""
+        store.disk_reads = self
 
     def begin(self) -> None:
         """Check every request while the device is being read, or while requests are few.
@@ -103,7 +68,7 @@ class ThreadedReads(DiskReads):
             self.is_checking = self._checks_all
             if self._begun == QUIET_REQUESTS_MAX and not self._checks_all:
                 self.is_watching = False
-                self._loop.call_at(self._look_at, setattr, self, "is_watching", True)
+                self._loop.call_at(self._look_at, self._watch_again)
         elif not self._loads.is_closed:
             device = self._loads.threads.blocks_read()
             if self._has_hanging_read(now) or device != self._device_was:
@@ -112,8 +77,19 @@ class ThreadedReads(DiskReads):
             self._look_at, self._begun = now + LOOK_SECONDS, 0
             self.is_checking = True
 
+    def _watch_again(self) -> None:
+        self.is_watching = True
+
     def begin_background(self) -> None:
         self.is_checking = self._background.is_checking()
+
+    def checks_background(self) -> bool:
+        return self._background.is_checking()
+
+    def load_background(
+        self, reads: Iterable[PointRead], walks: Iterable[Walk]
+    ) -> Pending[None] | None:
+        return self._background.loading(reads, walks)
 
     def need(
         self,

@@ -26,7 +26,7 @@ from stator_core.model.formats.change_format import (
 )
 from stator_node.engine.commit.sliced_walk import one_by_one
 from stator_node.engine.disk_reads.misses import Walk
-from stator_node.engine.disk_reads.waiting import ALL_IN_MEMORY, DiskReads
+from stator_node.engine.disk_reads.store_reads import ALL_IN_MEMORY, DiskReads
 from stator_node.engine.operations.streams import records_walk
 from stator_node.interfaces import Cursor, ItemStore
 

@@ -17,7 +17,7 @@ from stator_core.model.feeds.index_entries import BATCH_SECONDS_MAX, TOMBSTONE_S
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
-from stator_node.engine.disk_reads.waiting import DiskReads
+from stator_node.engine.disk_reads.store_reads import DiskReads
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.interfaces import Clock, Family, Operation

@@ -117,7 +117,7 @@ class LedReplicas:
 
     def sources(self) -> Iterator[Source]:
         of_tables = filter(_is_of_table, self._host.partitions.values())
-        return filter(HostedSource.is_led, (HostedSource(self._host, each) for each in of_tables))
+        return filter(HostedSource.is_led, [HostedSource(self._host, each) for each in of_tables])
 
     def watch(
         self, is_wanted: TableFilter, wake: Callable[[HostedSource], None], *, outlasts_table: bool

@@ -37,7 +37,7 @@ from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.item_executor import ItemExecutor
-from stator_node.engine.commit.raft_commit import OutcomeUnknown
+from stator_node.engine.commit.storage_errors import OutcomeUnknown
 from stator_node.engine.ingestion.file_sinks import INGESTED
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.key_guard import KeyGuard

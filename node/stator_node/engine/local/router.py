@@ -10,7 +10,7 @@ from __future__ import annotations
 import marshal
 from collections.abc import Mapping
 from functools import partial
-from typing import Any, cast
+from typing import Any, Final, cast
 
 from stator_core.errors import UnknownOperationException
 from stator_core.requests.references.members import STATEMENTS
@@ -29,9 +29,11 @@ from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import after
 
 # The other PartiQL operations wait as the single writes that they become, so a SELECT never waits.
-WRITES = frozenset((*SINGLE_WRITES, "BatchWriteItem", "TransactWriteItems", "ExecuteTransaction"))
+WRITES: Final = frozenset(
+    (*SINGLE_WRITES, "BatchWriteItem", "TransactWriteItems", "ExecuteTransaction")
+)
 # These parse alike a second time, as they do on a storage node. Their bodies may have megabytes.
-NEED_NO_COPY = frozenset(("PutItem", "BatchWriteItem", "TransactWriteItems"))
+NEED_NO_COPY: Final = frozenset(("PutItem", "BatchWriteItem", "TransactWriteItems"))
 
 
 class Router:

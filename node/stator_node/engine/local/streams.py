@@ -20,7 +20,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
@@ -32,6 +32,7 @@ from stator_core.engine.partitions.state import (
     FeedCursor,
     archive_consumer,
     cursor_of,
+    cursors_to_json,
     place_key,
     region_cursors,
     trigger_cursors,
@@ -422,7 +423,7 @@ def feed_operation(feed: Feed) -> Operation:
             "shards": stream_shards.to_json(feed.shards),
             "trimmed": feed.trimmed,
             **({"archived": feed.archived} if feed.archived else {}),
-            **({"followers": list(map(asdict, feed.cursors))} if feed.cursors else {}),
+            **({"followers": cursors_to_json(feed.cursors)} if feed.cursors else {}),
         }
     )
     return "meta", key, item_format.encode_record(key, payload)

@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial
 from itertools import chain
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
@@ -57,11 +57,12 @@ ParseWrite = Callable[[dict[str, Any]], WriteRequest]
 
 # Members that a gateway adds to a Scan, beside PAGE_BYTES. The first two are the hashes, in
 # hexadecimal, between which this partition is to read. After a merge it may hold more than that.
-START_PLACE = "StatorStartPlace"
-END_PLACE = "StatorEndPlace"
-IS_OWN = "StatorIsOwn"  # whether the body was an `OwnScan`
-IS_STATEMENT = "StatorIsStatement"  # whether it was `Translated` from PartiQL
-USUAL_ITEM_BYTES = 2_048  # With a Limit, what exceeds this for each item is not loaded ahead.
+START_PLACE: Final = "StatorStartPlace"
+END_PLACE: Final = "StatorEndPlace"
+IS_OWN: Final = "StatorIsOwn"  # whether the body was an `OwnScan`
+IS_STATEMENT: Final = "StatorIsStatement"  # whether it was `Translated` from PartiQL
+# With a Limit, what exceeds this for each item is not loaded ahead.
+USUAL_ITEM_BYTES: Final = 2_048
 
 
 class OwnScan(dict[str, Any]):
@@ -331,11 +332,11 @@ def _batch_write_answer(
     """
     answer = BatchWriteAnswer(request)
     if not all(answers):
-        places = (
+        places = [
             (number, write)
             for number, wanted in enumerate(request.tables)
             for write in range(len(wanted.writes))
-        )
+        ]
         for place, told in zip(places, answers, strict=True):
             if not told:
                 answer.leave(*place)
@@ -354,10 +355,10 @@ def _batch_write_answer(
         if not parts:
             continue
         if request.return_consumed_capacity != "NONE":
-            consumed.append(merge_consumed(part["ConsumedCapacity"] for part in parts))
+            consumed.append(merge_consumed([part["ConsumedCapacity"] for part in parts]))
         if request.return_item_collection_metrics == "SIZE" and table.local_indexes:
             metrics[wanted.sent_name] = merge_metrics(
-                part["ItemCollectionMetrics"] for part in parts
+                [part["ItemCollectionMetrics"] for part in parts]
             )
     return answer.response(
         consumed if request.return_consumed_capacity != "NONE" else None,

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from struct import Struct
+from typing import Final
 
 import orjson
 
@@ -39,8 +40,8 @@ from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.interfaces import Clock
 
 # The key's length, and the item's size as DynamoDB counts it. The key and the item's JSON follow.
-PUT_HEADER = Struct(">HI")
-LARGE_ITEM_BYTES = 32 * 1024
+PUT_HEADER: Final = Struct(">HI")
+LARGE_ITEM_BYTES: Final = 32 * 1024
 
 
 def is_plain_put(request: PutItem, table: Table) -> bool:

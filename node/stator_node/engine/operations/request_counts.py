@@ -137,23 +137,26 @@ class RequestCounts:
 
 
 def _families(of: str, whose: list[tuple[dict[str, str], Outcomes]], first: int) -> list[Family]:
-    requests = (
+    requests = [
         ({**labels, "operation": operation, "error": error}, sum(timing.counts))
         for labels, outcomes in whose
         for (operation, error), timing in sorted(outcomes.items())
-    )
-
-    def seconds() -> Iterator[tuple[Labels, Buckets]]:
-        for labels, outcomes in whose:
-            operations: defaultdict[str, Timing] = defaultdict(Timing)
-            for (operation, _), timing in sorted(outcomes.items()):
-                operations[operation].merge(timing)
-            for operation, timing in operations.items():
-                yield {**labels, "operation": operation}, timing.buckets(first)
+    ]
 
     answered = "requests that were answered, by what clients heard"
     took = "how long a request took, signature and transport left out"
     return [
         Family(f"stator_{of}_requests_total", "counter", answered, requests),
-        Family(f"stator_{of}_request_seconds", "histogram", took, seconds()),
+        Family(f"stator_{of}_request_seconds", "histogram", took, _seconds(whose, first)),
     ]
+
+
+def _seconds(
+    whose: list[tuple[dict[str, str], Outcomes]], first: int
+) -> Iterator[tuple[Labels, Buckets]]:
+    for labels, outcomes in whose:
+        operations: defaultdict[str, Timing] = defaultdict(Timing)
+        for (operation, _), timing in sorted(outcomes.items()):
+            operations[operation].merge(timing)
+        for operation, timing in operations.items():
+            yield {**labels, "operation": operation}, timing.buckets(first)

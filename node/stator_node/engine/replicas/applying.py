@@ -10,7 +10,7 @@ Invariant: the stored state and the applied index change in the same batch.
 
 from __future__ import annotations
 
-from typing import Generic
+from typing import Final, Generic
 
 from stator_core.engine.partitions import changes as partition_changes
 from stator_core.engine.partitions.descriptor import Generation
@@ -33,8 +33,8 @@ from stator_node.engine.replicas.proposing import Proposing
 from stator_node.interfaces import Operation, StorageDamaged
 
 # A restore or import writes large entries. Deleted soon, they never reach one of RocksDB's files.
-FILLING_ENTRIES_KEPT = 16
-FORGOTTEN_ENTRIES_MAX = 4_000  # per compaction: a log kept for a snapshot may be very long
+FILLING_ENTRIES_KEPT: Final = 16
+FORGOTTEN_ENTRIES_MAX: Final = 4_000  # per compaction: a log kept for a snapshot may be very long
 
 
 def are_writes(entries: list[Entry]) -> bool:
@@ -184,14 +184,16 @@ class Applying(Generic[Hosted]):
         assert hosted.state is not None
         changed = partition_changes.apply_change(hosted.state, kind, stamp, body)
         if changed.absorbed is not None:
-            if not self._context.lifecycle.absorb(changed.absorbed, batch.operations):
+            if not self._context.splits_and_merges.absorb(changed.absorbed, batch.operations):
                 return False
             batch.absorbed = changed.absorbed
         if partition_changes.empties_expiries(hosted.state, changed.state):
             batch.operations = self._without_expiries(batch.operations)
         hosted.state = changed.state
         if changed.child is not None:
-            born = self._context.lifecycle.child_born(changed.child, batch.operations, stamp)
+            born = self._context.splits_and_merges.child_born(
+                changed.child, batch.operations, stamp
+            )
             (batch.children if born else batch.refused_children).append(changed.child)
         return True
 
@@ -214,11 +216,11 @@ class Applying(Generic[Hosted]):
         if 0 < self._proposing.description <= last:
             self._proposing.pass_description()
         for child in batch.children:
-            self._context.lifecycle.child_stored(child)
+            self._context.splits_and_merges.child_stored(child)
         for child in batch.refused_children:
-            self._context.lifecycle.child_refused(child)
+            self._context.splits_and_merges.child_refused(child)
         if batch.absorbed is not None:
-            self._context.lifecycle.absorbed(batch.absorbed)
+            self._context.splits_and_merges.absorbed(batch.absorbed)
         if batch.is_changed:
             self._context.on_changed(hosted)
             if len(hosted.configuration.voters) == 1:
@@ -322,7 +324,7 @@ class Applying(Generic[Hosted]):
             now, before = self._context.now(), hosted.log.first_index() - 1
             kept = self._kept.items()
             self._kept = {peer: it for peer, it in kept if it[0] >= before and it[1] > now}
-            to = min([to, *(since for since, _ in self._kept.values())])
+            to = min([to, *[since for since, _ in self._kept.values()]])
         if to >= hosted.log.first_index():
             hosted.raft.compact(to)
             self.sizes.compacted(to)

@@ -1,13 +1,15 @@
 """What the parts of a replica need from their replica and from their pod.
 
-These are Protocols because `hosted_replica.py` and `replica_host.py` import those parts. The
-replica's type is a parameter, so that the pod gets a whole `HostedReplica` handed back.
+These are base classes because `hosted_replica.py` and `replica_host.py` import those parts, and
+compiled code would look a Protocol's members up by name. The replica's type is a parameter, so that
+the pod gets a whole `HostedReplica` handed back.
 """
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable
-from typing import Protocol, TypeVar
+from typing import Generic, Protocol, TypeVar
 
 from stator_core.clock import HybridClock
 from stator_core.engine.partitions.state import PartitionState
@@ -24,7 +26,7 @@ from stator_node.engine.transport.links import Links
 from stator_node.interfaces import ItemStore, Operation
 
 
-class ReplicaParts(Protocol):
+class ReplicaParts(ABC):
     """What `applying.py` and `proposing.py` need of `HostedReplica`."""
 
     partition_id: int
@@ -39,13 +41,17 @@ class ReplicaParts(Protocol):
     on_stored: dict[str, Callable[[list[Operation]], None]]
 
     @property
+    @abstractmethod
     def may_propose(self) -> bool: ...
 
     @property
+    @abstractmethod
     def may_write(self) -> bool: ...
 
+    @abstractmethod
     def handle(self, ready: Ready) -> None: ...
 
+    @abstractmethod
     def record(self) -> Operation: ...
 
 
@@ -85,7 +91,7 @@ class SplitsAndMerges(Protocol):
         """End a merged replica whose tombstone is stored. Its items are its neighbour's now."""
 
 
-class ReplicaContext(Protocol[Hosted]):
+class ReplicaContext(ABC, Generic[Hosted]):
     """What a hosted replica needs from its pod."""
 
     store: ItemStore
@@ -103,22 +109,24 @@ class ReplicaContext(Protocol[Hosted]):
     on_feed_changed: Callable[[Hosted], None]  # A leader with feed consumers has applied entries.
     on_open: Callable[[Hosted], None]  # A leader has locks or decisions, which recovery must watch.
     on_log_grown: Callable[[int], None]  # A replica has applied entries of so many bytes.
+    splits_and_merges: SplitsAndMerges
 
-    @property
-    def lifecycle(self) -> SplitsAndMerges:
-        """Creates and ends the pod's replicas."""
-
+    @abstractmethod
     def now(self) -> int:
         """Monotonic milliseconds, for Raft."""
 
+    @abstractmethod
     def now_milliseconds(self) -> int:
         """Milliseconds since the epoch, for timestamps."""
 
+    @abstractmethod
     def send(self, partition: Hosted, message: Message) -> None:
         """Send a Raft message. An InstallSnapshot starts the transfer of the applied state."""
 
+    @abstractmethod
     def process_soon(self, partition: Hosted) -> None:
         """Call `partition.process()` in a later turn of the event loop."""
 
+    @abstractmethod
     def apply_soon(self, partition: Hosted) -> None:
         """Apply its committed writes at the end of the pod's turn, with those of all others."""

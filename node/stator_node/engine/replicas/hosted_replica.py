@@ -48,7 +48,7 @@ from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.replicas.applying import Applying, are_writes
 from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.confirmed_reads import PendingReads
-from stator_node.engine.replicas.context import ReplicaContext
+from stator_node.engine.replicas.context import ReplicaContext, ReplicaParts
 from stator_node.engine.replicas.proposing import Proposing
 from stator_node.engine.replicas.scrub_comparison import Scrubbed
 from stator_node.engine.storage.log_store import LogStore, ReplicaRecord, replica_operation
@@ -58,7 +58,7 @@ from stator_node.pending import Pending
 logger = logging.getLogger(__name__)
 
 
-class HostedReplica:
+class HostedReplica(ReplicaParts):
     """A replica with its log. `record` must be what the store holds."""
 
     def __init__(

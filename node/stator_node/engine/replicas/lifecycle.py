@@ -23,19 +23,17 @@ memory of its votes.
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Protocol
 
 from stator_core.engine.partitions.changes import first_configuration
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.log_format import REPLICA_MAX
 from stator_core.raft.messages import Configuration
 from stator_core.raft.refusals import ReplicaDamaged
-from stator_node.engine.replicas.context import ReplicaContext
+from stator_node.engine.replicas.host import Host
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.owned_data import delete_owned, share_data
 from stator_node.engine.storage.log_store import (
@@ -53,20 +51,6 @@ logger = logging.getLogger(__name__)
 
 CHILD_CAMPAIGN_SECONDS = 0.02  # until the peers have applied the split, too
 NEW_CAMPAIGN_SECONDS = 0.1  # until the peers have created their replicas
-
-
-class Host(ReplicaContext[HostedReplica], Protocol):
-    """What this module needs of `ReplicaHost`."""
-
-    node_id: str
-    loop: asyncio.AbstractEventLoop
-    partitions: dict[int, HostedReplica]
-
-    def adopt(self, partition_id: int, record: ReplicaRecord) -> HostedReplica: ...
-
-    def drop(self, partition_id: int) -> None: ...
-
-    def campaign(self, hosted: HostedReplica) -> None: ...
 
 
 class ReplicaLifecycle:

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable
+from typing import Final
 
 from stator_core.model.formats.raft_message_format import BATCH, encode_batch
 from stator_node.engine.transport.links import Links
 
 # Larger messages gain nothing from sharing a frame, and together they might not fit into one.
-BATCH_BYTES_MAX = 1024 * 1024
+BATCH_BYTES_MAX: Final = 1024 * 1024
 
 Addressed = tuple[int, int, bytes]  # the partition, the receiving replica, and the encoded message
 

@@ -10,7 +10,7 @@ evaluated under the description that precedes it in the log.
 from __future__ import annotations
 
 import contextlib
-from typing import Generic
+from typing import Final, Generic
 
 from stator_core.engine.partitions.changes import WRITE_BARRIERS
 from stator_core.engine.partitions.state import PartitionState
@@ -30,13 +30,13 @@ from stator_node.engine.commit.raft_commit import stored_writes
 from stator_node.engine.replicas.context import Hosted, ReplicaContext
 
 # While this many writes to the replica's own log are not durable, further items wait and share one.
-PROPOSED_MAX = 2
+PROPOSED_MAX: Final = 2
 # One item's change makes at most this many entries in a global index. An index that gets no more at
 # a time is idle. Its followers, which answer most of its reads, then hear of the commit at once.
-IDLE_INDEX_ENTRIES = 2
-MESSAGE_HEADERS_BYTES = 128  # at most, around an entry that travels alone
+IDLE_INDEX_ENTRIES: Final = 2
+MESSAGE_HEADERS_BYTES: Final = 128  # at most, around an entry that travels alone
 # Entries at whose timestamp a shard of the table's stream may end or begin.
-CUTS_THE_FEED = frozenset((EntryKind.DESCRIBE, EntryKind.ROLL))
+CUTS_THE_FEED: Final = frozenset((EntryKind.DESCRIBE, EntryKind.ROLL))
 
 
 class Proposing(Generic[Hosted]):

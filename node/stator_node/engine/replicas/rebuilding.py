@@ -20,9 +20,10 @@ import orjson
 from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
+from stator_node.engine.replicas.host import Host
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.snapshot_parts import End, without_checksum
-from stator_node.engine.replicas.snapshot_resources import Host, SnapshotResources
+from stator_node.engine.replicas.snapshot_resources import SnapshotResources
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answer, Links
 from stator_node.interfaces import StorageFailed

@@ -14,7 +14,7 @@ import asyncio
 import logging
 from collections import defaultdict
 from collections.abc import Callable
-from typing import Protocol, TypeVar, TypeVarTuple
+from typing import Final, Protocol, TypeVar, TypeVarTuple
 
 from stator_core.clock import HybridClock
 from stator_core.engine.full_disk import Space
@@ -40,6 +40,7 @@ from stator_core.raft.settings import Settings
 from stator_node import periodic
 from stator_node.engine.commit.raft_commit import WritesInFlight
 from stator_node.engine.replicas.context import Applier
+from stator_node.engine.replicas.host import Host
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
 from stator_node.engine.replicas.outbox import Outbox
@@ -61,18 +62,18 @@ logger = logging.getLogger(__name__)
 T = TypeVar("T")
 Arguments = TypeVarTuple("Arguments")
 
-TOO_LARGE_RETRY_MILLISECONDS = 3_000  # Each try reads and encodes the entry again.
-CATCH_UP_SECONDS = 0.5  # A follower may learn of a commit only by the next heartbeat.
-CATCH_UP_LOOKS = 25
-APPLIED_AT_ONCE = 48  # Behind this many writes in a batch, the partitions of indexes wait.
-TICK_SECONDS = 0.02
-LATE_TICK_SECONDS = 0.25
-TICK_SECONDS_EACH = 0.002  # for each partition that is awake
-STARVED_TICK_SECONDS_MAX = 0.5  # below the election timeout of a peer that gives no grace
+TOO_LARGE_RETRY_MILLISECONDS: Final = 3_000  # Each try reads and encodes the entry again.
+CATCH_UP_SECONDS: Final = 0.5  # A follower may learn of a commit only by the next heartbeat.
+CATCH_UP_LOOKS: Final = 25
+APPLIED_AT_ONCE: Final = 48  # Behind this many writes in a batch, the partitions of indexes wait.
+TICK_SECONDS: Final = 0.02
+LATE_TICK_SECONDS: Final = 0.25
+TICK_SECONDS_EACH: Final = 0.002  # for each partition that is awake
+STARVED_TICK_SECONDS_MAX: Final = 0.5  # below the election timeout of a peer that gives no grace
 FROM_LEADERS = AppendEntries | Heartbeat | InstallSnapshot
 # A merge waits this long for its right side on this pod, which may be behind. After that the left
 # replica is rebuilt from a snapshot instead.
-HELD_MILLISECONDS_MAX = 10_000
+HELD_MILLISECONDS_MAX: Final = 10_000
 
 
 class Keys(Protocol):
@@ -87,8 +88,8 @@ class Keys(Protocol):
     def adopt_secret(self, identifier: int, secret: str) -> None: ...
 
 
-class ReplicaHost:
-    """The replicas of this pod by partition id. Implements `context.ReplicaContext`."""
+class ReplicaHost(Host):
+    """The replicas of this pod by partition id."""
 
     def __init__(
         self,
@@ -151,6 +152,7 @@ class ReplicaHost:
         self.may_lead: Callable[[str], bool] = links.is_up  # whether a peer may be given a lead
         self.problems.listen(self._problems_changed)
         self.lifecycle: ReplicaLifecycle = ReplicaLifecycle(self)
+        self.splits_and_merges = self.lifecycle
         self.snapshot_resources: SnapshotResources = SnapshotResources(self)
         self.snapshots: Snapshots = Snapshots(self.snapshot_resources, self.lifecycle)
         self._damaged: DamagedReplicas = DamagedReplicas(self.snapshot_resources)
@@ -170,11 +172,11 @@ class ReplicaHost:
 
     def served(self) -> float:
         """Return a growing count of clients' work. Entries stand in for a follower's writes."""
-        entries = (
+        entries = [
             each.log.applied
             for each in self.partitions.values()
             if each.state is not None and each.state.table.is_served
-        )
+        ]
         return self.meters.consumed() + sum(entries)
 
     def take_active(self) -> set[int]:
@@ -488,9 +490,9 @@ class ReplicaHost:
             self.keep_time(hosted)
         try:
             return work(*arguments)
-        except LogDamaged as damage:
-            self.repair(hosted, damage, at_once=True)
-            self.guard(hosted, hosted.note_damage, damage)
+        except LogDamaged as of_log:
+            self.repair(hosted, of_log, at_once=True)
+            self.guard(hosted, hosted.note_damage, of_log)
         except ReplicaDamaged as damage:
             logger.error("partition %d: %s", hosted.partition_id, damage)
             self.guard(hosted, self.rebuild, hosted)

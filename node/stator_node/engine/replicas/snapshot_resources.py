@@ -2,56 +2,20 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
 from functools import partial
-from typing import Final, Protocol, TypeVar, TypeVarTuple
+from typing import Final
 
 from stator_core.engine.full_disk import Space
-from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import Clients
-from stator_node.engine.replicas.context import ReplicaContext
 from stator_node.engine.replicas.file_transport import FileTransport
+from stator_node.engine.replicas.host import Host
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.worker.range_walks import ALWAYS_WORTH_A_WORKER, Walker
 from stator_node.engine.transport.byte_limit import ByteLimit
-from stator_node.engine.transport.links import Links
 from stator_node.scheduler import scheduler_of
 
-T = TypeVar("T")
-Arguments = TypeVarTuple("Arguments")
-
 SMALL_FILE_BYTES: Final = 4 << 20
-
-
-class Host(ReplicaContext[HostedReplica], Protocol):
-    """What snapshots need of `ReplicaHost`."""
-
-    node_id: str
-    links: Links
-    space: Space
-    loop: asyncio.AbstractEventLoop
-    partitions: dict[int, HostedReplica]
-
-    def served(self) -> float: ...
-
-    async def caught_up(self, partition_id: int, index: int) -> HostedReplica | None: ...
-
-    def guard(
-        self, hosted: HostedReplica, work: Callable[[*Arguments], T], *arguments: *Arguments
-    ) -> T | None: ...
-
-    def repair(self, hosted: HostedReplica, damage: Exception) -> None: ...
-
-    def rebuild(self, hosted: HostedReplica) -> None: ...
-
-    def is_locked(self, state: PartitionState | None) -> bool: ...
-
-    def secret_for_peer(self, state: PartitionState) -> str: ...
-
-    def adopt_secret(self, state: PartitionState, secret: str) -> None: ...
-
-    def keep_time(self, hosted: HostedReplica) -> None: ...
 
 
 class SnapshotResources:

@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 import orjson
 
@@ -46,10 +46,11 @@ from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import Pending, Tasks, wait
 
 Body = dict[str, Any]
-PARTITION_TRIES_MAX = 40
-PARTITION_RETRY_SECONDS = 0.2
+PARTITION_TRIES_MAX: Final = 40
+PARTITION_RETRY_SECONDS: Final = 0.2
 # Bound once, because an enumeration's members cost a lookup by name each time.
-_PLAIN_GET, _PLAIN_PUT = OperationCode.PLAIN_GET, OperationCode.PLAIN_PUT
+_PLAIN_GET: Final = OperationCode.PLAIN_GET
+_PLAIN_PUT: Final = OperationCode.PLAIN_PUT
 
 
 class ClusterRouter:
@@ -149,36 +150,35 @@ class ClusterRouter:
         request = scan.parse(body)
         table = self._view.serving(request.table_name)
         read = request.bind(table)
+        pages, eventual = ScanOverPartitions(body, request.limit), not request.consistent_read
         start, end = places_of(read.ranges)
-        holder = holder_of(table, read)
-        eventual = not request.consistent_read
-        pages = ScanOverPartitions(body, request.limit)
+        return self._tasks.start(self._walk(pages, holder_of(table, read), start, end, eventual))
 
-        async def walk() -> bytes:
-            place = start
-            while not pages.full:
-                partition = await partition_holding(self._view, holder, place)
-                behind = partition.range.end
-                answer = self._calls.send(
-                    holder,
-                    (place, behind - 1),
-                    OperationCode.SCAN,
-                    pages.next_body(place, behind),
-                    eventual=eventual,
-                )
-                try:
-                    page = await wait(answer)
-                except Scattered:
-                    continue  # The partition was split. Ask again, for the smaller range.
-                if place == start and behind >= end:
-                    return page  # One partition held the whole range.
-                pages.take(page)
-                place = behind
-                if place >= end:
-                    break
-            return pages.response()
-
-        return self._tasks.start(walk())
+    async def _walk(
+        self, pages: ScanOverPartitions, holder: int, start: int, end: int, eventual: bool
+    ) -> bytes:
+        place = start
+        while not pages.full:
+            partition = await partition_holding(self._view, holder, place)
+            behind = partition.range.end
+            answer = self._calls.send(
+                holder,
+                (place, behind - 1),
+                OperationCode.SCAN,
+                pages.next_body(place, behind),
+                eventual=eventual,
+            )
+            try:
+                page = await wait(answer)
+            except Scattered:
+                continue  # The partition was split. Ask again, for the smaller range.
+            if place == start and behind >= end:
+                return page  # One partition held the whole range.
+            pages.take(page)
+            place = behind
+            if place >= end:
+                break
+        return pages.response()
 
 
 async def partition_holding(view: ClusterView, identifier: int, place: int) -> PartitionDescriptor:

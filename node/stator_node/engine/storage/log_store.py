@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 from operator import itemgetter
-from typing import Any
+from typing import Any, Final
 
 import orjson
 
@@ -31,8 +31,8 @@ from stator_node.engine.disk_reads import background
 from stator_node.engine.disk_reads.misses import PointRead, Walk
 from stator_node.interfaces import ItemStore, Operation, StorageLocked
 
-NEW_HARD_STATE = HardState(term=0, vote=0, commit=0)
-NOTHING_PROMISED = HardState(BOOTSTRAP_TERM, vote=0, commit=BOOTSTRAP_INDEX)
+NEW_HARD_STATE: Final = HardState(term=0, vote=0, commit=0)
+NOTHING_PROMISED: Final = HardState(BOOTSTRAP_TERM, vote=0, commit=BOOTSTRAP_INDEX)
 
 
 @dataclass(frozen=True, slots=True)

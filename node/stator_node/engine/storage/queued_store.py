@@ -66,6 +66,7 @@ class QueuedStore:
         self._queue: deque[Callable[[], bool]] = deque()  # each offers its write
         self._overlays = {family: Overlay() for family in FAMILIES}  # the event loop's alone
         self.has_unsynced = False
+        self.disk_reads: object = None
         self.get: Callable[[bytes], bytes | None] = self._get
 
     @property
@@ -212,5 +213,5 @@ class MergedCursor(WalkCursor):
 
     def _merged(self) -> Iterator[tuple[bytes, bytes]]:
         newer = self._newer
-        kept = (entry for entry in itertools.chain(*self._stored) if entry[0] not in newer)
+        kept = filter(lambda entry: entry[0] not in newer, itertools.chain(*self._stored))
         return iter(heapq.merge(kept, self._puts, reverse=self._reverse))

@@ -199,12 +199,13 @@ class RocksCursor:
             for _ in range(count):
                 if must_step:
                     step()
-                if (at := key()) is None:
+                if (next_key := key()) is None:
                     self._must_step = must_step = False
                     iterator.status()
                     at, self.is_exhausted = self._end, True
                     break
-                found.append((at, stored := value()))
+                at, stored = next_key, value()
+                found.append((at, stored))
                 must_step = True
                 bytes_max -= len(stored)
                 if bytes_max <= 0:

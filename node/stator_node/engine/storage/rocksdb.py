@@ -50,6 +50,7 @@ from stator_node.engine.storage.rocks_cursor import (
     ReverseCursor,
     RocksCursor,
 )
+from stator_node.engine.storage.write_batches import batch_of
 from stator_node.engine.storage.write_throttle import WriteThrottle
 from stator_node.interfaces import (
     FAMILIES,
@@ -187,6 +188,7 @@ class RocksItemStore:
         self.path = path
         self.failures = ReadFailures()
         self.throttle = WriteThrottle()
+        self.disk_reads: object = None
         self._strict_log = strict_log
         self._create = create and not read_only
         self._read_only = read_only
@@ -378,20 +380,10 @@ class RocksItemStore:
     def _batch(self, operations: Sequence[Operation]) -> WriteBatch:
         if self._database is None:
             raise StorageFailed(CLOSED)
-        batch = WriteBatch(raw_mode=True)
-        handles, readers = self._handles, self._readers
-        deleted: dict[Family, list[bytes]] = {}
-        for family, key, value in operations:
-            if value is None:
-                batch.delete(key, handles[family])
-                deleted.setdefault(family, []).append(key)
-            else:
-                batch.put(key, value, handles[family])
-                if readers[family].empty.starts:
-                    readers[family].empty.note_put(key)
+        batch, deleted = batch_of(operations, self._handles, self._readers)
         for family, keys in deleted.items():
             self.backlog.note_keys(COLUMN_OF[family], len(keys), keys[-1])
-            readers[family].deleted.note(keys)
+            self._readers[family].deleted.note(keys)
         return batch
 
     def _delete(self, family: Family, start: bytes, end: bytes, options: WriteOptions) -> bool:

@@ -21,7 +21,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from stator_core.capacity import write_units
 from stator_core.engine.partitions.state import PartitionState
@@ -53,29 +53,32 @@ from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
-WINDOW_SECONDS = 10.0
-SAMPLES_MAX = 400
-LARGE_WRITE_BYTES = 2_048  # as stored. A smaller write counts as one unit, without a look at it.
-ROUND_SECONDS = 5.0
-SAMPLE_ROUND_SECONDS = 1.0
-FIRST_SAMPLES_SECONDS = (0.01, 0.04, 0.15, 0.3, 0.5)  # pauses, short so that a new pod reports soon
+WINDOW_SECONDS: Final = 10.0
+SAMPLES_MAX: Final = 400
+LARGE_WRITE_BYTES: Final = 2_048  # as stored. A smaller write counts as one unit, unread.
+ROUND_SECONDS: Final = 5.0
+SAMPLE_ROUND_SECONDS: Final = 1.0
+# The first pauses are short, so that a new pod reports soon.
+FIRST_SAMPLES_SECONDS: Final[tuple[float, ...]] = 0.01, 0.04, 0.15, 0.3, 0.5
 # After a routine sample, so many busy partitions cost no more than a few.
-SAMPLE_REST_SECONDS = 0.25
+SAMPLE_REST_SECONDS: Final = 0.25
 # The more a partition holds, the longer writes need to change its size by a few percent.
-RESAMPLE_SECONDS_PER_ENTRY = 0.000_1
+RESAMPLE_SECONDS_PER_ENTRY: Final = 0.000_1
 RESAMPLE_SECONDS_MIN, RESAMPLE_SECONDS_MAX = 4.0, 60.0
 # Among more than MANY_REPLICAS, up to FEW_ENTRIES log entries wait before they cause a sample: at a
 # follower, whose figures stand in only for a lost leader's, and where the number of items is level.
 MANY_REPLICAS, FEW_ENTRIES = 32, 16
-FEW_ENTRIES_SECONDS = 300.0
-ALL_SECONDS = 20.0  # between two looks at one of many replicas that applies nothing
-SLIGHT_RATE = 0.5  # Among as many, fewer operations a second cause no report of their own.
-WALK_RESTS = 2  # the rest between two walks of a partition, as a multiple of a walk's time
-FILLING_WALK_RESTS = 100  # the same while a restore or a new index outdates each walk at once
-FILLING_REST_SECONDS_MIN = 60.0  # A walk also takes the worker from the making of table files.
-KEEP_SECONDS = 10.0  # between two stored records of a partition's estimates
-UNREADABLE_SECONDS = 60.0
-FREE_BYTES_UNKNOWN = 1 << 40
+FEW_ENTRIES_SECONDS: Final = 300.0
+ALL_SECONDS: Final = 20.0  # between two looks at one of many replicas that applies nothing
+SLIGHT_RATE: Final = 0.5  # Among as many, fewer operations a second cause no report of their own.
+WALK_RESTS: Final = 2  # the rest between two walks of a partition, as a multiple of a walk's time
+# The same while a restore or a new index outdates each walk at once.
+FILLING_WALK_RESTS: Final = 100
+# A walk also takes the worker from the making of table files.
+FILLING_REST_SECONDS_MIN: Final = 60.0
+KEEP_SECONDS: Final = 10.0  # between two stored records of a partition's estimates
+UNREADABLE_SECONDS: Final = 60.0
+FREE_BYTES_UNKNOWN: Final = 1 << 40
 
 
 @dataclass(slots=True)
@@ -275,13 +278,7 @@ class PartitionLoads:
     async def run(self, partitions: dict[int, HostedReplica]) -> None:
         """Measure sizes, forever. A long walk keeps no partition from being sampled."""
         sampling = itertools.chain(FIRST_SAMPLES_SECONDS, itertools.repeat(SAMPLE_ROUND_SECONDS))
-
-        def largest_first() -> list[HostedReplica]:  # They may be waiting to be split.
-            unknown = (it for key, it in partitions.items() if key not in self._walked)
-            due = list(filter(self._may_need_walk, unknown))
-            self._walked = partitions.keys() - {each.partition_id for each in due}
-            return sorted(due, key=self.size_bytes, reverse=True)
-
+        largest_first = partial(self._to_walk, partitions)
         await asyncio.gather(
             periodic.restarting(
                 self._rounds,
@@ -294,6 +291,12 @@ class PartitionLoads:
                 self._rounds, partitions, largest_first, itertools.repeat(ROUND_SECONDS), self._walk
             ),
         )
+
+    def _to_walk(self, partitions: dict[int, HostedReplica]) -> list[HostedReplica]:
+        unknown = [it for key, it in partitions.items() if key not in self._walked]
+        due = list(filter(self._may_need_walk, unknown))
+        self._walked = partitions.keys() - {each.partition_id for each in due}
+        return sorted(due, key=self.size_bytes, reverse=True)  # They may be waiting to be split.
 
     def _to_sample(self, partitions: dict[int, HostedReplica]) -> list[HostedReplica]:
         """Return the replicas that need a sample. Unchanged ones are examined only at times."""
@@ -568,7 +571,7 @@ def _ranges_of(state: PartitionState) -> list[CountedRange]:
     counted = CountedRange(*state.owned_ranges()[0])
     local = () if state.is_of_index else state.table.local_indexes
     shared = replace(counted, family="indexes", shares=len(local) + 1)
-    return [counted, *(replace(shared, local=index) for index in local)]
+    return [counted, *[replace(shared, local=index) for index in local]]
 
 
 def _by_name(local: list[CountedRange], samples: list[Sample]) -> dict[str, Sample]:
@@ -587,7 +590,8 @@ def _median_and_hot_share(load: Load) -> tuple[int | None, float]:
     if load.rate and any(load.extra_rates):
         # The two samples cover different times, so each is scaled to its rate.
         sampled = sum([units for _, units in load.extras]) or 1.0
-        scale = len(load.hashes) * sum(load.extra_rates) / load.rate / sampled
+        of_reads, of_writes = load.extra_rates
+        scale = len(load.hashes) * (of_reads + of_writes) / load.rate / sampled
         for place, units in load.extras:
             weights[place] = weights.get(place, 0.0) + units * scale
     places = sorted(weights)

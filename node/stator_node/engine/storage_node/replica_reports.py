@@ -13,12 +13,12 @@ import secrets
 from collections import deque
 from dataclasses import asdict, astuple, dataclass
 from itertools import islice
-from typing import Any
+from typing import Any, Final
 
 import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
-from stator_core.engine.partitions.state import PartitionState
+from stator_core.engine.partitions.state import PartitionState, cursors_to_json
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.feeds import stream_shards
 from stator_core.model.tables import table
@@ -33,18 +33,18 @@ from stator_node.engine.storage_node.partition_load import PartitionLoads
 
 Members = dict[str, Any]
 Version = tuple[str, int]  # the name of a series of reports, and a number in it
-FIGURES_PER_SECOND = 40  # replicas that are described anew for their figures alone
-FIGURES_AT_ONCE = 20
+FIGURES_PER_SECOND: Final = 40  # replicas that are described anew for their figures alone
+FIGURES_AT_ONCE: Final = 20
 # Only the active replicas are examined each time. The quiet ones take turns, which come round in
 # about TURNS_PER_ROUND turns.
-TURNS_PER_ROUND = 30
-FEW_REPLICAS = 8  # So many are all examined each time.
-MANY_REPLICAS = 300  # With more, the turns of a few seconds do not fit into one look.
+TURNS_PER_ROUND: Final = 30
+FEW_REPLICAS: Final = 8  # So many are all examined each time.
+MANY_REPLICAS: Final = 300  # With more, the turns of a few seconds do not fit into one look.
 LOOKS_AT_ONCE_MIN, LOOKS_AT_ONCE = 2, 100
-TURN_MILLISECONDS = 240
-UNUSED_ROUNDS = 12  # A replica that `_is_unused` takes its turn once in so many rounds.
+TURN_MILLISECONDS: Final = 240
+UNUSED_ROUNDS: Final = 12  # A replica that `_is_unused` takes its turn once in so many rounds.
 # A replica is reported at once after this many entries, because the planner judges copies by them.
-ENTRIES_UNREPORTED_MAX = 250
+ENTRIES_UNREPORTED_MAX: Final = 250
 
 
 @dataclass(frozen=True, slots=True)
@@ -281,7 +281,7 @@ class ReplicaReports:
             "descriptor": partition_descriptor.to_json(state.descriptor),
             "table": described,
             "description_epoch": state.description_epoch,
-            "followers": orjson.loads(orjson.dumps(state.cursors)),
+            "followers": cursors_to_json(state.cursors),
             "shards": stream_shards.to_json(state.shards),
             "frozen_for": None if state.frozen_for is None else astuple(state.frozen_for),
             "absorbed": sorted(state.absorbed),

@@ -77,6 +77,7 @@ class ReplicatedStore:
         self._is_failing = False
         self._has_ended = False
         self.synced_writes = 0
+        self.disk_reads: object = None
         self.renew_seconds = RENEW_SECONDS
         self.on_copy_failed: Callable[[StorageFailed], None] = lambda _: None
         self.has_minutes = asyncio.Event()

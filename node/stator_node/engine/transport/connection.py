@@ -13,7 +13,7 @@ import asyncio
 import math
 import struct
 from collections.abc import Callable
-from typing import Protocol, cast
+from typing import Final, Protocol, cast
 
 from stator_core.model.sizes import COMPRESSED_BYTES_MAX, MESSAGE_BYTES_MAX, STEP_BYTES_MAX
 from stator_node.engine.transport.frame_format import (
@@ -29,11 +29,11 @@ from stator_node.engine.transport.frame_format import (
 from stator_node.engine.transport.large_messages import TooLarge, busy_seconds, compress, decompress
 from stator_node.engine.transport.tls_files import name_mismatch
 
-QUEUE_BYTES_MAX = 64 * 1024 * 1024
-LINGER_SECONDS = 1.0  # for the last bytes to leave, and a refusal to be read
-TLS_PIECE_BYTES = 128 * 1024
-_PLAIN_KINDS = frozenset(map(int, Kind)) - {Kind.COMPRESSED}
-_HEADER_BYTES = FRAME_HEADER.size
+QUEUE_BYTES_MAX: Final = 64 * 1024 * 1024
+LINGER_SECONDS: Final = 1.0  # for the last bytes to leave, and a refusal to be read
+TLS_PIECE_BYTES: Final = 128 * 1024
+_PLAIN_KINDS: Final = frozenset(map(int, Kind)) - {Kind.COMPRESSED}
+_HEADER_BYTES: Final = FRAME_HEADER.size
 
 assert STEP_BYTES_MAX < FRAME_BYTES_MAX
 assert _HEADER_BYTES + COMPRESSED_BYTES_MAX < QUEUE_BYTES_MAX

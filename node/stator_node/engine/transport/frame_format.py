@@ -38,18 +38,21 @@ from stator_node.engine.transport.excluded_nodes import ExcludedNodes
 PROTOCOL_VERSION: Final = 1
 # Every release takes plain frames up to this size. A larger message goes in a COMPRESSED frame.
 FRAME_BYTES_MAX: Final = 18 * 1024 * 1024
-FRAME_HEADER = Struct(">IB")
+FRAME_HEADER: Final = Struct(">IB")
 LENGTH_BYTES: Final = 4  # of a frame, before what it counts
-REQUEST_HEADER = Struct(">QQBB")
-ANSWER_HEADER = Struct(">QB")
-PARTITION_HEADER = Struct(">Q")
-CLOCK = Struct(">Q")
+REQUEST_HEADER: Final = Struct(">QQBB")
+ANSWER_HEADER: Final = Struct(">QB")
+PARTITION_HEADER: Final = Struct(">Q")
+CLOCK: Final = Struct(">Q")
 ASKS_TIME: Final = b"t"
 # Bound once: a method of an imported name is bound anew at every call.
-read_frame_header = FRAME_HEADER.unpack_from
-request_header, read_request_header = REQUEST_HEADER.pack, REQUEST_HEADER.unpack_from
-partition_header, read_partition_header = PARTITION_HEADER.pack, PARTITION_HEADER.unpack_from
-answer_header, read_answer_header = ANSWER_HEADER.pack, ANSWER_HEADER.unpack_from
+read_frame_header: Final = FRAME_HEADER.unpack_from
+request_header: Final = REQUEST_HEADER.pack
+read_request_header: Final = REQUEST_HEADER.unpack_from
+partition_header: Final = PARTITION_HEADER.pack
+read_partition_header: Final = PARTITION_HEADER.unpack_from
+answer_header: Final = ANSWER_HEADER.pack
+read_answer_header: Final = ANSWER_HEADER.unpack_from
 REQUEST_BODY: Final = slice(REQUEST_HEADER.size, None)  # of a payload
 RAFT_MESSAGE: Final = slice(PARTITION_HEADER.size, None)
 ANSWER_BODY: Final = slice(ANSWER_HEADER.size, None)
@@ -176,7 +179,7 @@ def decode_hello(payload: bytes) -> Hello:
     except (ValueError, TypeError, KeyError) as error:
         raise FrameRefused(f"the first frame is no HELLO: {error}") from None
     texts = [hello.cluster_id, hello.sender_id, hello.zone, hello.instance, *excluded]
-    texts += (each or "" for each in (hello.receiver_id, hello.via, hello.origin))
+    texts += [each or "" for each in (hello.receiver_id, hello.via, hello.origin)]
     if not all(isinstance(text, str) for text in texts):
         raise FrameRefused("the first frame is no HELLO: a member is no text")
     if type(hello.epoch) is not int:

@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from functools import partial
 from operator import itemgetter
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from stator_core.engine import starvation
 from stator_core.errors import ServiceUnavailable
@@ -61,14 +61,15 @@ from stator_node.pending import Pending, wait_until_set
 
 logger = logging.getLogger(__name__)
 
-CONNECT_SECONDS = 2.0  # from the first packet to the HELLO of the other side
-RECONNECT_SECONDS_MIN = 0.05
-RECONNECT_SECONDS_MAX = 2.0
-FOLLOW_UP_SECONDS = 0.1  # after a sweep, if a link is down or a request is about to be overdue
+CONNECT_SECONDS: Final = 2.0  # from the first packet to the HELLO of the other side
+RECONNECT_SECONDS_MIN: Final = 0.05
+RECONNECT_SECONDS_MAX: Final = 2.0
+# After a sweep, if a link is down or a request is about to be overdue.
+FOLLOW_UP_SECONDS: Final = 0.1
 # More links than this take turns, so that an idle pool's PINGs per process do not grow. But each
 # pings often enough that the other side keeps refusing a second process with its id (`server.py`).
-PINGS_PER_SWEEP = 25
-SWEEPS_PER_PING_MAX = 4
+PINGS_PER_SWEEP: Final = 25
+SWEEPS_PER_PING_MAX: Final = 4
 
 
 class Answer(NamedTuple):
@@ -81,10 +82,10 @@ class Answer(NamedTuple):
 # Called once with the status and the body of a request's outcome.
 Answered = Callable[[Status, bytes], None]
 
-NOT_SENT = Answer(Status.UNAVAILABLE, b"")
-LOST = Answer(Status.UNKNOWN, b"")
-_DEADLINE: Callable[[tuple[Answered, float]], float] = itemgetter(1)
-_STATUSES = {int(status): status for status in Status}
+NOT_SENT: Final = Answer(Status.UNAVAILABLE, b"")
+LOST: Final = Answer(Status.UNKNOWN, b"")
+_DEADLINE: Final[Callable[[tuple[Answered, float]], float]] = itemgetter(1)
+_STATUSES: Final = {int(status): status for status in Status}
 
 
 @dataclass(frozen=True, slots=True)

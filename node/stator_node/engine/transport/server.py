@@ -14,7 +14,7 @@ import ssl
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from typing import Protocol
+from typing import Final, Protocol
 
 from stator_core.errors import InternalServerError
 from stator_core.format_level import FIRST
@@ -54,10 +54,11 @@ from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 logger = logging.getLogger(__name__)
 
-HELLO_SECONDS_MAX = 5.0
-SWEEP_SECONDS = 0.5
-SILENT_SWEEPS_MAX = 20  # peers send a PING at least every second; then a connection is dropped
-SILENT_SWEEPS_ALIVE = 2  # after a longer silence, another process may take over the node id
+HELLO_SECONDS_MAX: Final = 5.0
+SWEEP_SECONDS: Final = 0.5
+# Peers send a PING at least every second; then a connection is dropped.
+SILENT_SWEEPS_MAX: Final = 20
+SILENT_SWEEPS_ALIVE: Final = 2  # after a longer silence, another process may take over the node id
 
 OnSlow = Callable[["Request", Status, float], None]  # with the moment at which it was received
 

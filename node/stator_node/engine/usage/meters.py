@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Container, Iterator
+from typing import Final
 
 from stator_core.engine.throttling.allowance import DIRECTIONS, OF_ACCOUNT, Allowance
 from stator_core.engine.throttling.bucket import Bucket
@@ -20,7 +21,7 @@ from stator_core.model.samples import Point, Sample, Series
 from stator_core.model.tables.table import Table
 from stator_node.interfaces import Clock
 
-DESCRIPTORS_MAX = 4_096  # of one table
+DESCRIPTORS_MAX: Final = 4_096  # of one table
 
 
 class Meters:
@@ -30,7 +31,7 @@ class Meters:
         self.enforces = enforces
         self._now = clock.monotonic
         self.holdings = Holdings(self._now(), nodes)
-        reads, writes = (self._bucket((ACCOUNT, "", w), OF_ACCOUNT[w]) for w in (False, True))
+        reads, writes = [self._bucket((ACCOUNT, "", w), OF_ACCOUNT[w]) for w in (False, True)]
         self._accounts = reads, writes
         self._meters: dict[int, Meter] = {}  # by the table's identifier
         self._descriptors: dict[int, list[Table]] = {}  # kept alive so that no `id()` is reused
@@ -69,22 +70,22 @@ class Meters:
             if has_events and (counts := _events(meter)):
                 deltas = counts - self._told.get(identifier, Counter())
                 self._told[identifier] = counts
-                yield from ((series, samples.events(number)) for series, number in deltas.items())
+                yield from [(series, samples.events(number)) for series, number in deltas.items()]
         returned, self._returned = self._returned, {}
         for (table, operation), point in returned.items():
             yield samples.series("ReturnedItemCount", TableName=table, Operation=operation), point
         self._keep(held)
 
     def families(self) -> Iterator[Family]:
-        consumed = ((_labels(of, it), it.consumed) for of, it in self._budgets() if it.consumed)
+        consumed = [(_labels(of, it), it.consumed) for of, it in self._budgets() if it.consumed]
         yield Family("stator_table_consumed_units_total", "counter", "units consumed", consumed)
         enforced = str(self.enforces).lower()
-        refused = (
+        refused = [
             ({**_labels(meter, budget), "limit": limit.value, "enforced": enforced}, number)
             for meter, budget in self._budgets()
             if budget.refusals
             for limit, number in tuple(budget.refusals.items())
-        )
+        ]
         said = "reads and writes that were throttled, or would be if units were enforced"
         yield Family("stator_table_throttle_events_total", "counter", said, refused)
 

@@ -156,7 +156,7 @@ class Entries:
             ]
         except (KeyError, InvalidTag, ValueError):
             pass  # A data key that is new here, or damage.
-        keyed = ((plain + stored[rest_at:], encrypted) for stored, encrypted in found)
+        keyed = [(plain + stored[rest_at:], encrypted) for stored, encrypted in found]
         return [(key, self.value(family, key, encrypted)) for key, encrypted in keyed]
 
     def _cipher(self, key: bytes, encrypted: bytes) -> AESGCM | None:

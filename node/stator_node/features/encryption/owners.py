@@ -7,6 +7,7 @@ than the entries. Of what cannot be read nothing is learned; its own reader will
 from __future__ import annotations
 
 from contextlib import suppress
+from typing import Final
 
 import orjson
 
@@ -18,7 +19,7 @@ from stator_node.features.encryption.key_sources.key_source import DEFAULT_KEY
 from stator_node.interfaces import Family, ItemStore, StorageDamaged
 
 TABLE_PREFIX, TABLE_END = b"table/", b"table0"  # as in `tables/catalog.py`
-_UNREADABLE = (item_format.Damaged, log_format.LogDamaged, ValueError, KeyError, TypeError)
+_UNREADABLE: Final = (item_format.Damaged, log_format.LogDamaged, ValueError, KeyError, TypeError)
 
 
 def key_name_of(table: Table) -> str:
@@ -75,7 +76,7 @@ class Owners:
     def _note_table(self, key: bytes, value: bytes) -> None:
         table = tables.from_json(orjson.loads(item_format.payload_of(key, value)))
         self.of_partition[table.identifier] = table.identifier
-        identifiers = table.identifier, *(index.identifier for index in table.global_indexes)
+        identifiers = table.identifier, *[index.identifier for index in table.global_indexes]
         self._said[key] = identifiers, key_name_of(table)
 
     def _note_replica(self, key: bytes, value: bytes) -> None:

@@ -89,6 +89,7 @@ class EncryptedStore:
         self.plain: dict[Family, bytes] = {}
         self._passed_over: set[Family] = set()
         self.moved = 0
+        self.disk_reads: object = None
         # Plain and encrypted, by the plain one's `id`, which stays unique while it is kept here.
         self._ahead: dict[int, tuple[Operation, Operation]] = {}
         key_sets.on_removal.append(self._ahead.clear)

@@ -477,7 +477,7 @@ def test_a_change_of_a_large_item_has_only_what_the_global_indexes_need(kinds) -
         written = evaluate_write(table, request, view, 9).beside
         recorded = [change_format.decode(key, value) for _, key, value in written]
         images = (orjson.dumps(each) if each else b"" for each in (before, after))
-        whole = change_format.Change(9, 0, b"", *images)
+        whole = change_format.Change(9, change_format.ChangeFlag(0), b"", *images)
 
         for each in table.global_indexes:
             entries = [it for change in recorded for it in entries_of_change(table, each, change)]

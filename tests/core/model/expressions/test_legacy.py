@@ -16,8 +16,8 @@ from stator_core.model.expressions.legacy import (
     compile_filter,
     compile_key_conditions,
 )
+from stator_core.model.refusals import ValueRefused
 from stator_core.model.values.item import Item
-from stator_core.model.values.rules import ValueRefused
 from support.requests.expression_texts import refusal
 
 P = "One or more parameter values were invalid: "

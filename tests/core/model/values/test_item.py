@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given
 
 from stator_core.errors import SerializationException
+from stator_core.model.refusals import Family, ValueRefused
 from stator_core.model.values.item import (
     accept_item,
     compare,
@@ -19,7 +20,6 @@ from stator_core.model.values.item import (
     validate_value,
     value_size,
 )
-from stator_core.model.values.rules import Family, ValueRefused
 from support.sample_values import base64, items, values
 
 ATTRIBUTE_VALUE = "com.amazonaws.dynamodb.v20120810.AttributeValue"

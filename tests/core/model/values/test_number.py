@@ -2,23 +2,25 @@
 
 from __future__ import annotations
 
+import itertools
 from decimal import Context, Decimal
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from stator_core.model.refusals import NumberRefused
 from stator_core.model.values.number import (
     OVERFLOW,
     TOO_PRECISE,
     UNDERFLOW,
-    NumberRefused,
     add,
     canonical,
     compare,
     order_preserving,
     read_order_preserving,
     size_bytes,
+    size_if_usual,
     sort_key,
     subtract,
 )
@@ -281,3 +283,13 @@ def test_a_number_written_with_all_its_zeros_has_the_same_limits_and_size(sign, 
         else:
             assert canonical(text) == text == canonical(text + ("0" if "." in text else ".0"))
             assert size_bytes(text) == 1 + (count + 1) // 2 + len(sign)
+
+
+def test_the_quick_size_is_that_of_a_canonical_text_or_none() -> None:
+    short = ("".join(each) for size in range(7) for each in itertools.product("-.01", repeat=size))
+    others = ("1e3", "+1", " 1", "1_0", "\u0661", NINES, f"{NINES}9", f"0.{NINES}")
+    sizes = {text: size for text in (*short, *others) if (size := size_if_usual(text))}
+
+    assert {"1", "-10", "0.01", "-1.101", "100001", NINES} <= sizes.keys()
+    assert [text for text in sizes if canonical(text) != text] == []
+    assert {text: size_bytes(text) for text in sizes} == sizes

@@ -6,14 +6,8 @@ import pytest
 from hypothesis import given
 
 from stator_core.errors import SerializationException
-from stator_core.model.values.rules import (
-    Family,
-    ValueRefused,
-    check_names,
-    check_types,
-    check_value,
-    normalise,
-)
+from stator_core.model.refusals import Family, ValueRefused
+from stator_core.model.values.rules import check_names, check_types, check_value, normalise
 from support.sample_values import values
 
 INVALID = "One or more parameter values were invalid: "

@@ -17,10 +17,10 @@ from stator_node.engine.commit.raft_commit import (
     UNCERTAIN_MILLISECONDS_MAX,
     WAITING_BYTES_MAX,
     NotLeading,
-    OutcomeUnknown,
     RaftCommit,
     stored_writes,
 )
+from stator_node.engine.commit.storage_errors import OutcomeUnknown
 from stator_node.engine.transport.frame_format import Status
 from stator_node.memory import MemoryItemStore
 from stator_node.pending import Pending

@@ -15,7 +15,8 @@ import pytest
 
 from stator_core.model.feeds.index_entries import TOMBSTONE_SECONDS
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.disk_reads.waiting import ALL_IN_MEMORY, ThreadedReads
+from stator_node.engine.disk_reads.store_reads import ALL_IN_MEMORY
+from stator_node.engine.disk_reads.waiting import ThreadedReads
 from stator_node.engine.feeds import tombstone_sweep
 from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.storage.volume import Volume

@@ -11,7 +11,7 @@ from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import BATCH_SECONDS_MAX, BatchRefused, IndexEntry
 from stator_core.model.formats.item_format import encode
 from stator_node.engine.commit.raft_commit import RaftCommit
-from stator_node.engine.disk_reads.waiting import DiskReads
+from stator_node.engine.disk_reads.store_reads import DiskReads
 from stator_node.engine.feeds.index_writes import IndexWrites
 from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
 from stator_node.memory import ManualClock, MemoryItemStore

@@ -12,7 +12,7 @@ from stator_core import errors
 from stator_core.exposition import taken
 from stator_core.features.monitoring.usage.by_table import OTHER, TABLES_MAX
 from stator_core.model.feeds.stream import ShardIterator
-from stator_core.model.keys.rules import EmptyKey
+from stator_core.model.refusals import EmptyKey
 from stator_core.model.samples import LATENCY_MILLISECONDS, series
 from stator_core.requests.transactions.actions import cancelled
 from stator_node.engine.operations import request_metrics

@@ -27,7 +27,8 @@ from stator_core.raft.messages import (
     TimeoutNow,
 )
 from stator_core.raft.state import LONG_AGO
-from stator_node.engine.commit.raft_commit import NotLeading, OutcomeUnknown
+from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.commit.storage_errors import OutcomeUnknown
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.log_store import LogStore, read_replica
 from stator_node.engine.transport.frame_format import Status

@@ -10,8 +10,9 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from stator_core.errors import DynamoDBError, SerializationException
+from stator_core.model.refusals import NumberRefused
 from stator_core.model.values.item import accept_item
-from stator_core.model.values.number import NOT_CONVERTIBLE, NumberRefused, canonical
+from stator_core.model.values.number import NOT_CONVERTIBLE, canonical
 from stator_core.model.values.rules import TYPES, check_types
 from stator_core.requests.items import put_item
 from stator_core.requests.items.put_item import PutItem

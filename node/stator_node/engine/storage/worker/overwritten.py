@@ -11,16 +11,16 @@ from __future__ import annotations
 import heapq
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, Final
 
 from stator_node.interfaces import Cursor, Family, ItemStore, KeyRange, Operation, StorageFailed
 from stator_node.memory import WalkCursor
 
 OldValues = dict[Family, dict[bytes, bytes | None]]  # None: there was no such key
 
-BYTES_MAX = 8 << 20
-ENTRY_BYTES = 200  # the memory that a key takes besides its own bytes
-DELETED_ENTRIES_MAX = 2_000  # of one deleted range: requests wait while they are read
+BYTES_MAX: Final = 8 << 20
+ENTRY_BYTES: Final = 200  # the memory that a key takes besides its own bytes
+DELETED_ENTRIES_MAX: Final = 2_000  # of one deleted range: requests wait while they are read
 
 
 class Overwritten:
@@ -87,6 +87,7 @@ class WatchedItemStore:
         self._store = store
         self.get, self.get_from, self.cursor = store.get, store.get_from, store.cursor
         self.watchers: list[Overwritten] = []
+        self.disk_reads: object = None
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._store, name)
@@ -123,6 +124,6 @@ def as_it_was(view: ItemStore, walked: KeyRange, old_values: OldValues) -> Curso
     cursor = view.cursor(family, start, end)
     if not old:
         return cursor
-    unchanged = (entry for entry in cursor if entry[0] not in old)
+    unchanged = filter(lambda entry: entry[0] not in old, cursor)
     replaced = sorted((key, value) for key, value in old.items() if value is not None)
     return WalkCursor(iter(heapq.merge(unchanged, replaced)))

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
+from typing import Final
 
 import orjson
 
@@ -20,7 +21,7 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import DAMAGED, StorageError, for_client
-from stator_node.engine.disk_reads.waiting import DiskReads
+from stator_node.engine.disk_reads.store_reads import DiskReads
 from stator_node.engine.feeds.feed_reading import read_changes
 from stator_node.engine.feeds.index_writes import IndexWrites
 from stator_node.engine.feeds.read_positions import ReadPositions
@@ -37,7 +38,7 @@ from stator_node.engine.storage_node.requests.partition_requests import (
 )
 from stator_node.interfaces import StorageFailed
 
-READS = frozenset(
+READS: Final = frozenset(
     (
         OperationCode.GET_ITEM,
         OperationCode.QUERY,
@@ -47,7 +48,7 @@ READS = frozenset(
         OperationCode.READ_CHANGES,
     )
 )
-WRITES = frozenset((*NAMES, OperationCode.PLAIN_PUT, OperationCode.INDEX_WRITE)) - READS
+WRITES: Final = frozenset((*NAMES, OperationCode.PLAIN_PUT, OperationCode.INDEX_WRITE)) - READS
 
 
 def kinds(host: ReplicaHost, positions: ReadPositions) -> RequestKinds:
@@ -76,8 +77,8 @@ def kinds(host: ReplicaHost, positions: ReadPositions) -> RequestKinds:
         assert hosted.state is not None
         try:
             found = read_changes(host.store, hosted.state, body, disk)
-        except ChangeDamaged as error:
-            raise StorageError(DAMAGED, error) from None
+        except ChangeDamaged as damage:
+            raise StorageError(DAMAGED, damage) from None
         except StorageFailed as error:
             raise for_client(error, (hosted.state.table,)) from None
         if found.position is not None:

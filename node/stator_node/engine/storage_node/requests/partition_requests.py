@@ -23,6 +23,7 @@ import logging
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from functools import partial
+from typing import Final
 
 import orjson
 
@@ -46,11 +47,16 @@ from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCo
 from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.open_records import ItemsLocked, LockCheck
-from stator_node.engine.commit.raft_commit import NotLeading, OutcomeUnknown
+from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.request_steps import MoreSteps
-from stator_node.engine.commit.storage_errors import StorageError, for_client, key_refusal
+from stator_node.engine.commit.storage_errors import (
+    OutcomeUnknown,
+    StorageError,
+    for_client,
+    key_refusal,
+)
 from stator_node.engine.disk_reads.misses import NotInMemory
-from stator_node.engine.disk_reads.waiting import disk_reads_of
+from stator_node.engine.disk_reads.store_reads import disk_reads_of
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.feeds.read_positions import ReadPositions
 from stator_node.engine.operations.items import Answer
@@ -69,29 +75,33 @@ from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
 
-TOO_MUCH_WAITS = "Too many writes of this partition wait for a disk. Nothing was begun: try again."
-HAND_OVER_MILLISECONDS = 2_000
+TOO_MUCH_WAITS: Final = (
+    "Too many writes of this partition wait for a disk. Nothing was begun: try again."
+)
+HAND_OVER_MILLISECONDS: Final = 2_000
 # Eventual reads may be 5 s old. The rest is for a leader that is replaced before its followers
 # know.
-AGE_MILLISECONDS_MAX = 3_500
-HAS_WAITED_FOR_DISK = 1 << 8  # a request's flag, above the one byte that a frame carries
-OF_CLIENTS = frozenset(NAMES) | {
+AGE_MILLISECONDS_MAX: Final = 3_500
+HAS_WAITED_FOR_DISK: Final = 1 << 8  # a request's flag, above the one byte that a frame carries
+OF_CLIENTS: Final = frozenset(NAMES) | {
     *(OperationCode.PLAIN_GET, OperationCode.PLAIN_PUT, OperationCode.WRITE_ONCE),
     *(OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.READ_TOGETHER),
     *(OperationCode.READ_CHANGES, OperationCode.BULK_PUT, OperationCode.SEARCH_VECTORS),
 }
 # These wait for the disk in the threads and bounds of background work.
-OF_BACKGROUND = frozenset(
+OF_BACKGROUND: Final = frozenset(
     (
         *(OperationCode.INDEX_WRITE, OperationCode.REPLICATE),
         *(OperationCode.BULK_PUT, OperationCode.LOAD, OperationCode.FILL),
     )
 )
-OF_PAGES = frozenset((OperationCode.QUERY, OperationCode.SCAN))
-READ_IN_STEPS = OF_PAGES | {OperationCode.BATCH_GET_ITEM}
+OF_PAGES: Final = frozenset((OperationCode.QUERY, OperationCode.SCAN))
+READ_IN_STEPS: Final = OF_PAGES | {OperationCode.BATCH_GET_ITEM}
 # One client's request can cause many of these at once, and indexes make each of them expensive.
-IN_BURSTS = frozenset((OperationCode.INDEX_WRITE, OperationCode.PREPARE, OperationCode.FINISH))
-LARGE_ANSWER_BYTES = 64 * 1024
+IN_BURSTS: Final = frozenset(
+    (OperationCode.INDEX_WRITE, OperationCode.PREPARE, OperationCode.FINISH)
+)
+LARGE_ANSWER_BYTES: Final = 64 * 1024
 OfBytes = Callable[[bytes], Answer]
 
 

@@ -8,7 +8,6 @@ is needed.
 
 from __future__ import annotations
 
-from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.features.access.authorization.leading_keys import OF_BATCHES, OF_ONE_TABLE, UNUSUAL
@@ -52,6 +51,7 @@ class Authorizer:
         if parts.place.others is not None:
             self._always_evaluated |= _ACROSS_REGIONS
         self._fast_paths: dict[tuple[Principal | None, str, str, str | None], FastPath] = {}
+        self._loaded: FullEvaluation | None = None
         parts.directory.watch(self._fast_paths.clear)
 
     def execute(
@@ -78,7 +78,7 @@ class Authorizer:
             passes = False
         if passes:
             return self._execute(operation, body, caller)
-        return self._full_evaluation.execute(operation, body, caller)
+        return self._full_evaluation().execute(operation, body, caller)
 
     def _batch_passes(self, operation: str, body: dict[str, Any], caller: Caller) -> bool:
         parts = body["RequestItems"].items()
@@ -94,14 +94,16 @@ class Authorizer:
         table = self._known.tables[name]
         fast_path = self._fast_paths.get((who, operation, name, index))
         if fast_path is None or fast_path.table is not table:
-            fast_path = self._full_evaluation.fast_path(who, operation, table, index)
+            fast_path = self._full_evaluation().fast_path(who, operation, table, index)
             if len(self._fast_paths) >= self._parts.kept_max:
                 del self._fast_paths[next(iter(self._fast_paths))]
             self._fast_paths[who, operation, name, index] = fast_path
         return fast_path
 
-    @cached_property
     def _full_evaluation(self) -> FullEvaluation:
-        from stator_node.features.access.authorization.full_evaluation import FullEvaluation
+        """It is loaded at its first use, because most servers on a laptop have no policy."""
+        if self._loaded is None:
+            from stator_node.features.access.authorization.full_evaluation import FullEvaluation
 
-        return FullEvaluation(self._execute, self._parts)
+            self._loaded = FullEvaluation(self._execute, self._parts)
+        return self._loaded

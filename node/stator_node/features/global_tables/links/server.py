@@ -13,6 +13,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
+from typing import Final
 
 import orjson
 
@@ -37,8 +38,8 @@ logger = logging.getLogger(__name__)
 Take = Callable[[str, bytes], Awaitable[bytes]]
 Receive = Callable[[str, Members], Awaitable[Members]]
 
-UNDER_WAY_BYTES_MAX = 64 << 20
-CALL_BYTES_MIN = 256 << 10  # what a small call counts for: so there are at most 256
+UNDER_WAY_BYTES_MAX: Final = 64 << 20
+CALL_BYTES_MIN: Final = 256 << 10  # what a small call counts for: so there are at most 256
 
 
 class _Server(FrameServer):

@@ -162,8 +162,8 @@ def test_fast_paths_let_through_what_full_evaluation_would_and_spare_it() -> Non
     async def play() -> None:
         world, random, spared = World(), Random(1), set()
         front = Front(catalog=world.catalog)
-        receive, front.guard._full_evaluation.execute = (
-            front.guard._full_evaluation.execute,
+        receive, front.guard._full_evaluation().execute = (
+            front.guard._full_evaluation().execute,
             lambda *_: None,
         )
         for operation, seed in asked * 12:
@@ -220,11 +220,11 @@ def test_what_is_kept_is_bounded_and_goes_with_the_account() -> None:
     for _ in range(5):
         front.get(replace(ann))
     kept = front.guard
-    assert len(kept._fast_paths) == len(kept._full_evaluation._evaluator.plans) == 3
+    assert len(kept._fast_paths) == len(kept._full_evaluation()._evaluator.plans) == 3
 
     front.directory.take(Account(ACCOUNT, "next"))
     assert not kept._fast_paths
-    assert not kept._full_evaluation._evaluator.plans
+    assert not kept._full_evaluation()._evaluator.plans
 
 
 def test_a_policy_that_an_earlier_release_ignored_refuses_nobody() -> None:

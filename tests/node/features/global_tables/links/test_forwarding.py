@@ -1,6 +1,7 @@
 """A request is answered by the Region that its signature names."""
 
 import asyncio
+from dataclasses import asdict
 
 import orjson
 import pytest
@@ -22,7 +23,8 @@ class Telling:
         self.place = place
 
     def execute(self, operation, body, caller):
-        return orjson.dumps({"place": self.place, operation: body, "caller": caller}, default=list)
+        told = {"place": self.place, operation: body, "caller": asdict(caller)}
+        return orjson.dumps(told, default=list)
 
 
 def endpoint_of_eu(border, known_to_us=("eu",)):

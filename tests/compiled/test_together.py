@@ -1,0 +1,77 @@
+"""The compiled build says what it is, has the interpreted one's histories, and works beside it."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from cluster.separate import ZONES, Pods, client_of, create_music, has, put
+from support import blackbox, forked
+
+
+def version(variables):
+    return forked.run("--version", environment=os.environ | variables)
+
+
+def test_the_version_names_the_build(compiled, interpreted):
+    assert version(compiled).stdout.endswith(" (compiled)\n")
+    assert version(interpreted).stdout.endswith(" (interpreted)\n")
+
+
+@pytest.mark.parametrize("name", ["stator_core/raft/messages.py", "stator_core/limits.py"])
+def test_an_edit_that_would_have_no_effect_stops_the_start(compiled, tmp_path, name):
+    build = shutil.copytree(compiled["PYTHONPATH"], tmp_path / "build")
+    with Path(build, name).open("a") as file:
+        file.write("EDITED = True\n")
+
+    done = version({"PYTHONPATH": str(build)})
+
+    assert done.returncode == 1
+    assert f"{name} has changed since it was compiled" in done.stderr
+
+
+@pytest.mark.parametrize("seed", [2, 3])
+def test_a_seed_has_the_same_history(compiled, interpreted, seed):
+    words = [sys.executable, "-m", "simulation.product.search", f"--first={seed}", "--seeds=1"]
+    words += ["--workers=1", "--shrink=0", "--journal=log"]
+    journals = []
+    for variables in (compiled | {"PYTHONMALLOC": "debug"}, interpreted):
+        tests = blackbox.ROOT / "tests"
+        printed = subprocess.check_output(words, env=os.environ | variables, cwd=tests, text=True)
+        printed = re.sub(r"/stator-\w+", "", printed)  # a temporary directory
+        journals.append(printed.splitlines()[:-1])  # The last line has the time that it took.
+
+    assert " events, " in journals[0][-1]
+    assert journals[0] == journals[1]
+
+
+def test_both_builds_serve_one_table_and_open_each_others_folders(compiled, interpreted, tmp_path):
+    def start_node(zone, variables):
+        pods.environment = variables
+        pods.start_node(zone)
+
+    pods, written = Pods(tmp_path), []
+    builds = dict(zip(ZONES, (compiled, interpreted, compiled), strict=True))
+    try:
+        for zone, variables in builds.items():
+            start_node(zone, variables)
+        pods.start_supervisor()
+        with closing(client_of(pods.start_gateway())) as of_compiled:
+            pods.environment = interpreted
+            with closing(client_of(pods.start_gateway())) as of_interpreted:
+                create_music(of_compiled)
+                for zone, variables in builds.items():
+                    pods.nodes[zone].kill()
+                    for client in (of_compiled, of_interpreted):
+                        written.append(f"key {len(written)}")
+                        put(client, written[-1])
+                    start_node(zone, interpreted if variables is compiled else compiled)
+
+                assert all(has(of_compiled, it) and has(of_interpreted, it) for it in written)
+    finally:
+        pods.end()
