@@ -14,7 +14,7 @@ base64; BOOL and NULL are booleans. Hence two canonical values are equal exactly
 from __future__ import annotations
 
 from binascii import a2b_base64
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, Final, TypeAlias
 
 from stator_core.limits import ATTRIBUTE_NAME_BYTES_MAX, NESTING_LEVELS_MAX
@@ -77,10 +77,10 @@ def validate_value(value: Any, depth: int = 0) -> int:
     Where DynamoDB allows one level more (PartiQL parameters, ScanFilter values), `depth` is -1.
     """
     try:
-        return _accept(value, depth)
+        return _accept([value], depth)
     except _STUMBLES:
         _explain(value, depth)
-        return _accept(value, depth)
+        return _accept([value], depth)
 
 
 def _explain(value: Any, depth: int) -> None:
@@ -96,25 +96,28 @@ def _accept_members(members: dict[str, AttributeValue], depth: int) -> int:
     size = utf8_length("".join(members))
     if "" in members or (size > ATTRIBUTE_NAME_BYTES_MAX and _has_long_name(members)):
         raise _Odd
-    for value in members.values():
-        size += _accept(value, depth)
-    return size
+    return size + _accept(members.values(), depth)
 
 
 def _has_long_name(members: Item) -> bool:
     return any(len(name.encode()) > ATTRIBUTE_NAME_BYTES_MAX for name in members)
 
 
-def _accept(value: AttributeValue, depth: int) -> int:
-    if len(value) == 1:
+def _accept(values: Iterable[AttributeValue], depth: int) -> int:
+    """The bytes of these values. The usual ones take no call of their own."""
+    size = 0
+    for value in values:
+        if len(value) != 1:
+            raise _Odd
         for kind, content in value.items():
             if kind == "S":
                 text: str = content
-                return len(text) if text.isascii() else len(text.encode())
-            if kind == "N":
-                return number.size_if_usual(content) or _accept_number(value, content)
-            return _ACCEPT[kind](value, content, depth)
-    raise _Odd
+                size += len(text) if text.isascii() else len(text.encode())
+            elif kind == "N":
+                size += number.size_if_usual(content) or _accept_number(value, content)
+            else:
+                size += _ACCEPT[kind](value, content, depth)
+    return size
 
 
 def _accept_number(value: AttributeValue, content: str) -> int:
@@ -155,11 +158,7 @@ def _accept_null(_value: AttributeValue, content: Any, _depth: int) -> int:
 def _accept_list(_value: AttributeValue, content: Any, depth: int) -> int:
     if type(content) is not list or (depth >= NESTING_LEVELS_MAX - 1 and content):
         raise _Odd
-    size = _COLLECTION_BYTES + len(content)
-    depth += 1
-    for element in content:
-        size += _accept(element, depth)
-    return size
+    return _COLLECTION_BYTES + len(content) + _accept(content, depth + 1)
 
 
 def _accept_map(_value: AttributeValue, content: Any, depth: int) -> int:

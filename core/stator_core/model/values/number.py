@@ -78,12 +78,14 @@ def size_if_usual(text: str) -> int:
     """Return `size_bytes` of a short number that is canonical as it is written, and else 0."""
     if len(text) > NUMBER_DIGITS_MAX or not text.isascii():
         return 0
+    if text.isdecimal():
+        return 0 if text.startswith("0") else (len(text.rstrip("0")) + 3) >> 1
     whole, point, fraction = text.removeprefix("-").partition(".")
     if not whole.isdecimal():
         return 0
     sign = len(text) - len(whole) - len(point) - len(fraction)
     if not point:
-        return 0 if whole.startswith("0") else ((len(whole.rstrip("0")) + 3) >> 1) + sign
+        return 0 if whole.startswith("0") else size_if_usual(whole) + sign
     if not fraction.isdecimal() or fraction.endswith("0"):
         return 0
     if not whole.startswith("0"):

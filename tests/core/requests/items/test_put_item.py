@@ -378,7 +378,7 @@ def test_the_fast_path_and_the_slow_path_agree(request_body: dict[str, Any]) -> 
 
 def test_an_item_over_the_limit_is_looked_at_once() -> None:
     """Its size is all that is wrong: the ordered checks have nothing to add. Counted in calls."""
-    values = [{"S": "é" * 10} for _ in range(20_000)]  # ASCII takes no call.
+    values = [{"N": "1" * 38} for _ in range(20_000)]  # A string takes no call.
     body = {"TableName": "things", "Item": {**ITEM, "values": {"L": values}}}
     calls = 0
 
