@@ -31,9 +31,9 @@ from stator_core.errors import ResourceNotFoundException, ServiceUnavailable
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
-from stator_node import periodic
 from stator_node.engine.cluster_client.newest_descriptions import NewestDescriptions
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.poll_pauses import PollPauses
 from stator_node.engine.cluster_client.problem_notes import NOTE, ProblemNotes, of_running
 from stator_node.engine.cluster_client.reports import (
     FeedView,
@@ -96,8 +96,7 @@ class ClusterView:
         self.supervisor_host: str | None = None  # of that supervisor; older nodes do not tell it
         self.feeds: dict[int, FeedView] = {}  # by partition
         self.old_reads = 0  # eventual reads that a replica served though it may be out of date
-        self._clock = clock
-        self._zone = zone
+        self._clock, self._zone, self._pauses = clock, zone, PollPauses(clock, POLL_SECONDS)
         self._by_table: dict[int, dict[tuple[str, int], ReportedReplica]] = {}
         self._by_partition: dict[int, ReportedReplica] = {}  # the one that was reported last
         self._changed: set[int] = set()  # identifiers of tables that have changed
@@ -181,7 +180,8 @@ class ClusterView:
     def _was_just_cut_off(self) -> bool:
         is_recent = self._clock.monotonic() < self._reconnected_at + FIRST_REPORTS_SECONDS
         is_partial = is_recent and len(self._answering) < len(self.nodes)
-        return is_partial or not (self._answering and self.fresh())
+        is_silent = not (self._answering and self.fresh())
+        return is_partial or is_silent or self._pauses.was_just_frozen()
 
     def partition_of(self, identifier: int, place: int) -> PartitionDescriptor | None:
         """The partition that holds this hash of a table or global index, as far as is known."""
@@ -356,7 +356,7 @@ class ClusterView:
                 self.long_poll(max(0, seconds))
             else:
                 await self.poll()
-            await periodic.tick(POLL_SECONDS)
+            await self._pauses.pause()
 
     def long_poll(self, seconds: float) -> None:
         self._combine()

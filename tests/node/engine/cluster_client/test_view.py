@@ -466,6 +466,25 @@ def test_a_node_that_another_reaches_again_is_worth_a_detour() -> None:
     assert links.may_run == ["n2"]
 
 
+def test_a_gateway_that_was_frozen_denies_no_table_until_it_has_polled_again(seen):
+    view = seen.receive(n1=[], n2=[], n3=[])
+
+    async def main():
+        polling = asyncio.create_task(view.run())
+        await asyncio.sleep(0)
+        seen.clock.advance(1.8)
+        for _ in ("before its loop has run", "while an answer may be from before"):
+            with pytest.raises(ServiceUnavailable):
+                view.serving("CreatedMeanwhile")
+            await asyncio.sleep(POLL_SECONDS)
+        seen.clock.advance(2 * POLL_SECONDS)
+        with pytest.raises(ResourceNotFoundException):
+            view.serving("NeverCreated")
+        polling.cancel()
+
+    run(main())
+
+
 def test_a_silent_pod_does_not_delay_the_news_of_the_others(seen):
     table, request = music(), seen.links.request
     view = seen.receive(n1=[], n2=[], n3=[])
