@@ -50,6 +50,9 @@ LAST_STEPS_SECONDS = 15  # for which clients go on after the last step has begun
 AIM_SECONDS = 20.0  # then a step whose moment has not come is left out
 # After the last fault, all steps must end within this time, and then all clauses of the judge.
 ENDING_SECONDS = 75.0
+# With a slow store there is time for so many more requests. A restore may read hundreds of the tiny
+# segments one after the other.
+ENDING_STORE_REQUESTS = 400
 EVENTS_MAX = 3_000_000
 IN_MEMORY = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
 LOGGER = logging.getLogger("stator_node")
@@ -170,7 +173,8 @@ class Run(logging.Handler):
         return region
 
     def allow_time(self):
-        self._deadline = self.now + ENDING_SECONDS
+        for_store = ENDING_STORE_REQUESTS * self.plan.limits.get("store_seconds", 0)
+        self._deadline = self.now + ENDING_SECONDS + for_store
 
     # The run itself.
 
