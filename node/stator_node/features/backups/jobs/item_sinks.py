@@ -185,9 +185,11 @@ class ClusterSink:
         # From the left: the changes from before a split stay in the feed of its left half.
         place, code = 0, OperationCode.IS_INDEXED
         while place < HASH_SPACE:
-            end = await wait(
-                self._partition_calls.send(table.identifier, (place,), code, b"%x" % place)
-            )
+            asked = self._partition_calls.send(table.identifier, (place,), code, b"%x" % place)
+            try:
+                end = await wait(asked)
+            except ResourceNotFoundException:
+                return False  # Another supervisor has ended the fill, so this one no longer leads.
             if not end:
                 return False
             place = int(end, 16)

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 
 import pytest
 
 from stator_core.errors import ResourceNotFoundException
-from stator_node.features.backups.jobs.item_sinks import LocalSink
+from stator_node.features.backups.jobs.item_sinks import ClusterSink, LocalSink
+from stator_node.pending import Pending
 from support.backups.restoring import LATEST, MUSIC, with_music
 from support.one_node import Node, item, key, table_body
 from support.virtual_time import run
@@ -45,3 +47,11 @@ def test_a_bulk_put_does_not_reach_a_new_table_of_the_same_name():
             await sink.mark(old, [])
 
     run(story())
+
+
+def test_a_former_supervisor_does_not_fail_a_restore_that_its_successor_has_finished():
+    refused = Pending()
+    refused.fail(ResourceNotFoundException("The table is not being filled"))
+    sink = SimpleNamespace(_partition_calls=SimpleNamespace(send=lambda *_: refused))
+
+    assert asyncio.run(ClusterSink.is_indexed(sink, SimpleNamespace(identifier=1))) is False
