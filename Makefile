@@ -216,7 +216,7 @@ bench-disk-quick: setup ## the same in under half an hour (OPTIONS="--cases gets
 bench-against: setup $(IF_COMPILED) ## a request's processor time over that in COMMIT=..., in eight minutes (COMPILED=0)
 	$(BIN)/python benchmarks/against.py $(or $(COMMIT),$(error say what to compare with: COMMIT=...)) $(addprefix --,$(IF_COMPILED)) $(OPTIONS)
 
-bench-cost: setup $(IF_COMPILED) ## a request's instructions by role, in three minutes; needs Valgrind (COMMIT=... COMPILED=0 OPTIONS="--case bare-3 --functions 30")
+bench-cost: setup $(IF_COMPILED) ## a request's instructions by role, in six minutes; needs Valgrind (COMMIT=... COMPILED=0 OPTIONS="--case bare-3 --functions 30")
 	PYTHONPATH=benchmarks $(BIN)/python -m cost $(COMMIT) $(addprefix --,$(IF_COMPILED)) $(OPTIONS)
 
 bench-large-pool: setup ## 100 storage pods with 20,000 partitions, by simulation: 10 minutes and 10 GB
