@@ -2,6 +2,7 @@
 
 Traffic comes from `partition_requests.py`, as a few hundred sampled hashes for each partition.
 Sizes come from frequent *samples* and rare *walks* of the stored entries (`tables/range_count.py`).
+A sample that has read all of a small partition counts as its walk.
 After a start they come from `kept_sizes.py`, or from a very short sample, until
 `tables/quiet_start.py` lets the partition be counted.
 
@@ -16,27 +17,26 @@ import itertools
 import logging
 import math
 import shutil
-from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Iterable, Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-from stator_core.capacity import write_units
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
-from stator_core.model.formats.item_format import size_of
 from stator_core.model.keys.key_format import hash_of
 from stator_node import machine, maintenance, periodic
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.worker.range_walks import RangeJob, Walker
 from stator_node.engine.storage_node.kept_sizes import KeptSizes, Sizes
+from stator_node.engine.storage_node.load import Load
 from stator_node.engine.tables.quiet_start import QuietStart
 from stator_node.engine.tables.range_count import (
     SAMPLE_ENTRIES,
     SHORT_SAMPLE_ENTRIES,
+    Count,
     CountedRange,
     LocalCounting,
     RangeSize,
@@ -44,18 +44,14 @@ from stator_node.engine.tables.range_count import (
     Walk,
     can_walk_wait,
     carried_on,
-    halving_hash,
     is_walk_due,
 )
-from stator_node.engine.tables.recount_budget import RecountBudget
-from stator_node.interfaces import Clock, Operation, StorageDamaged, StorageFailed
+from stator_node.interfaces import Clock, StorageDamaged, StorageFailed
 from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
 WINDOW_SECONDS: Final = 10.0
-SAMPLES_MAX: Final = 400
-LARGE_WRITE_BYTES: Final = 2_048  # as stored. A smaller write counts as one unit, unread.
 ROUND_SECONDS: Final = 5.0
 SAMPLE_ROUND_SECONDS: Final = 1.0
 # The first pauses are short, so that a new pod reports soon.
@@ -79,80 +75,6 @@ FILLING_REST_SECONDS_MIN: Final = 60.0
 KEEP_SECONDS: Final = 10.0  # between two stored records of a partition's estimates
 UNREADABLE_SECONDS: Final = 60.0
 FREE_BYTES_UNKNOWN: Final = 1 << 40
-
-
-@dataclass(slots=True)
-class Load:
-    """One partition's load."""
-
-    window_start: float = 0.0
-    operations: int = 0
-    rate: float = 0.0  # operations per second in the last whole window
-    writes: int = 0  # of items, while this replica leads
-    write_rate: float = 0.0  # the part of `rate` that were writes
-    hashes: deque[int] = field(default_factory=lambda: deque(maxlen=SAMPLES_MAX))
-    # The capacity units of large reads and writes beyond their first, which `operations` counts.
-    extra_reads: float = 0.0
-    extra_writes: float = 0.0
-    extra_rates: tuple[float, float] = (0.0, 0.0)  # the two, per second of the last whole window
-    extras: deque[tuple[int, float]] = field(default_factory=lambda: deque(maxlen=SAMPLES_MAX))
-    unwalked_writes: int = 0  # of items since the last walk began, while this replica led
-    size_bytes: int = 0
-    byte_median: int | None = None
-    figures: RangeSize | None = None  # None until the first sample
-    local: dict[str, list[int]] = field(default_factory=dict)  # the figures of each local index
-    local_samples: dict[str, Sample] = field(default_factory=dict)
-    local_walks: dict[str, Walk] = field(default_factory=dict)
-    counted: CountedRange | None = None  # the range that `sample` and `walk` describe
-    sample: Sample | None = None
-    sampled: tuple[PartitionState, int] | None = None  # the state and log index at the last sample
-    sample_at: float = 0.0  # the earliest next sample (monotonic), unless the state changes
-    budget: RecountBudget = field(default_factory=RecountBudget)
-    all_writes: int = 0  # of items, while this replica led
-    sampled_at: float = 0.0  # by `maintenance.now`
-    sampled_writes: int = 0  # `all_writes` at that time
-    is_level: bool = False  # The last two samples found the same number of items, and not none.
-    walk: Walk | None = None
-    walked_index: int = 0
-    exact_at: int | None = None  # of the sizes that were stored before the start
-    walk_at: float = 0.0  # the earliest next walk (monotonic)
-    round_index: int | None = None  # the applied index at the last round of walks
-    is_busy: bool = False  # entries were applied between the last two rounds
-    was_being_filled: bool = False  # by a restore, an import or a snapshot, at the last walk
-    is_spared: bool = False  # It is large, and has not been walked since the pod's start.
-    has_met_damage: bool = False
-    is_kept: bool = True  # the stored record is up to date
-    keep_at: float = 0.0  # the earliest next write of the record (monotonic)
-
-    def count_writes(self, stored: list[Operation]) -> None:
-        count = 0
-        for family, key, value in stored:
-            if family == "items":
-                count += 1
-                if value is not None and len(value) > LARGE_WRITE_BYTES:
-                    extra = write_units(0, size_of(value)) - 1
-                    self.extra_writes += extra
-                    self.extras.append((hash_of(key), extra))
-        self.writes += count
-        self.unwalked_writes += count
-        self.all_writes += count
-
-    def update_local(self) -> None:
-        """Compute the figures of the local indexes from their samples and walks."""
-        self.local = {
-            name: list(carried_on(self.local_walks.get(name), sample))
-            for name, sample in self.local_samples.items()
-        }
-
-    def is_exact_since(self, moment: float) -> bool:
-        """Return whether a sample since then has covered all items, and has had its walk."""
-        is_walked = self.sampled is not None and self.sampled[1] == self.walked_index
-        is_whole = self.sample is not None and self.sample.is_whole
-        return is_walked and is_whole and self.is_kept and self.sampled_at > moment
-
-    def lacks_local_walk(self) -> bool:
-        samples = self.local_samples.items()
-        return any(not each.is_whole and name not in self.local_walks for name, each in samples)
 
 
 class PartitionLoads:
@@ -210,16 +132,8 @@ class PartitionLoads:
         load = self._loads.get(hosted.partition_id)
         if load is None:
             load = self._loads[hosted.partition_id] = Load(now)
-        passed = now - load.window_start
-        if passed >= WINDOW_SECONDS:
-            load.rate = load.operations / passed
-            # Restores and expiry store items too, and are no operations of clients.
-            load.write_rate = min(load.writes, load.operations) / passed
-            extra_per_write = load.extra_writes / max(load.writes, 1)
-            load.extra_rates = load.extra_reads / passed, extra_per_write * load.write_rate
-            load.operations = load.writes = 0
-            load.extra_reads = load.extra_writes = 0.0
-            load.window_start = now
+        if now - load.window_start >= WINDOW_SECONDS:
+            load.begin_window(now)
         if hosted.raft.leads:
             hosted.on_stored["load"] = load.count_writes
         else:
@@ -229,7 +143,7 @@ class PartitionLoads:
     def of(self, hosted: HostedReplica) -> dict[str, Any]:
         """Return the partition's figures for the report."""
         load = self._present(hosted)
-        median, share = _median_and_hot_share(load)
+        median, share = load.median_and_hot_share()
         return {
             "size_bytes": load.size_bytes,
             "item_count": 0 if load.figures is None else load.figures.entries,
@@ -334,6 +248,8 @@ class PartitionLoads:
         return is_same and self._round_at < load.sampled_at + seconds and not state.is_being_filled
 
     def _may_need_walk(self, hosted: HostedReplica) -> bool:
+        if (known := self._loads.get(hosted.partition_id)) and known.needs_no_walks:
+            return False
         if not self._is_sampled(hosted):
             return True
         load, applied = self._loads[hosted.partition_id], hosted.log.applied
@@ -464,6 +380,10 @@ class PartitionLoads:
         entries = load.figures.entries if load.figures and is_routine else 0
         load.sample, load.figures = sample, carried_on(load.walk, sample)
         load.local_samples, load.is_kept = _by_name(local, others), False
+        if load.is_all_sampled and not (load.was_being_filled or _is_being_filled(hosted)):
+            count = Count(sample.seen, sample.stored_bytes, sample.byte_median)
+            load.take_count(count, sample, applied, self._clock.monotonic())
+            load.local_walks, load.unwalked_writes, load.is_spared = {}, 0, False
         load.update_local()
         load.is_level = 0 < entries == load.figures.entries
         load.sampled_at, load.sampled_writes = maintenance.now(self._clock), load.all_writes
@@ -509,19 +429,16 @@ class PartitionLoads:
         writes, state, local_samples = load.unwalked_writes, load.sampled[0], load.local_samples
         count = await self._walker.recent(counted.job(size_bytes))
         local_walks = await self._walk_local(state, local_samples, size_bytes)
-        load.has_met_damage = False
         ended = self._clock.monotonic()
         rests = FILLING_WALK_RESTS if load.was_being_filled else WALK_RESTS
         least = FILLING_REST_SECONDS_MIN if load.was_being_filled else 0.0
         load.walk_at = ended + max(least, rests * (ended - began))
         if counted != load.counted:
             return
-        load.walk, load.walked_index = Walk(count.found, sample.estimate, ended), applied
-        load.size_bytes, load.byte_median = count.stored_bytes, count.byte_median
-        load.figures = carried_on(load.walk, load.sample or sample)
+        load.take_count(count, sample, applied, ended)
         load.local_walks, load.unwalked_writes = local_walks, load.unwalked_writes - writes
         load.update_local()
-        load.is_kept, load.keep_at = False, 0.0
+        load.keep_at = 0.0
 
     async def _walk_local(
         self, state: PartitionState, samples: dict[str, Sample], size_bytes: int
@@ -580,21 +497,3 @@ def _by_name(local: list[CountedRange], samples: list[Sample]) -> dict[str, Samp
         for each, sample in zip(local, samples, strict=True)
         if each.local is not None
     }
-
-
-def _median_and_hot_share(load: Load) -> tuple[int | None, float]:
-    """Return the hash that halves the sampled units best, and the busiest hash's share of them."""
-    if len(load.hashes) < SAMPLES_MAX // 4:
-        return None, 0.0
-    weights: dict[int, float] = dict(Counter(load.hashes))
-    if load.rate and any(load.extra_rates):
-        # The two samples cover different times, so each is scaled to its rate.
-        sampled = sum([units for _, units in load.extras]) or 1.0
-        of_reads, of_writes = load.extra_rates
-        scale = len(load.hashes) * (of_reads + of_writes) / load.rate / sampled
-        for place, units in load.extras:
-            weights[place] = weights.get(place, 0.0) + units * scale
-    places = sorted(weights)
-    sums = list(itertools.accumulate(map(weights.__getitem__, places)))
-    borders = list(zip(sums, places, places[1:], strict=False))
-    return halving_hash(borders, sums[-1]) or places[0], max(weights.values()) / sums[-1]

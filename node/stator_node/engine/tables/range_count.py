@@ -63,6 +63,7 @@ class Sample(NamedTuple):
     is_whole: bool
     estimate: RangeSize | None = None
     stored_bytes: int = 0  # of keys and values: estimated if there is an estimate, or else seen
+    byte_median: int | None = None  # only of a whole range
 
     @property
     def tells_size(self) -> bool:
@@ -181,7 +182,11 @@ class _Sampling:
     def result(self) -> Sample:
         if self._has_more:
             return self._counted.estimated(self._found)
-        return Sample(self._counted.figures(self._found), True, None, self._size)
+        counting = Counting(self._counted)
+        for at in range(0, len(self._found), SAMPLE_SLICE_ENTRIES):
+            counting.add(self._found[at : at + SAMPLE_SLICE_ENTRIES])
+        count = counting.result()
+        return Sample(count.found, True, None, count.stored_bytes, count.byte_median)
 
 
 class Counting:

@@ -16,15 +16,16 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Fill, Index, IndexProjection
 from stator_node.engine.storage.worker.range_walks import SLICE_ENTRIES, Walker
 from stator_node.engine.storage_node.kept_sizes import KeptSizes
+from stator_node.engine.storage_node.load import SAMPLES_MAX
 from stator_node.engine.storage_node.partition_load import (
     FREE_BYTES_UNKNOWN,
     RESAMPLE_SECONDS_MIN,
     ROUND_SECONDS,
-    SAMPLES_MAX,
     WALK_RESTS,
     WINDOW_SECONDS,
     PartitionLoads,
 )
+from stator_node.engine.tables.range_count import SAMPLE_ENTRIES
 from stator_node.memory import ManualClock, MemoryItemStore
 from support.engine.scripted_links import music, partition
 from support.storage.counted_reads import CountedReads
@@ -147,6 +148,15 @@ def test_old_samples_give_way_to_new_ones(measured: Measured) -> None:
     assert measured.report["hot_key_share"] == pytest.approx(1 / SAMPLES_MAX)
 
 
+def test_the_hottest_key_follows_the_traffic_with_each_window(measured: Measured) -> None:
+    measured.operate(*[7] * SAMPLES_MAX)
+    assert measured.report["hot_key_share"] == 1
+
+    measured.operate(*range(1000, 1000 + SAMPLES_MAX))
+    measured.clock.advance(WINDOW_SECONDS)
+    assert measured.report["hot_key_share"] == pytest.approx(1 / SAMPLES_MAX)
+
+
 def test_places_are_told_as_text_since_json_stops_short_of_them(measured: Measured) -> None:
     measured.operate(*[HASH_SPACE - 1] * SAMPLES_MAX)
 
@@ -190,18 +200,33 @@ def test_only_what_has_changed_is_walked_again(measured: Measured) -> None:
 
 def test_a_walk_that_takes_long_is_seldom(measured: Measured) -> None:
     """Else the walks over a big partition that is written to would never end."""
-    took = measured.walker.seconds = 100.0
-    measured.put(1, 100)
+    took, count = 100.0, SAMPLE_ENTRIES + 1
+    measured.walker.seconds = took
+    for place in range(count):
+        measured.put(place * (HASH_SPACE // count), 100)
     measured.measure(measured.held)
-    measured.put(2, 100)
+    for place in range(count):
+        measured.put(place * (HASH_SPACE // count) + 1, 100)
     measured.held.log.applied += 1
 
     measured.clock.advance(WALK_RESTS * took - 1)
     measured.measure(measured.held)
-    assert (measured.report["item_count"], measured.report["size_bytes"]) == (2, 100)
+    assert measured.report["item_count"] == pytest.approx(2 * count, rel=0.01)
+    assert measured.report["size_bytes"] == count * 100
     measured.clock.advance(1)
     measured.measure(measured.held)
-    assert measured.report["size_bytes"] == 200
+    assert measured.report["size_bytes"] == 2 * count * 100
+
+
+def test_a_partition_that_one_sample_covers_is_not_walked_too(measured: Measured) -> None:
+    measured.walker.recent = lambda _job: pytest.fail("it was walked")
+    for count in (1, 2):
+        measured.put(count << 60, 100)
+        measured.held.log.applied += 1
+        measured.measure(measured.held)
+        assert measured.report["size_bytes"] == count * 100
+
+    assert 1 << 60 < int(measured.report["byte_median"], 16) <= 2 << 60
 
 
 @pytest.mark.parametrize("is_index", [False, True])

@@ -1,0 +1,158 @@
+"""What a pod knows of one partition's traffic and size. `partition_load.py` measures it."""
+
+from __future__ import annotations
+
+import itertools
+from collections import Counter, deque
+from dataclasses import dataclass, field
+from typing import Final
+
+from stator_core.capacity import write_units
+from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.formats.item_format import size_of
+from stator_core.model.keys.key_format import hash_of
+from stator_node.engine.tables.range_count import (
+    Count,
+    CountedRange,
+    RangeSize,
+    Sample,
+    Walk,
+    carried_on,
+    halving_hash,
+)
+from stator_node.engine.tables.recount_budget import RecountBudget
+from stator_node.interfaces import Operation
+
+SAMPLES_MAX: Final = 400
+LARGE_WRITE_BYTES: Final = 2_048  # as stored. A smaller write counts as one unit, unread.
+
+
+@dataclass(slots=True)
+class Load:
+    """One partition's load."""
+
+    window_start: float = 0.0
+    operations: int = 0
+    rate: float = 0.0  # operations per second in the last whole window
+    writes: int = 0  # of items, while this replica leads
+    write_rate: float = 0.0  # the part of `rate` that were writes
+    hashes: deque[int] = field(default_factory=lambda: deque(maxlen=SAMPLES_MAX))
+    # The capacity units of large reads and writes beyond their first, which `operations` counts.
+    extra_reads: float = 0.0
+    extra_writes: float = 0.0
+    extra_rates: tuple[float, float] = (0.0, 0.0)  # the two, per second of the last whole window
+    extras: deque[tuple[int, float]] = field(default_factory=lambda: deque(maxlen=SAMPLES_MAX))
+    traffic_median: int | None = None  # None until it is computed in this window
+    hot_share: float = 0.0
+    unwalked_writes: int = 0  # of items since the last walk began, while this replica led
+    size_bytes: int = 0
+    byte_median: int | None = None
+    figures: RangeSize | None = None  # None until the first sample
+    local: dict[str, list[int]] = field(default_factory=dict)  # the figures of each local index
+    local_samples: dict[str, Sample] = field(default_factory=dict)
+    local_walks: dict[str, Walk] = field(default_factory=dict)
+    counted: CountedRange | None = None  # the range that `sample` and `walk` describe
+    sample: Sample | None = None
+    sampled: tuple[PartitionState, int] | None = None  # the state and log index at the last sample
+    sample_at: float = 0.0  # the earliest next sample (monotonic), unless the state changes
+    budget: RecountBudget = field(default_factory=RecountBudget)
+    all_writes: int = 0  # of items, while this replica led
+    sampled_at: float = 0.0  # by `maintenance.now`
+    sampled_writes: int = 0  # `all_writes` at that time
+    is_level: bool = False  # The last two samples found the same number of items, and not none.
+    walk: Walk | None = None
+    walked_index: int = 0
+    exact_at: int | None = None  # of the sizes that were stored before the start
+    walk_at: float = 0.0  # the earliest next walk (monotonic)
+    round_index: int | None = None  # the applied index at the last round of walks
+    is_busy: bool = False  # entries were applied between the last two rounds
+    was_being_filled: bool = False  # by a restore, an import or a snapshot, at the last walk
+    is_spared: bool = False  # It is large, and has not been walked since the pod's start.
+    has_met_damage: bool = False
+    is_kept: bool = True  # the stored record is up to date
+    keep_at: float = 0.0  # the earliest next write of the record (monotonic)
+
+    def count_writes(self, stored: list[Operation]) -> None:
+        count = 0
+        for family, key, value in stored:
+            if family == "items":
+                count += 1
+                if value is not None and len(value) > LARGE_WRITE_BYTES:
+                    extra = write_units(0, size_of(value)) - 1
+                    self.extra_writes += extra
+                    self.extras.append((hash_of(key), extra))
+        self.writes += count
+        self.unwalked_writes += count
+        self.all_writes += count
+
+    def update_local(self) -> None:
+        """Compute the figures of the local indexes from their samples and walks."""
+        self.local = {
+            name: list(carried_on(self.local_walks.get(name), sample))
+            for name, sample in self.local_samples.items()
+        }
+
+    def is_exact_since(self, moment: float) -> bool:
+        """Return whether a sample since then has covered all items, and has had its walk."""
+        is_walked = self.sampled is not None and self.sampled[1] == self.walked_index
+        is_whole = self.sample is not None and self.sample.is_whole
+        return is_walked and is_whole and self.is_kept and self.sampled_at > moment
+
+    def lacks_local_walk(self) -> bool:
+        samples = self.local_samples.items()
+        return any(not each.is_whole and name not in self.local_walks for name, each in samples)
+
+    def begin_window(self, now: float) -> None:
+        """Turn the counts of the window that ends now into rates."""
+        passed = now - self.window_start
+        self.rate = self.operations / passed
+        # Restores and expiry store items too, and are no operations of clients.
+        self.write_rate = min(self.writes, self.operations) / passed
+        extra_per_write = self.extra_writes / max(self.writes, 1)
+        self.extra_rates = self.extra_reads / passed, extra_per_write * self.write_rate
+        self.operations = self.writes = 0
+        self.extra_reads = self.extra_writes = 0.0
+        self.window_start, self.traffic_median = now, None
+
+    def median_and_hot_share(self) -> tuple[int | None, float]:
+        """Return the hash that halves the sampled units best, and the busiest hash's share of them.
+
+        They are computed once in a window, as the rates are by which the planner splits.
+        """
+        if self.traffic_median is None and len(self.hashes) >= SAMPLES_MAX // 4:
+            self.traffic_median, self.hot_share = _median_and_hot_share(self)
+        return self.traffic_median, self.hot_share
+
+    @property
+    def is_all_sampled(self) -> bool:
+        """Whether the last sample has read every item and every entry of the local indexes."""
+        samples = self.sample, *self.local_samples.values()
+        return all(each is not None and each.is_whole for each in samples)
+
+    @property
+    def needs_no_walks(self) -> bool:
+        """Whether the partition is so small that each sample counts as its walk."""
+        is_walked = self.sampled is not None and self.sampled[1] == self.walked_index
+        return is_walked and self.is_all_sampled and not self.was_being_filled
+
+    def take_count(self, count: Count, sample: Sample, applied: int, now: float) -> None:
+        """Note a count of all items. It began after `sample`, which was taken at `applied`."""
+        self.walk, self.walked_index = Walk(count.found, sample.estimate, now), applied
+        self.size_bytes, self.byte_median = count.stored_bytes, count.byte_median
+        self.figures = carried_on(self.walk, self.sample or sample)
+        self.has_met_damage = self.is_kept = False
+
+
+def _median_and_hot_share(load: Load) -> tuple[int, float]:
+    weights: dict[int, float] = dict(Counter(load.hashes))
+    if load.rate and any(load.extra_rates):
+        # The two samples cover different times, so each is scaled to its rate.
+        sampled = sum([units for _, units in load.extras]) or 1.0
+        of_reads, of_writes = load.extra_rates
+        scale = len(load.hashes) * (of_reads + of_writes) / load.rate / sampled
+        for place, units in load.extras:
+            weights[place] = weights.get(place, 0.0) + units * scale
+    places = sorted(weights)
+    sums = list(itertools.accumulate(map(weights.__getitem__, places)))
+    borders = list(zip(sums, places, places[1:], strict=False))
+    return halving_hash(borders, sums[-1]) or places[0], max(weights.values()) / sums[-1]
