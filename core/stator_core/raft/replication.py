@@ -10,9 +10,6 @@ entry of the leader's own term (section 5.4.2).
 
 from __future__ import annotations
 
-from operator import attrgetter
-from typing import Final
-
 from stator_core.raft.currency import note_commit
 from stator_core.raft.lease import hand_over, renew_lease
 from stator_core.raft.messages import (
@@ -32,8 +29,6 @@ from stator_core.raft.progress import PROBE, REPLICATE, Progress
 from stator_core.raft.quorum import joint_reached, reached
 from stator_core.raft.refusals import Compacted, MessageRefused
 from stator_core.raft.state import ReplicaState
-
-_MATCH: Final = attrgetter("match")
 
 # ------------------------------------------------------------------------------- leader: sending
 
@@ -243,9 +238,9 @@ def _hear(state: ReplicaState, sender: int, send_time: int) -> Progress | None:
 def advance_commit(state: ReplicaState) -> None:
     """Commit what a quorum has on disk (section 5.3)."""
     log = state.log
-    index = reached(list(map(_MATCH, state.incoming)))
+    index = reached([each.match for each in state.incoming])
     if state.outgoing:
-        index = min(index, reached(list(map(_MATCH, state.outgoing))))
+        index = min(index, reached([each.match for each in state.outgoing]))
     # An earlier term's entry can still be overwritten although a quorum has it. It commits only
     # together with an entry of this term (section 5.4.2, figure 8).
     if index <= log.commit or index < state.term_start:

@@ -21,7 +21,7 @@ decoding what was encoded gives the same, and bytes that nobody encoded raise En
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from enum import IntEnum
 from struct import Struct
 from typing import Final, Literal
@@ -38,6 +38,10 @@ _IS_DELTA: Final = 0x80
 _HEADER: Final = Struct(">BBQ")
 _WRITE: Final = Struct(">BII")
 _DELETED: Final = 0xFFFFFFFF
+_HEADER_BYTES: Final[int] = _HEADER.size
+_WRITE_BYTES: Final[int] = _WRITE.size
+_unpack_header: Final[Callable[[bytes], tuple[int, int, int]]] = _HEADER.unpack_from
+_unpack_write: Final[Callable[[bytes, int], tuple[int, int, int]]] = _WRITE.unpack_from
 
 StoredFamily = Literal["items", "indexes", "changes", "expiries", "transactions"]
 StoredWrite = tuple[StoredFamily, bytes, bytes | None]  # None deletes the key
@@ -75,6 +79,7 @@ class EntryKind(IntEnum):
 
 
 WRITES: Final = EntryKind.WRITES
+_WRITES_NUMBER: Final = int(WRITES)
 BEGINNING_OF_WRITES: Final = bytes((VERSION, WRITES))
 
 
@@ -130,12 +135,12 @@ def encode_change(kind: EntryKind, timestamp: int, body: bytes) -> bytes:
 
 def read_header(data: bytes) -> tuple[EntryKind, int]:
     """The kind and the timestamp of an entry. Raises EntryRefused."""
-    if len(data) < _HEADER.size:
+    if len(data) < _HEADER_BYTES:
         raise EntryRefused(f"an entry of {len(data)} bytes has no header")
-    version, kind, timestamp = _HEADER.unpack_from(data)
+    version, kind, timestamp = _unpack_header(data)
     if version != VERSION and (version, kind) != (DELTAS_VERSION, WRITES):
         raise EntryRefused(f"entry format version {version} of kind {kind} is unknown to this code")
-    if kind == WRITES:
+    if kind == _WRITES_NUMBER:
         return WRITES, timestamp
     try:
         return EntryKind(kind), timestamp
@@ -145,19 +150,18 @@ def read_header(data: bytes) -> tuple[EntryKind, int]:
 
 def change_body(data: bytes) -> bytes:
     """The JSON of an entry that is not of kind WRITES."""
-    return data[_HEADER.size :]
+    return data[_HEADER_BYTES:]
 
 
 def decode_writes(data: bytes) -> list[StoredWrite]:
     """The writes of an entry of kind WRITES, in order. Raises EntryRefused."""
-    unpack, size, end = _WRITE.unpack_from, _WRITE.size, len(data)
     writes: list[StoredWrite] = []
-    position = _HEADER.size
+    position, end = _HEADER_BYTES, len(data)
     while position < end:
-        if position + size > end:
+        key_start = position + _WRITE_BYTES
+        if key_start > end:
             raise EntryRefused("an entry ends within a write")
-        family, key_bytes, value_bytes = unpack(data, position)
-        key_start = position + size
+        family, key_bytes, value_bytes = _unpack_write(data, position)
         value_start = key_start + key_bytes
         position = value_start if value_bytes == _DELETED else value_start + value_bytes
         if position > end:

@@ -20,10 +20,9 @@ no partition can be. A new kind of frame would not pass a release that relays it
 from __future__ import annotations
 
 import struct
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import fields
 from functools import partial
-from itertools import accumulate
 from operator import attrgetter
 from struct import Struct
 from typing import Any, Final
@@ -49,15 +48,19 @@ from stator_core.raft.messages import (
 VERSION: Final = 1
 BATCH: Final = PARTITION_MAX + 1
 BATCH_VERSION: Final = 1
-_BATCH_HEADER: Final = Struct(">BI")
+_BATCH: Final = ">BI%dQ%dI"
+_BATCH_LAYOUTS: Final = [Struct(_BATCH % (count, count)) for count in range(64)]
+_BATCH_HEADER: Final = _BATCH_LAYOUTS[0]
+_BATCH_HEADER_BYTES: Final[int] = _BATCH_HEADER.size
+_BATCH_ROW_BYTES: Final = 12  # a partition id and a length
 _HEADER: Final = ">BBIIQ"
 _ENTRY: Final = Struct(">QQBI")
 _APPEND_ENTRIES: Final = Struct(_HEADER + "QQQQI")
+_RESPONSE: Final = Struct(_HEADER + "?QQQQ")  # to AppendEntries
 _INSTALL_SNAPSHOT: Final = Struct(_HEADER + "Q")
 _FIELDS_OF_FIXED_LENGTH: Final[dict[type, str]] = {
     RequestVote: "QQ??",
     RequestVoteResponse: "??",
-    AppendEntriesResponse: "?QQQQ",
     Heartbeat: "QQQ",
     HeartbeatResponse: "QQ",
     TimeoutNow: "",
@@ -79,6 +82,22 @@ _TYPES: Final[tuple[type, ...]] = (
 )
 _NUMBERS: Final = {kind: number for number, kind in enumerate(_TYPES)}
 
+# Every write sends these two types, so they have code of their own.
+_APPEND_ENTRIES_NUMBER: Final[int] = _NUMBERS[AppendEntries]
+_RESPONSE_NUMBER: Final[int] = _NUMBERS[AppendEntriesResponse]
+_APPEND_ENTRIES_BYTES: Final[int] = _APPEND_ENTRIES.size
+_ENTRY_BYTES: Final[int] = _ENTRY.size
+_pack_append_entries: Final = _APPEND_ENTRIES.pack
+_pack_entry: Final = _ENTRY.pack
+_pack_response: Final = _RESPONSE.pack
+_unpack_append_entries: Final[
+    Callable[[bytes], tuple[int, int, int, int, int, int, int, int, int, int]]
+] = _APPEND_ENTRIES.unpack_from
+_unpack_entry: Final[Callable[[bytes, int], tuple[int, int, int, int]]] = _ENTRY.unpack_from
+_unpack_response: Final[
+    Callable[[bytes], tuple[int, int, int, int, int, bool, int, int, int, int]]
+] = _RESPONSE.unpack
+
 
 class MessageGarbled(ValueError):
     """These bytes are no Raft message that this code can read."""
@@ -86,6 +105,10 @@ class MessageGarbled(ValueError):
 
 def encode(message: Message) -> bytes:
     """The bytes of a message."""
+    if type(message) is AppendEntries:
+        return _write_append_entries(message)
+    if type(message) is AppendEntriesResponse:
+        return _write_response(message)
     return _WRITERS[type(message)](message)
 
 
@@ -94,7 +117,12 @@ def decode(data: bytes) -> Message:
     try:
         if data[0] != VERSION:
             raise MessageGarbled(f"Raft message version {data[0]}, this code reads {VERSION}")
-        return _READERS[data[1]](data)
+        number = data[1]
+        if number == _APPEND_ENTRIES_NUMBER:
+            return _read_append_entries(data)
+        if number == _RESPONSE_NUMBER:
+            return _read_response(data)
+        return _READERS[_TYPES[number]](data)
     except MessageGarbled:
         raise
     except (struct.error, IndexError, ValueError) as error:
@@ -104,32 +132,41 @@ def decode(data: bytes) -> Message:
 def encode_batch(partition_ids: Sequence[int], messages: Sequence[bytes]) -> bytes:
     """The bytes of a batch of encoded messages, each for the partition at the same position."""
     count = len(messages)
-    table = struct.pack(f">{count}Q{count}I", *partition_ids, *map(len, messages))
-    return b"".join((_BATCH_HEADER.pack(BATCH_VERSION, count), table, *messages))
+    table = [BATCH_VERSION, count, *partition_ids, *[len(each) for each in messages]]
+    return b"".join([_batch_layout(count).pack(*table), *messages])
 
 
-def decode_batch(data: bytes) -> Iterable[tuple[int, bytes]]:
+def decode_batch(data: bytes) -> list[tuple[int, bytes]]:
     """The partition ids and encoded messages in a batch. Raises MessageGarbled."""
-    try:
-        version, count = _BATCH_HEADER.unpack_from(data)
-        if version != BATCH_VERSION:
-            raise MessageGarbled(f"batch version {version}, this code reads {BATCH_VERSION}")
-        layout = f">{count}Q{count}I"
-        table = struct.unpack_from(layout, data, _BATCH_HEADER.size)
-    except struct.error as error:
-        raise MessageGarbled(f"no batch of Raft messages: {error}") from None
-    bounds = list(accumulate(table[count:], initial=_BATCH_HEADER.size + struct.calcsize(layout)))
-    if bounds[-1] != len(data):
-        raise MessageGarbled(f"a batch of {len(data)} bytes, not {bounds[-1]}")
-    messages = map(data.__getitem__, map(slice, bounds, bounds[1:]))
-    return zip(table[:count], messages, strict=True)
+    if len(data) < _BATCH_HEADER_BYTES:
+        raise MessageGarbled(f"no batch of Raft messages: {len(data)} bytes")
+    header: tuple[int, int] = _BATCH_HEADER.unpack_from(data)
+    version, count = header
+    if version != BATCH_VERSION:
+        raise MessageGarbled(f"batch version {version}, this code reads {BATCH_VERSION}")
+    position = _BATCH_HEADER_BYTES + count * _BATCH_ROW_BYTES
+    if position > len(data):
+        raise MessageGarbled(f"no batch of {count} Raft messages: {len(data)} bytes")
+    table: tuple[int, ...] = _batch_layout(count).unpack_from(data)
+    messages = []
+    for at in range(2, 2 + count):
+        start, position = position, position + table[at + count]
+        messages.append((table[at], data[start:position]))
+    if position != len(data):
+        raise MessageGarbled(f"a batch of {len(data)} bytes, not {position}")
+    return messages
+
+
+def _batch_layout(count: int) -> Struct:
+    """Return the layout of all that comes before the messages of a batch."""
+    return _BATCH_LAYOUTS[count] if count < len(_BATCH_LAYOUTS) else Struct(_BATCH % (count, count))
 
 
 def _write_append_entries(message: AppendEntries) -> bytes:
     parts = [
-        _APPEND_ENTRIES.pack(
+        _pack_append_entries(
             VERSION,
-            _NUMBERS[AppendEntries],
+            _APPEND_ENTRIES_NUMBER,
             message.sender,
             message.receiver,
             message.term,
@@ -141,19 +178,20 @@ def _write_append_entries(message: AppendEntries) -> bytes:
         )
     ]
     for entry in message.entries:
-        parts += _ENTRY.pack(entry.index, entry.term, entry.kind, len(entry.data)), entry.data
+        parts.append(_pack_entry(entry.index, entry.term, entry.kind, len(entry.data)))
+        parts.append(entry.data)
     return b"".join(parts)
 
 
 def _read_append_entries(data: bytes) -> AppendEntries:
     _, _, sender, receiver, term, previous_index, previous_term, commit, send_time, count = (
-        _APPEND_ENTRIES.unpack_from(data)
+        _unpack_append_entries(data)
     )
-    position = _APPEND_ENTRIES.size
+    position = _APPEND_ENTRIES_BYTES
     entries: list[Entry] = []
     for expected in range(previous_index + 1, previous_index + 1 + count):
-        index, entry_term, kind, length = _ENTRY.unpack_from(data, position)
-        start = position + _ENTRY.size
+        index, entry_term, kind, length = _unpack_entry(data, position)
+        start = position + _ENTRY_BYTES
         position = start + length
         if position > len(data):
             raise MessageGarbled("an entry ends beyond its message")
@@ -164,6 +202,30 @@ def _read_append_entries(data: bytes) -> AppendEntries:
         raise MessageGarbled("bytes follow the last entry")
     return AppendEntries(
         sender, receiver, term, previous_index, previous_term, entries, commit, send_time
+    )
+
+
+def _write_response(message: AppendEntriesResponse) -> bytes:
+    return _pack_response(
+        VERSION,
+        _RESPONSE_NUMBER,
+        message.sender,
+        message.receiver,
+        message.term,
+        message.success,
+        message.index,
+        message.send_time,
+        message.hint_index,
+        message.hint_term,
+    )
+
+
+def _read_response(data: bytes) -> AppendEntriesResponse:
+    _, _, sender, receiver, term, success, index, send_time, hint_index, hint_term = (
+        _unpack_response(data)
+    )
+    return AppendEntriesResponse(
+        sender, receiver, term, success, index, send_time, hint_index, hint_term
     )
 
 
@@ -200,13 +262,10 @@ def _reader(kind: type) -> Callable[[bytes], Message]:
 
 
 _WRITERS: Final[dict[type, Callable[[Any], bytes]]] = {
-    AppendEntries: _write_append_entries,
     InstallSnapshot: _write_install_snapshot,
     **{kind: _writer(kind) for kind in _FIELDS_OF_FIXED_LENGTH},
 }
-_READERS_BY_TYPE: Final[dict[type, Callable[[bytes], Message]]] = {
-    AppendEntries: _read_append_entries,
+_READERS: Final[dict[type, Callable[[bytes], Message]]] = {
     InstallSnapshot: _read_install_snapshot,
     **{kind: _reader(kind) for kind in _FIELDS_OF_FIXED_LENGTH},
 }
-_READERS: Final = tuple(_READERS_BY_TYPE[kind] for kind in _TYPES)

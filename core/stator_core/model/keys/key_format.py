@@ -41,7 +41,6 @@ IDENTIFIER_MAX: Final = 2**32 - 2  # its successor still is a key, as the end of
 HASH_SPACE: Final = 2**64
 
 # Made once: every request is routed, and its range checked, by these.
-_IDENTIFIER, _HASH = slice(IDENTIFIER_BYTES), slice(IDENTIFIER_BYTES, PREFIX_BYTES)
 _big_endian: Final = int.from_bytes
 
 _TERMINATOR: Final = b"\x00\x01"
@@ -88,12 +87,12 @@ def successor(prefix: bytes) -> bytes:
 
 def identifier_of(key: bytes) -> int:
     """The identifier that a stored key begins with: a table's or a global index's."""
-    return _big_endian(key[_IDENTIFIER])
+    return _big_endian(key[:IDENTIFIER_BYTES])
 
 
 def hash_of(key: bytes) -> int:
     """The place in the hash space of a stored key."""
-    return _big_endian(key[_HASH])
+    return _big_endian(key[IDENTIFIER_BYTES:PREFIX_BYTES])
 
 
 def local_index_of(key: bytes) -> int:

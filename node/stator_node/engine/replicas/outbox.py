@@ -6,7 +6,6 @@ Invariants: the messages for one node leave in order. `lost` is called for each 
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Callable
 from typing import Final
 
@@ -26,13 +25,18 @@ class Outbox:
         """`lost` gets the node, the partition and the replica that a dropped message was for."""
         self._links = links
         self._lost = lost
-        self.waiting: defaultdict[str, list[Addressed]] = defaultdict(list)  # by node
+        self.waiting: dict[str, list[Addressed]] = {}  # by node
+
+    def add(self, node_id: str, partition_id: int, receiver: int, data: bytes) -> None:
+        if (messages := self.waiting.get(node_id)) is None:
+            messages = self.waiting[node_id] = []
+        messages.append((partition_id, receiver, data))
 
     def flush(self) -> None:
         """Write all that waits to the peers' sockets."""
         if not self.waiting:
             return
-        waiting, self.waiting = self.waiting, defaultdict(list)
+        waiting, self.waiting = self.waiting, {}
         for node_id, messages in waiting.items():
             for partition_id, receiver, _ in self._send(node_id, messages):
                 self._lost(node_id, partition_id, receiver)
@@ -42,13 +46,17 @@ class Outbox:
         link = self._links.route(node_id)
         if link is None:
             return messages
-        send = self._links.send_raft
-        partition_ids, _, encoded = zip(*messages, strict=True)
-        may_batch = link.peer is not None and link.peer.knows_batches and len(messages) > 1
-        if may_batch and sum(map(len, encoded)) <= BATCH_BYTES_MAX:
-            is_sent = send(node_id, BATCH, encode_batch(partition_ids, encoded))
+        links, size = self._links, 0
+        partition_ids, encoded = [], []
+        for partition_id, _, data in messages:
+            partition_ids.append(partition_id)
+            encoded.append(data)
+            size += len(data)
+        may_batch = len(messages) > 1 and link.peer is not None and link.peer.knows_batches
+        if may_batch and size <= BATCH_BYTES_MAX:
+            is_sent = links.send_raft(node_id, BATCH, encode_batch(partition_ids, encoded))
             dropped = [] if is_sent else messages
         else:
-            dropped = [each for each in messages if not send(node_id, each[0], each[2])]
+            dropped = [each for each in messages if not links.send_raft(node_id, each[0], each[2])]
         link.flush()
         return dropped

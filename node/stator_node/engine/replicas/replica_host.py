@@ -352,7 +352,7 @@ class ReplicaHost(Host):
             node_id, partition_id, PARTITION_HEADER.size + len(data)
         ):
             partition.raft.withhold_entries(receiver, self.now() + TOO_LARGE_RETRY_MILLISECONDS)
-        self._outbox.waiting[node_id].append((partition_id, receiver, data))
+        self._outbox.add(node_id, partition_id, receiver, data)
         if not self._scheduled:
             self._schedule()
 
@@ -382,16 +382,16 @@ class ReplicaHost(Host):
 
     def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
         """Deliver a Raft message, or a batch of them. One that fails costs the others nothing."""
-        node_id, decode = sender.sender_id, raft_message_format.decode
+        node_id = sender.sender_id
         try:
             is_batch = partition_id == raft_message_format.BATCH
-            messages = decode_batch(message) if is_batch else ((partition_id, message),)
+            messages = decode_batch(message) if is_batch else [(partition_id, message)]
         except MessageGarbled as error:
             logger.error("from %s: %s", node_id, error)
             return
         for addressed, data in messages:
             try:
-                self._deliver(node_id, addressed, decode(data))
+                self._deliver(node_id, addressed, raft_message_format.decode(data))
             except MessageGarbled as error:
                 logger.error("from %s: %s", node_id, error)
             except Exception:

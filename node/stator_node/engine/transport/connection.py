@@ -24,6 +24,7 @@ from stator_node.engine.transport.frame_format import (
     Kind,
     encode_refusal,
     frame_header,
+    pack_frame_header,
     read_frame_header,
 )
 from stator_node.engine.transport.large_messages import TooLarge, busy_seconds, compress, decompress
@@ -101,7 +102,7 @@ class FrameConnection(asyncio.Protocol):
             return False
         size = len(head) + len(body)
         if size < STEP_BYTES_MAX:
-            header = FRAME_HEADER.pack(size + 1, kind)
+            header = pack_frame_header(size + 1, kind)
         else:
             header, head, body = self._large_frame(kind, head, body)
             size = len(head) + len(body)
@@ -135,7 +136,7 @@ class FrameConnection(asyncio.Protocol):
         self.check_size(size)
         if len(payload := compress(kind, head, body)) >= COMPRESSED_BYTES_MAX:
             raise TooLarge(size, self.peer_name, is_peer_old=False)
-        return FRAME_HEADER.pack(len(payload) + 1, Kind.COMPRESSED), b"", payload
+        return pack_frame_header(len(payload) + 1, Kind.COMPRESSED), b"", payload
 
     def flush(self) -> None:
         """Write the queued frames now, and not in the next turn, unless the socket is full."""
@@ -246,7 +247,6 @@ class FrameConnection(asyncio.Protocol):
     def _cut(self, data: bytes) -> bytes:
         """Pass every whole frame to the owner, and return the rest. Raises FrameRefused."""
         position, end, header = 0, len(data), _HEADER_BYTES
-        received = self._owner.frame_received
         self._needed_bytes = header
         while end - position >= header and self._transport is not None:
             length, kind = read_frame_header(data, position)
@@ -258,9 +258,11 @@ class FrameConnection(asyncio.Protocol):
                 self._needed_bytes = LENGTH_BYTES + length
                 break
             if is_plain:
-                received(self, kind, data[position + header : next_position])
+                self._owner.frame_received(self, kind, data[position + header : next_position])
             else:
-                received(self, *decompress(data[position + header : next_position]))
+                self._owner.frame_received(
+                    self, *decompress(data[position + header : next_position])
+                )
             position = next_position
         return data[position:] if position else data
 

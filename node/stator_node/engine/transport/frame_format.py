@@ -24,6 +24,7 @@ stream into frames, and by `links.py` and `server.py`, which fill them.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field, fields
 from enum import IntEnum
 from struct import Struct
@@ -46,16 +47,19 @@ PARTITION_HEADER: Final = Struct(">Q")
 CLOCK: Final = Struct(">Q")
 ASKS_TIME: Final = b"t"
 # Bound once: a method of an imported name is bound anew at every call.
-read_frame_header: Final = FRAME_HEADER.unpack_from
+pack_frame_header: Final = FRAME_HEADER.pack
+read_frame_header: Final[Callable[[bytes, int], tuple[int, int]]] = FRAME_HEADER.unpack_from
 request_header: Final = REQUEST_HEADER.pack
-read_request_header: Final = REQUEST_HEADER.unpack_from
+read_request_header: Final[Callable[[bytes], tuple[int, int, int, int]]] = (
+    REQUEST_HEADER.unpack_from
+)
 partition_header: Final = PARTITION_HEADER.pack
-read_partition_header: Final = PARTITION_HEADER.unpack_from
+read_partition_header: Final[Callable[[bytes], tuple[int]]] = PARTITION_HEADER.unpack_from
 answer_header: Final = ANSWER_HEADER.pack
-read_answer_header: Final = ANSWER_HEADER.unpack_from
-REQUEST_BODY: Final = slice(REQUEST_HEADER.size, None)  # of a payload
-RAFT_MESSAGE: Final = slice(PARTITION_HEADER.size, None)
-ANSWER_BODY: Final = slice(ANSWER_HEADER.size, None)
+read_answer_header: Final[Callable[[bytes], tuple[int, int]]] = ANSWER_HEADER.unpack_from
+REQUEST_BODY_AT: Final[int] = REQUEST_HEADER.size  # in a payload
+RAFT_MESSAGE_AT: Final[int] = PARTITION_HEADER.size
+ANSWER_BODY_AT: Final[int] = ANSWER_HEADER.size
 
 EVENTUAL: Final = 1  # REQUEST flag: any replica may answer, from what it has applied
 # With EVENTUAL: a replica that may be out of date must not serve. It answers UNAVAILABLE with the

@@ -30,7 +30,7 @@ from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.detours import Detours
 from stator_node.engine.transport.frame_format import (
     ANSWER,
-    ANSWER_BODY,
+    ANSWER_BODY_AT,
     ASKS_TIME,
     CLOCK,
     RAFT,
@@ -291,7 +291,7 @@ class Link:
         if status is None:
             raise FrameRefused(f"answer status {status_number} is unknown to this version")
         # An answer after the request's deadline is ignored.
-        self._settle(number, status, payload[ANSWER_BODY])
+        self._settle(number, status, payload[ANSWER_BODY_AT:])
 
     def ponged(self, payload: bytes) -> None:
         """Note which PING this PONG answers, and the time that it tells. Raises struct.error."""

@@ -26,9 +26,9 @@ from stator_node.engine.transport.frame_format import (
     ASKS_TIME,
     CLOCK,
     RAFT,
-    RAFT_MESSAGE,
+    RAFT_MESSAGE_AT,
     REQUEST,
-    REQUEST_BODY,
+    REQUEST_BODY_AT,
     FrameRefused,
     Hello,
     Kind,
@@ -85,7 +85,7 @@ class Request:
         self.partition_id: int = partition_id
         self.flags: int = flags
         self.operation: int = operation
-        self.body = payload[REQUEST_BODY]
+        self.body = payload[REQUEST_BODY_AT:]
 
     @property
     def peer_host(self) -> str | None:
@@ -374,7 +374,7 @@ class _InboundOwner:
         if sender is not None and kind == RAFT:
             (partition_id,) = read_partition_header(payload)
             try:
-                self._server.inbound.raft_received(sender, partition_id, payload[RAFT_MESSAGE])
+                self._server.inbound.raft_received(sender, partition_id, payload[RAFT_MESSAGE_AT:])
             except Exception:
                 # One partition's failure must not cut off the others of this pair of nodes.
                 logger.exception(

@@ -25,7 +25,8 @@ def flush(peer, messages, *, has_room=True):
     link = peer and SimpleNamespace(peer=peer, flush=lambda: written.extend(queued))
     links = SimpleNamespace(route=lambda _: link, send_raft=send_raft)
     outbox = Outbox(links, lambda *whose: lost.append(whose))
-    outbox.waiting["b"] += messages
+    for each in messages:
+        outbox.add("b", *each)
     outbox.flush()
     assert not outbox.waiting
     return written, lost
