@@ -76,21 +76,19 @@ def canonical(text: str) -> str:
 
 def size_if_usual(text: str) -> int:
     """Return `size_bytes` of a short number that is canonical as it is written, and else 0."""
-    if len(text) > NUMBER_DIGITS_MAX or not text.isascii():
+    if not text or len(text) > NUMBER_DIGITS_MAX or not text.isascii():
         return 0
+    sign = 0
+    if text[0] == "-":
+        text, sign = text[1:], 1
     if text.isdecimal():
-        return 0 if text.startswith("0") else (len(text.rstrip("0")) + 3) >> 1
-    whole, point, fraction = text.removeprefix("-").partition(".")
-    if not whole.isdecimal():
+        return 0 if text[0] == "0" else ((len(text.rstrip("0")) + 3) >> 1) + sign
+    point = text.find(".")
+    if point < 1 or text[-1] == "0" or text[-1] == "." or not text.replace(".", "", 1).isdecimal():
         return 0
-    sign = len(text) - len(whole) - len(point) - len(fraction)
-    if not point:
-        return 0 if whole.startswith("0") else size_if_usual(whole) + sign
-    if not fraction.isdecimal() or fraction.endswith("0"):
-        return 0
-    if not whole.startswith("0"):
-        return ((len(whole) + 3) >> 1) + ((len(fraction) + 1) >> 1) + sign
-    return ((len(fraction.lstrip("0")) + 3) >> 1) + sign if len(whole) == 1 else 0
+    if text[0] != "0":
+        return ((point + 3) >> 1) + ((len(text) - point) >> 1) + sign
+    return ((len(text.lstrip("0.")) + 3) >> 1) + sign if point == 1 else 0
 
 
 def _rewritten(text: str) -> str:
