@@ -14,6 +14,7 @@ from simulation.invariants.durability_checker import check_durable
 from simulation.machines.disk import DiskSettings
 from simulation.product import hardware
 from simulation.product.outside import FUNCTIONS, KMS_FAILURE
+from stator_core.model.formats.raft_message_format import BATCH, decode_batch
 from stator_node import machine
 from stator_node.cli import commands
 from stator_node.interfaces import StorageFailed
@@ -29,6 +30,23 @@ SERVE = {
     "gateway": gateway._serve,
     "supervisor": supervisor._serve,
 }
+
+
+class _Stalling:
+    """Loses the Raft messages that arrive for the partitions in `stalled`.
+
+    It replaces no method, because that would have no effect in the compiled build.
+    """
+
+    def __init__(self, inbound, stalled):
+        self.request_received = inbound.request_received
+        self._inbound, self._stalled = inbound, stalled
+
+    def raft_received(self, sender, partition_id, message):
+        is_taken_apart = self._stalled and partition_id == BATCH
+        for each in decode_batch(message) if is_taken_apart else [(partition_id, message)]:
+            if each[0] not in self._stalled:
+                self._inbound.raft_received(sender, *each)
 
 
 class Process:
@@ -100,8 +118,7 @@ class Process:
     def watch(self, engine):
         """Note a storage node's engine, and have Raft's invariants checked on it."""
         self.engine, host = engine, engine.host
-        deliver, stalled = host.send, self.region.stalled
-        host.send = lambda it, message: it.partition_id in stalled or deliver(it, message)
+        engine.server.inbound = _Stalling(engine.server.inbound, self.region.stalled)
         if observer := self.region.observer:
             send, on_changed = host.send, host.on_changed
             host.send = lambda it, message: (check_durable(message, it.log), send(it, message))[1]
