@@ -31,6 +31,7 @@ _SIZE_AT: Final = HEADER_BYTES - 4
 assert HEADER_BYTES == _HEADER.size == 24
 _pack: Final = _CHECKED.pack
 _unpack_from: Final = _CHECKED.unpack_from
+_big_endian: Final = int.from_bytes
 _TABLE_AND_HASH_BYTES: Final = 12  # as in `keys/key_format.py`
 
 
@@ -59,8 +60,8 @@ class StoredItem(NamedTuple):
 
 def encode(key: bytes, payload: bytes, size: int, timestamp: int, origin_region: int = 0) -> bytes:
     """The stored form of an item's JSON under its stored key."""
-    checked = _pack(VERSION, 0, timestamp, origin_region, size) + payload
-    return xxh3_64_digest(key + checked) + checked
+    header = _pack(VERSION, 0, timestamp, origin_region, size)
+    return xxh3_64_digest(key + header + payload) + header + payload
 
 
 def encode_record(key: bytes, payload: bytes) -> bytes:
@@ -87,7 +88,7 @@ def payload_and_size(key: bytes, stored: bytes) -> tuple[bytes, int]:
         or stored[_CHECKSUM_BYTES] != VERSION
     ):
         payload_of(key, stored)  # It says what is wrong.
-    return stored[HEADER_BYTES:], int.from_bytes(stored[_SIZE_AT:HEADER_BYTES], "big")
+    return stored[HEADER_BYTES:], _big_endian(stored[_SIZE_AT:HEADER_BYTES])
 
 
 def contents_of(found: Sequence[tuple[bytes, bytes]]) -> tuple[list[bytes], list[int]]:
@@ -156,7 +157,7 @@ def moved(
 
 def size_of(stored: bytes) -> int:
     """DynamoDB's size of a stored item, from its header alone: for counting, not for answers."""
-    return int.from_bytes(stored[_SIZE_AT:HEADER_BYTES], "big")
+    return _big_endian(stored[_SIZE_AT:HEADER_BYTES])
 
 
 def version_of(stored: bytes) -> tuple[int, int]:

@@ -42,6 +42,9 @@ _ENTRY: Final = Struct(">QB")
 _HARD_STATE: Final = Struct(">QIQ")
 _POSITION: Final = Struct(">QQ")
 _APPLIED: Final = Struct(">QQ")
+_pack_entry_key: Final = _ENTRY_KEY.pack
+_pack_entry: Final = _ENTRY.pack
+_pack_applied: Final = _APPLIED.pack
 PARTITION_MAX: Final = 2**64 - 2  # whose end is a key of eight bytes, too
 REPLICA_MAX: Final = 2**32 - 1
 
@@ -51,7 +54,7 @@ class LogDamaged(ReplicaDamaged):
 
 
 def entry_key(partition_id: int, index: int) -> bytes:
-    return _ENTRY_KEY.pack(partition_id, b"E", index)
+    return _pack_entry_key(partition_id, b"E", index)
 
 
 def record_key(partition_id: int, letter: bytes) -> bytes:
@@ -74,9 +77,9 @@ def partition_of(key: bytes) -> int:
     return int.from_bytes(key[:8], "big")
 
 
-def with_checksum(key: bytes, content: bytes) -> bytes:
-    """The stored form of a record."""
-    return _VERSION_BYTE + xxh3_64_digest(key + content) + content
+def with_checksum(key: bytes, content: bytes, rest: bytes = b"") -> bytes:
+    """The stored form of a record. A long `rest` of its content is copied less often."""
+    return _VERSION_BYTE + xxh3_64_digest(key + content + rest) + content + rest
 
 
 def without_checksum(key: bytes, stored: bytes) -> bytes:
@@ -91,7 +94,7 @@ def without_checksum(key: bytes, stored: bytes) -> bytes:
 
 
 def encode_entry(key: bytes, entry: Entry) -> bytes:
-    return with_checksum(key, _ENTRY.pack(entry.term, entry.kind) + entry.data)
+    return with_checksum(key, _pack_entry(entry.term, entry.kind), entry.data)
 
 
 def decode_entry(key: bytes, stored: bytes) -> Entry:
@@ -124,7 +127,7 @@ def decode_position(key: bytes, stored: bytes) -> tuple[int, int]:
 
 
 def encode_applied(key: bytes, index: int, timestamp: int) -> bytes:
-    return with_checksum(key, _APPLIED.pack(index, timestamp))
+    return with_checksum(key, _pack_applied(index, timestamp))
 
 
 def decode_applied(key: bytes, stored: bytes) -> tuple[int, int]:

@@ -5,22 +5,37 @@ from __future__ import annotations
 import asyncio
 from abc import abstractmethod
 from collections.abc import Callable
-from typing import TypeVar, TypeVarTuple
+from typing import Protocol, TypeVar, TypeVarTuple
 
 from stator_core.engine.full_disk import Space
 from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.tables.table import Table
 from stator_node.engine.replicas.context import ReplicaContext
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.log_store import ReplicaRecord
+from stator_node.interfaces import StorageLocked
 
 T = TypeVar("T")
 Arguments = TypeVarTuple("Arguments")
 
 
+class Keys(Protocol):
+    """What `encryption/key_manager.py` knows of the keys of an encrypted folder."""
+
+    def refusal(self, table: Table) -> StorageLocked | None: ...
+
+    def is_locked(self, identifier: int) -> bool: ...
+
+    def secret_for_peer(self, table: Table, identifier: int) -> str: ...
+
+    def adopt_secret(self, identifier: int, secret: str) -> None: ...
+
+
 class Host(ReplicaContext[HostedReplica]):
-    """`replica_host.py` says what each member does."""
+    """`replica_host.py` says what each abstract member does."""
 
     node_id: str
+    keys: Keys | None  # None: the folder is not encrypted
     space: Space
     loop: asyncio.AbstractEventLoop
     partitions: dict[int, HostedReplica]
@@ -54,13 +69,19 @@ class Host(ReplicaContext[HostedReplica]):
     def rebuild(self, hosted: HostedReplica) -> None: ...
 
     @abstractmethod
-    def is_locked(self, state: PartitionState | None) -> bool: ...
-
-    @abstractmethod
-    def secret_for_peer(self, state: PartitionState) -> str: ...
-
-    @abstractmethod
-    def adopt_secret(self, state: PartitionState, secret: str) -> None: ...
-
-    @abstractmethod
     def keep_time(self, hosted: HostedReplica) -> None: ...
+
+    def is_locked(self, state: PartitionState | None) -> bool:
+        """Return whether the encryption key of a partition's table has been missing since start."""
+        keys = self.keys
+        return bool(keys and state and keys.is_locked(state.descriptor.table_identifier))
+
+    def secret_for_peer(self, state: PartitionState) -> str:
+        """Return the secret that encrypts a partition's table here, for a new replica's node."""
+        identifier = state.descriptor.table_identifier
+        return "" if self.keys is None else self.keys.secret_for_peer(state.table, identifier)
+
+    def adopt_secret(self, state: PartitionState, secret: str) -> None:
+        """Take a peer's secret, before any of the partition is stored here. Raises ValueError."""
+        if self.keys is not None and secret:
+            self.keys.adopt_secret(state.descriptor.table_identifier, secret)

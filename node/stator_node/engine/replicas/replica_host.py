@@ -14,18 +14,16 @@ import asyncio
 import logging
 from collections import defaultdict
 from collections.abc import Callable
-from typing import Final, Protocol, TypeVar, TypeVarTuple
+from typing import Final, TypeVar, TypeVarTuple
 
 from stator_core.clock import HybridClock
 from stator_core.engine.full_disk import Space
 from stator_core.engine.partitions.changes import KINDS as OF_THE_PARTITION
-from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats import raft_message_format
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
 from stator_core.model.formats.log_format import LogDamaged
 from stator_core.model.formats.raft_message_format import MessageGarbled, decode_batch
 from stator_core.model.sizes import LARGE_VALUE_BYTES
-from stator_core.model.tables.table import Table
 from stator_core.problems import forbid_leading
 from stator_core.raft.messages import (
     AppendEntries,
@@ -38,6 +36,7 @@ from stator_core.raft.messages import (
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_core.raft.settings import Settings
 from stator_node import periodic
+from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import WritesInFlight
 from stator_node.engine.replicas.context import Applier
 from stator_node.engine.replicas.host import Host
@@ -53,7 +52,7 @@ from stator_node.engine.storage.log_store import LockedLog, LogStore, ReplicaRec
 from stator_node.engine.transport.frame_format import PARTITION_HEADER, Hello
 from stator_node.engine.transport.links import Links
 from stator_node.engine.usage.meters import Meters
-from stator_node.interfaces import Clock, ItemStore, Operation, StorageFailed, StorageLocked
+from stator_node.interfaces import Clock, ItemStore, Operation, StorageFailed
 from stator_node.iteration_share import IterationShare
 from stator_node.problems import Problems
 
@@ -74,18 +73,7 @@ FROM_LEADERS = AppendEntries | Heartbeat | InstallSnapshot
 # A merge waits this long for its right side on this pod, which may be behind. After that the left
 # replica is rebuilt from a snapshot instead.
 HELD_MILLISECONDS_MAX: Final = 10_000
-
-
-class Keys(Protocol):
-    """What `encryption/key_manager.py` knows of the keys of an encrypted folder."""
-
-    def refusal(self, table: Table) -> StorageLocked | None: ...
-
-    def is_locked(self, identifier: int) -> bool: ...
-
-    def secret_for_peer(self, table: Table, identifier: int) -> str: ...
-
-    def adopt_secret(self, identifier: int, secret: str) -> None: ...
+REPLICA_FAULTS: Final = ReplicaDamaged, EntryRefused, StorageFailed
 
 
 class ReplicaHost(Host):
@@ -117,7 +105,7 @@ class ReplicaHost(Host):
         self.meters = Meters(clock)
         self.node_id = links.hello.sender_id
         self.partitions: dict[int, HostedReplica] = {}
-        self.keys: Keys | None = None  # None: the folder is not encrypted
+        self.keys = None
         self.on_changed: Callable[[HostedReplica], None] = lambda _: None
         self.on_feed_changed: Callable[[HostedReplica], None] = lambda _: None
         self.on_open: Callable[[HostedReplica], None] = lambda _: None
@@ -253,21 +241,6 @@ class ReplicaHost(Host):
         self.process_soon(hosted)
         self.on_changed(hosted)
         return hosted
-
-    def is_locked(self, state: PartitionState | None) -> bool:
-        """Return whether the encryption key of a partition's table has been missing since start."""
-        keys = self.keys
-        return bool(keys and state and keys.is_locked(state.descriptor.table_identifier))
-
-    def secret_for_peer(self, state: PartitionState) -> str:
-        """Return the secret that encrypts a partition's table here, for a new replica's node."""
-        identifier = state.descriptor.table_identifier
-        return "" if self.keys is None else self.keys.secret_for_peer(state.table, identifier)
-
-    def adopt_secret(self, state: PartitionState, secret: str) -> None:
-        """Take a peer's secret, before any of the partition is stored here. Raises ValueError."""
-        if self.keys is not None and secret:
-            self.keys.adopt_secret(state.descriptor.table_identifier, secret)
 
     def keys_changed(self) -> None:
         """Run the replicas whose key is back."""
@@ -410,7 +383,11 @@ class ReplicaHost(Host):
         if hosted.replica_id == decoded.receiver:
             if self._is_asleep and type(decoded) in (AppendEntries, Heartbeat, Quiesce):
                 self._tick_late(partition_id)
-            self.guard(hosted, hosted.step, decoded)
+            try:
+                if self._may_work(hosted):
+                    hosted.step(decoded)
+            except REPLICA_FAULTS as fault:
+                self._handle(hosted, fault)
             if type(decoded) is Quiesce and not self.links.is_up(node_id):
                 hosted.raft.wake(self.now())  # The link is down already, so no event will wake it.
         elif hosted.replica_id < decoded.receiver and isinstance(decoded, FROM_LEADERS):
@@ -429,7 +406,7 @@ class ReplicaHost(Host):
             if not self._stopped:
                 for hosted in dirty.values():
                     try:
-                        self.guard(hosted, hosted.process)
+                        self._process_one(hosted)
                     except Exception as error:  # noqa: BLE001  # The others must do their work.
                         periodic.report(f"the work of partition {hosted.partition_id}", error)
             self._outbox.flush()  # Even when stopped: a leader that resigns names its successor.
@@ -443,6 +420,28 @@ class ReplicaHost(Host):
             if self._outbox.waiting or ((self._dirty or self._to_apply) and not self._stopped):
                 self._schedule()
 
+    def _process_one(self, hosted: HostedReplica) -> None:
+        try:
+            if self._may_work(hosted):
+                hosted.process()
+        except REPLICA_FAULTS as fault:
+            self._handle(hosted, fault)
+
+    def _gather(self, hosted: HostedReplica) -> Batch | None:
+        try:
+            if hosted.applying.has_only_writes and self._may_work(hosted):
+                return hosted.applying.gather()
+        except REPLICA_FAULTS as fault:
+            self._handle(hosted, fault)
+        return None
+
+    def _stored(self, hosted: HostedReplica, batch: Batch) -> None:
+        try:
+            if self._may_work(hosted):
+                hosted.stored(batch)
+        except REPLICA_FAULTS as fault:
+            self._handle(hosted, fault)
+
     def _apply_writes(self) -> bool:
         """Store the committed writes of many partitions in one batch. The logs make it durable.
 
@@ -452,12 +451,11 @@ class ReplicaHost(Host):
         operations: list[Operation] = []
         batches = []
         for hosted in waiting:
-            applying = hosted.applying
             if len(operations) > APPLIED_AT_ONCE and hosted.state and hosted.state.is_of_index:
                 self._to_apply.append(hosted)
                 continue
             try:
-                if applying.has_only_writes and (batch := self.guard(hosted, applying.gather)):
+                if (batch := self._gather(hosted)) is not None:
                     operations += batch.operations
                     batches.append((hosted, batch))
             except Exception:
@@ -472,7 +470,7 @@ class ReplicaHost(Host):
             return False
         for hosted, batch in batches:
             try:
-                self.guard(hosted, hosted.stored, batch)
+                self._stored(hosted, batch)
             except Exception:
                 logger.exception("partition %d could not go on after applying", hosted.partition_id)
         return has_more
@@ -482,27 +480,37 @@ class ReplicaHost(Host):
     ) -> T | None:
         """Run one replica's work, and return None if the replica is gone, stopped or fails.
 
-        Damage rebuilds that replica, and an unknown entry stops it. A failed disk ends the pod.
+        The steps of every write repeat these lines, because calling a stored method is slow.
         """
+        try:
+            if self._may_work(hosted):
+                return work(*arguments)
+        except REPLICA_FAULTS as fault:
+            self._handle(hosted, fault)
+        return None
+
+    def _may_work(self, hosted: HostedReplica) -> bool:
+        """Return whether this very replica runs here. If so, the ticks look at it from now on."""
         if self.partitions.get(hosted.partition_id) is not hosted or hosted.stopped:
-            return None
+            return False
         if hosted.partition_id not in self._timed:
             self.keep_time(hosted)
-        try:
-            return work(*arguments)
-        except LogDamaged as of_log:
-            self.repair(hosted, of_log, at_once=True)
-            self.guard(hosted, hosted.note_damage, of_log)
-        except ReplicaDamaged as damage:
-            logger.error("partition %d: %s", hosted.partition_id, damage)
+        return True
+
+    def _handle(self, hosted: HostedReplica, fault: Exception) -> None:
+        """Damage rebuilds the replica, and an unknown entry stops it. A bad disk ends the pod."""
+        if isinstance(fault, LogDamaged):
+            self.repair(hosted, fault, at_once=True)
+            self.guard(hosted, hosted.note_damage, fault)
+        elif isinstance(fault, ReplicaDamaged):
+            logger.error("partition %d: %s", hosted.partition_id, fault)
             self.guard(hosted, self.rebuild, hosted)
-            self.guard(hosted, hosted.note_damage, damage)
-        except EntryRefused as refused:
-            self._stop_replica(hosted, refused)
-        except StorageFailed as error:
-            logger.error("partition %d: the disk refuses: %s", hosted.partition_id, error)
-            self.on_storage_failed(error)
-        return None
+            self.guard(hosted, hosted.note_damage, fault)
+        elif isinstance(fault, EntryRefused):
+            self._stop_replica(hosted, fault)
+        elif isinstance(fault, StorageFailed):
+            logger.error("partition %d: the disk refuses: %s", hosted.partition_id, fault)
+            self.on_storage_failed(fault)
 
     def _stop_replica(self, hosted: HostedReplica, refused: EntryRefused) -> None:
         """Stop a replica at an entry that it cannot apply, most likely from a newer version."""
@@ -572,7 +580,7 @@ class ReplicaHost(Host):
             self.guard(hosted, hosted.tick, int(self.links.grace_seconds * 1000))
             if hosted.raft.quiesced:
                 self._dirty.pop(hosted.partition_id, None)
-                self.guard(hosted, hosted.process)  # Done later, it would cause another tick.
+                self._process_one(hosted)  # Done later, it would cause another tick.
                 deadline = hosted.deadline()
         if deadline is None and held_since is None:
             self._timed.discard(hosted.partition_id)

@@ -53,7 +53,7 @@ class ReadFailures:
 
 
 class ColumnReader:
-    """What the cursors of one column family share. Whoever writes to it holds `writing`."""
+    """What the reads of one column family share. Whoever writes to it holds `writing`."""
 
     def __init__(
         self,
@@ -69,6 +69,14 @@ class ColumnReader:
         self.deleted = DeletedSamples()
         self._on_slow = on_slow
         self._lost_seconds = 0.0
+
+    def get(self, key: bytes) -> bytes | None:
+        """Return the value of a key, or None. Raises StorageFailed."""
+        try:
+            value: bytes | None = self.family.get(key)
+        except Exception as error:  # rocksdict raises bare Exception with RocksDB's text.
+            raise self.failures(error) from error
+        return value
 
     def note_slow(
         self, start: bytes, end: bytes, entries: int, seconds: float, *, reverse: bool = False

@@ -267,10 +267,10 @@ class RocksItemStore:
             name: database.get_column_family_handle(of) for name, of in COLUMN_OF.items()
         }
         self._families = {name: database.get_column_family(of) for name, of in COLUMN_OF.items()}
-        self.get = _get_of(self._families["items"].get, self.failures)
         self.statistics = options.get_statistics
         readers = {name: self._reader(name) for name in COLUMNS}
         self._readers = {name: readers[of] for name, of in COLUMN_OF.items()}
+        self.get = readers["items"].get
 
     def _reader(self, column: Family) -> ColumnReader:
         on_slow = None if self._read_only else partial(self.backlog.note_slow_read, column)
@@ -280,7 +280,7 @@ class RocksItemStore:
         """The value of a key of any family, or None. Raises StorageFailed."""
         if self._database is None:
             raise StorageFailed(CLOSED)
-        return _get_of(self._families[family].get, self.failures)(key)
+        return self._readers[family].get(key)
 
     def bytes_in_memory(self, family: Family, key: bytes) -> int | None:
         """Return the size of a key's value, or None if a read needs a block that is not cached."""
@@ -541,20 +541,6 @@ def _write_options(*, no_slowdown: bool) -> dict[bool, WriteOptions]:
     for sync, options in both.items():
         options.sync, options.no_slowdown = sync, no_slowdown
     return both
-
-
-def _get_of(
-    get: Callable[[bytes], bytes | None], failure: ReadFailures
-) -> Callable[[bytes], bytes | None]:
-    """A point read that raises StorageFailed where rocksdict raises bare Exception."""
-
-    def get_value(key: bytes) -> bytes | None:
-        try:
-            return get(key)
-        except Exception as error:
-            raise failure(error) from error
-
-    return get_value
 
 
 def _get_of_nothing(_key: bytes) -> bytes | None:

@@ -43,6 +43,7 @@ COLLECTIONS_MAX: Final = 16_384  # that are kept: up to 9 MB, and 7 MB for local
 INDEX_COLLECTIONS_MAX: Final = 4_096  # Up to 2 MB. A write checks, reads and stores each such key.
 KEPT_KEY_BYTES_MAX: Final = 128
 _INDEX_END: Final = PREFIX_BYTES + IDENTIFIER_BYTES
+_big_endian: Final = int.from_bytes
 _SKIP: Final = len(ENCRYPTED)
 _TOKEN_AT: Final = _SKIP + PREFIX_BYTES  # in the stored key of an item
 
@@ -106,13 +107,15 @@ class Entries:
             if family in ("log", "meta"):
                 self._owners.note(family, key, value)
             if value is None:
-                if (stored := self.stored_key(family, key)) is not None:
+                if family in WITHOUT_ANCHORS:
+                    batch.append((family, ENCRYPTED + key, None))
+                elif (stored := self.stored_key(family, key)) is not None:
                     batch.append((family, stored, None))
                 continue
             if family in WITHOUT_ANCHORS:
                 stored, number = ENCRYPTED + key, FOLDER_KEY_SET
                 if family == "changes" or key[8:9] == b"E":
-                    number = self._of_partition.get(int.from_bytes(key[:8]), FOLDER_KEY_SET)
+                    number = self._of_partition.get(_big_endian(key[:8]), FOLDER_KEY_SET)
                 key_set = self._open.get(number) or self._key_sets.make(number)
             elif (collection := self.collection(family, key)) is not None:
                 plain, beginning, key_set = collection

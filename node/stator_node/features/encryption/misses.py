@@ -23,9 +23,12 @@ class EncryptedMisses:
         for family, key in reads:
             if family in self._store.plain:
                 stored.append((family, key))
-            with contextlib.suppress(StorageFailed):
-                if (encrypted := self._store.entries.stored_key(family, key)) is not None:
-                    stored.append((family, encrypted))
+            try:
+                encrypted = self._store.entries.stored_key(family, key)
+            except StorageFailed:
+                continue
+            if encrypted is not None:
+                stored.append((family, encrypted))
         return self._below.of_keys(stored)
 
     def of_walk(self, walk: Walk) -> list[Miss]:

@@ -61,9 +61,10 @@ from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.feeds.read_positions import ReadPositions
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
+from stator_node.engine.replicas.host import Keys
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.registration import check_free
-from stator_node.engine.replicas.replica_host import Keys, ReplicaHost
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.transactions.lock_queues import LockQueues
 from stator_node.engine.transactions.lock_resolver import LockResolver
