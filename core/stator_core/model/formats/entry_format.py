@@ -11,9 +11,9 @@ tests/core/model/formats/test_entry_format.py pin the layout: DO NOT CHANGE IT, 
               a value length of FFFFFFFF deletes the key
     the other kinds   body: JSON, read by `partitions/state.py`
 
-Version 2 is written from format level 2 on, and only for the WRITES of large items. A family may
+Version 2 is written from format level 2 on, and only for WRITES that repeat an item. A family may
 then have its highest bit set. That write's value is a delta (`value_delta.py`) against the last
-value of the family `items` before it. So an entry has an item once, not three times.
+value of the family `items` before it. So an entry has an item once, not two or three times.
 
 Integers are big-endian. The timestamp is of `clock.py`; it grows with the index. Invariant:
 decoding what was encoded gives the same, and bytes that nobody encoded raise EntryRefused.
@@ -27,12 +27,13 @@ from struct import Struct
 from typing import Final, Literal
 
 from stator_core.limits import ITEM_SIZE_BYTES_MAX
-from stator_core.model.formats import value_delta
+from stator_core.model.formats import item_format, value_delta
 
 VERSION: Final = 1
 DELTAS_VERSION: Final = 2
 DELTAS_FORMAT_LEVEL: Final = 2
-DELTAS_FROM_BYTES: Final = 32 * 1024
+DELTAS_FROM_BYTES: Final = 512
+SEARCHED_FROM_BYTES: Final = 32 * 1024  # Below this, only whole copies of the item are found.
 DELTAS_UP_TO_BYTES: Final = 4 * ITEM_SIZE_BYTES_MAX  # two images of text or binary data
 _IS_DELTA: Final = 0x80
 _HEADER: Final = Struct(">BBQ")
@@ -40,6 +41,8 @@ _WRITE: Final = Struct(">BII")
 _DELETED: Final = 0xFFFFFFFF
 _HEADER_BYTES: Final[int] = _HEADER.size
 _WRITE_BYTES: Final[int] = _WRITE.size
+_pack_header: Final = _HEADER.pack
+_pack_write: Final = _WRITE.pack
 _unpack_header: Final[Callable[[bytes], tuple[int, int, int]]] = _HEADER.unpack_from
 _unpack_write: Final[Callable[[bytes, int], tuple[int, int, int]]] = _WRITE.unpack_from
 
@@ -58,6 +61,7 @@ _FAMILIES: Final[tuple[StoredFamily, ...]] = (
 _FAMILY_NUMBERS: Final[dict[StoredFamily, int]] = {
     family: number for number, family in enumerate(_FAMILIES)
 }
+_ITEMS_NUMBER: Final[int] = _FAMILY_NUMBERS["items"]
 
 
 class EntryKind(IntEnum):
@@ -80,7 +84,6 @@ class EntryKind(IntEnum):
 
 WRITES: Final = EntryKind.WRITES
 _WRITES_NUMBER: Final = int(WRITES)
-BEGINNING_OF_WRITES: Final = bytes((VERSION, WRITES))
 
 
 class EntryRefused(ValueError):
@@ -89,42 +92,49 @@ class EntryRefused(ValueError):
 
 def encode_writes(timestamp: int, writes: Sequence[StoredWrite]) -> bytes:
     """The data of an entry of kind WRITES."""
-    pack, numbers = _WRITE.pack, _FAMILY_NUMBERS
-    parts = [_HEADER.pack(VERSION, WRITES, timestamp)]
+    parts = [_pack_header(VERSION, _WRITES_NUMBER, timestamp)]
     for family, key, value in writes:
         if value is None:
-            parts += (pack(numbers[family], len(key), _DELETED), key)
+            parts += (_pack_write(_FAMILY_NUMBERS[family], len(key), _DELETED), key)
         else:
-            parts += (pack(numbers[family], len(key), len(value)), key, value)
+            parts += (_pack_write(_FAMILY_NUMBERS[family], len(key), len(value)), key, value)
     return b"".join(parts)
 
 
 def encode_with_deltas(timestamp: int, writes: Sequence[StoredWrite]) -> bytes | None:
-    """Return an entry of version 2, or None if no write repeats a large item.
-
-    Values that are large as JSON stay whole, because Raft allows time by an entry's size.
-    """
+    """Return an entry of version 2, or None if no write repeats an item."""
     deltas: dict[int, bytes] = {}
     item = b""
     for number, (family, _, value) in enumerate(writes):
         if family == "items":
             item = value or b""
-        elif (
-            value is not None
-            and DELTAS_FROM_BYTES <= len(value) <= DELTAS_UP_TO_BYTES
-            and len(item) >= DELTAS_FROM_BYTES
-            and len(delta := value_delta.encode(item, value)) < len(value)
-        ):
+        elif value is not None and (delta := _delta(item, value)) is not None:
             deltas[number] = delta
     if not deltas:
         return None
-    parts = [_HEADER.pack(DELTAS_VERSION, WRITES, timestamp)]
-    for number, (family, key, whole) in enumerate(writes):
-        tag = _FAMILY_NUMBERS[family] | (_IS_DELTA if number in deltas else 0)
-        value = deltas.get(number, whole)
+    parts = [_pack_header(DELTAS_VERSION, _WRITES_NUMBER, timestamp)]
+    for number, (family, key, value) in enumerate(writes):
+        tag = _FAMILY_NUMBERS[family]
+        if number in deltas:
+            tag, value = tag | _IS_DELTA, deltas[number]
         length = _DELETED if value is None else len(value)
-        parts += (_WRITE.pack(tag, len(key), length), key, value or b"")
+        parts += (_pack_write(tag, len(key), length), key, value or b"")
     return b"".join(parts)
+
+
+def _delta(item: bytes, value: bytes) -> bytes | None:
+    """Values that are large as JSON stay whole, because Raft allows time by an entry's size."""
+    if len(item) < DELTAS_FROM_BYTES or len(value) > DELTAS_UP_TO_BYTES:
+        return None
+    if len(item) < SEARCHED_FROM_BYTES or len(value) < SEARCHED_FROM_BYTES:
+        return value_delta.encode_copy(item, item_format.HEADER_BYTES, value)
+    delta = value_delta.encode(item, value)
+    return delta if len(delta) < len(value) else None
+
+
+def is_of_writes(data: bytes) -> bool:
+    """Return whether this is the data of an entry of kind WRITES, in a version that is known."""
+    return len(data) > 1 and data[1] == _WRITES_NUMBER and data[0] in (VERSION, DELTAS_VERSION)
 
 
 def encode_change(kind: EntryKind, timestamp: int, body: bytes) -> bytes:
@@ -138,7 +148,7 @@ def read_header(data: bytes) -> tuple[EntryKind, int]:
     if len(data) < _HEADER_BYTES:
         raise EntryRefused(f"an entry of {len(data)} bytes has no header")
     version, kind, timestamp = _unpack_header(data)
-    if version != VERSION and (version, kind) != (DELTAS_VERSION, WRITES):
+    if version != VERSION and (version != DELTAS_VERSION or kind != _WRITES_NUMBER):
         raise EntryRefused(f"entry format version {version} of kind {kind} is unknown to this code")
     if kind == _WRITES_NUMBER:
         return WRITES, timestamp
@@ -156,7 +166,7 @@ def change_body(data: bytes) -> bytes:
 def decode_writes(data: bytes) -> list[StoredWrite]:
     """The writes of an entry of kind WRITES, in order. Raises EntryRefused."""
     writes: list[StoredWrite] = []
-    position, end = _HEADER_BYTES, len(data)
+    position, end, item = _HEADER_BYTES, len(data), b""
     while position < end:
         key_start = position + _WRITE_BYTES
         if key_start > end:
@@ -170,14 +180,15 @@ def decode_writes(data: bytes) -> list[StoredWrite]:
         if family >= len(_FAMILIES):
             if data[0] != DELTAS_VERSION or family ^ _IS_DELTA >= len(_FAMILIES) or value is None:
                 raise EntryRefused(f"family {family} is unknown to this version")
-            family, value = family ^ _IS_DELTA, _from_delta(writes, value)
+            family, value = family ^ _IS_DELTA, _from_delta(item, value)
+        if family == _ITEMS_NUMBER:
+            item = value or b""
         writes.append((_FAMILIES[family], data[key_start:value_start], value))
     return writes
 
 
-def _from_delta(earlier: list[StoredWrite], delta: bytes) -> bytes:
-    item = next((value for family, _, value in reversed(earlier) if family == "items"), None)
+def _from_delta(item: bytes, delta: bytes) -> bytes:
     try:
-        return value_delta.decode(item or b"", delta)
+        return value_delta.decode(item, delta)
     except ValueError as error:
         raise EntryRefused(str(error)) from None

@@ -18,11 +18,11 @@ from stator_core.engine.partitions.log_sizes import LogSizes
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.feeds import expiry
 from stator_core.model.formats.entry_format import (
-    BEGINNING_OF_WRITES,
     WRITES,
     EntryKind,
     change_body,
     decode_writes,
+    is_of_writes,
     read_header,
 )
 from stator_core.raft.messages import NO_REPLICA, NORMAL, Configuration, Entry
@@ -38,8 +38,8 @@ FORGOTTEN_ENTRIES_MAX: Final = 4_000  # per compaction: a log kept for a snapsho
 
 
 def are_writes(entries: list[Entry]) -> bool:
-    for entry in entries:  # A generator costs twice as much.
-        if entry.kind is not NORMAL or entry.data[:2] != BEGINNING_OF_WRITES:
+    for entry in entries:  # noqa: SIM110  # A generator costs twice as much.
+        if entry.kind is not NORMAL or not is_of_writes(entry.data):
             return False
     return True
 

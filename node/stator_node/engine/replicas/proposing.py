@@ -17,7 +17,6 @@ from stator_core.engine.partitions.state import PartitionState
 from stator_core.errors import ServiceUnavailable
 from stator_core.model.formats.entry_format import (
     DELTAS_FORMAT_LEVEL,
-    DELTAS_FROM_BYTES,
     EntryKind,
     encode_change,
     encode_with_deltas,
@@ -108,9 +107,9 @@ class Proposing(Generic[Hosted]):
             if group is None:
                 return
             timestamp, writes = self._timestamp(), stored_writes(group)
-            data = encode_writes(timestamp, writes)
-            if len(data) > DELTAS_FROM_BYTES and context.links.format_level >= DELTAS_FORMAT_LEVEL:
-                data = encode_with_deltas(timestamp, writes) or data
+            may_use_deltas = len(writes) > 1 and context.links.format_level >= DELTAS_FORMAT_LEVEL
+            data = encode_with_deltas(timestamp, writes) if may_use_deltas else None
+            data = data or encode_writes(timestamp, writes)
             try:
                 self.check_entry_size(len(data))
                 index = hosted.raft.propose(context.now(), data, announce=not context.is_busy)

@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.entry_format import (
     EntryKind,
     EntryRefused,
@@ -14,6 +15,7 @@ from stator_core.model.formats.entry_format import (
     encode_change,
     encode_with_deltas,
     encode_writes,
+    is_of_writes,
     read_header,
 )
 
@@ -115,3 +117,36 @@ def test_the_bytes_of_version_2_are_pinned() -> None:
 @pytest.mark.parametrize("item", [None, b"small", b"o" * len(ITEM)], ids=["none", "small", "other"])
 def test_version_2_is_not_written_unless_the_last_item_is_repeated(item) -> None:
     assert encode_with_deltas(7, [REPEATING[0], ("items", b"l", item), REPEATING[2]]) is None
+
+
+SMALL = b'{"a":{"S":"%b"}}' % (b"n" * 900)
+
+
+@pytest.mark.parametrize("commit_time", [0, 9], ids=["alone", "of a transaction"])
+@pytest.mark.parametrize("before", [b"", b"o" * 900, SMALL], ids=["new", "other", "same"])
+def test_the_new_image_of_a_small_item_is_not_logged_again(before, commit_time) -> None:
+    after = SMALL
+    record = change_format.encode(b"c", 0, b"k", before, after, commit_time)
+    writes = [("items", b"k", item_format.encode(b"k", after, 900, 7)), ("changes", b"c", record)]
+
+    data = encode_with_deltas(7, writes)
+
+    assert len(data) <= len(encode_writes(7, writes)) - len(after) + 24
+    assert decode_writes(data) == writes
+    assert is_of_writes(data)
+
+
+@given(
+    st.binary(min_size=1, max_size=40), st.binary(max_size=80), st.binary(max_size=80), st.data()
+)
+def test_any_value_near_a_small_item_is_read_back(piece, head, tail, data) -> None:
+    item = bytes(item_format.HEADER_BYTES) + piece * (600 // len(piece))
+    value = head + item[data.draw(st.integers(0, 60)) :] + tail
+    writes = [("items", b"k", item), ("indexes", b"x", value), ("changes", b"c", None)]
+
+    assert decode_writes(encode_with_deltas(7, writes) or encode_writes(7, writes)) == writes
+
+
+@pytest.mark.parametrize("data", [b"", b"\x01", b"\x01\x02", b"\x03\x01", b"\x00\x01"])
+def test_other_kinds_and_unknown_versions_are_not_taken_for_writes(data) -> None:
+    assert not is_of_writes(data)
