@@ -65,6 +65,7 @@ RESAMPLE_SECONDS_MIN, RESAMPLE_SECONDS_MAX = 4.0, 60.0
 # follower, whose figures stand in only for a lost leader's, and where the number of items is level.
 MANY_REPLICAS, FEW_ENTRIES = 32, 16
 FEW_ENTRIES_SECONDS: Final = 300.0
+FOLLOWER_SECONDS: Final = 30.0  # A follower takes a routine sample no more often than this.
 ALL_SECONDS: Final = 20.0  # between two looks at one of many replicas that applies nothing
 SLIGHT_RATE: Final = 0.5  # Among as many, fewer operations a second cause no report of their own.
 WALK_RESTS: Final = 2  # the rest between two walks of a partition, as a multiple of a walk's time
@@ -460,6 +461,11 @@ class PartitionLoads:
         before, state = load.sampled[0], hosted.state
         if (before.descriptor, before.table) != (state.descriptor, state.table):
             return False
+        if (
+            not hosted.raft.leads
+            and maintenance.now(self._clock) < load.sampled_at + FOLLOWER_SECONDS
+        ):
+            return True
         return not load.budget.allows(self._clock.monotonic(), load.all_writes)
 
     def _is_walk_due(self, load: Load, applied: int) -> bool:

@@ -18,6 +18,7 @@ from stator_node.engine.storage.worker.range_walks import SLICE_ENTRIES, Walker
 from stator_node.engine.storage_node.kept_sizes import KeptSizes
 from stator_node.engine.storage_node.load import SAMPLES_MAX
 from stator_node.engine.storage_node.partition_load import (
+    FOLLOWER_SECONDS,
     FREE_BYTES_UNKNOWN,
     RESAMPLE_SECONDS_MIN,
     ROUND_SECONDS,
@@ -196,6 +197,21 @@ def test_only_what_has_changed_is_walked_again(measured: Measured) -> None:
     measured.held.log.applied += 1
     measured.measure(measured.held)
     assert measured.report["item_count"] == 2
+
+
+def test_a_follower_is_counted_seldom_until_it_leads(measured: Measured) -> None:
+    def count_after_a_write(place):
+        measured.put(place, 100)
+        measured.held.log.applied += 1
+        measured.measure(measured.held)
+        return measured.report["item_count"]
+
+    measured.held.raft.leads = False
+    assert [count_after_a_write(1), count_after_a_write(2)] == [1, 1]
+    measured.clock.advance(FOLLOWER_SECONDS)
+    assert [count_after_a_write(3), count_after_a_write(4)] == [3, 3]
+    measured.held.raft.leads = True
+    assert count_after_a_write(5) == 5
 
 
 def test_a_walk_that_takes_long_is_seldom(measured: Measured) -> None:
