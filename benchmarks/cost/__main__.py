@@ -39,7 +39,12 @@ def main() -> None:
 
 def count(tree: Path, cases: Sequence[str], into: Path) -> dict[costs.Request, costs.Cost]:
     path = [*import_path(tree), ROOT / "tests", ROOT / "benchmarks"]
-    return costs.of_requests(callgrind.run("simulation.product.metered", cases, path, into))
+
+    def run(size: str) -> list[callgrind.Dump]:
+        return callgrind.run("simulation.product.metered", [size, *cases], path, into / size)
+
+    with ThreadPoolExecutor() as threads:
+        return costs.of_requests(*threads.map(run, ("few", "many")))
 
 
 if __name__ == "__main__":

@@ -25,10 +25,10 @@ class Cost:
         return sum(self.by_role.values())
 
 
-def of_requests(dumps: Sequence[Dump]) -> dict[Request, Cost]:
-    """Each kind has a period with few requests, then one with many. The rest of both is alike."""
+def of_requests(of_few: Sequence[Dump], of_many: Sequence[Dump]) -> dict[Request, Cost]:
+    """Compare the periods of a run with few requests and those of a run with many."""
     costs = {}
-    for few, many in zip(dumps[::2], dumps[1::2], strict=True):
+    for few, many in zip(of_few, of_many, strict=True):
         more = many.label["requests"] - few.label["requests"]
         functions = many.by_function - few.by_function
         costs[many.label["case"], many.label["kind"]] = Cost(

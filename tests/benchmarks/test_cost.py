@@ -1,4 +1,4 @@
-"""`make bench-cost` reads Callgrind's files, and takes the difference of two periods."""
+"""`make bench-cost` reads Callgrind's files, and takes the difference of two runs."""
 
 import json
 import subprocess
@@ -11,7 +11,7 @@ PROGRAM = """
 import json, sys
 from cost import callgrind, costs
 now, before = (
-    costs.of_requests([callgrind.parse(text.splitlines()) for text in side])
+    costs.of_requests(*([callgrind.parse(text.splitlines())] for text in side))
     for side in json.load(sys.stdin)
 )
 (cost,) = now.values()

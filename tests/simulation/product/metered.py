@@ -1,18 +1,18 @@
 """Sends a fixed sequence of requests to the simulated product, for `make bench-cost` to count.
 
-    python -m simulation.product.metered [CASE ...]
+    python -m simulation.product.metered few|many [CASE ...]
 
 The world has no chance in it, so a change of the product changes only its own cost. Items are in
 a real RocksDB. The simulated loop, network and clock are not counted, but calls of them are.
 
-Each kind of request has a period with few of them, and one with many. The reader takes the
-difference, which leaves out what a server does anyway, such as reporting its active replicas. A
-period lasts until the archive has written a bundle, so it has the work that follows a write.
+Each kind of request has a period. One run sends few requests in each, and another run many. The
+reader takes the difference. Both runs have the same clock, so that leaves out what a server does
+anyway, however seldom. A period lasts until the archive has written a bundle, so it has the work
+that follows a write.
 """
 
 import asyncio
 import gc
-import itertools
 import json
 import random
 import sys
@@ -48,9 +48,9 @@ CASES = {
 ROLES = {"gateway": "gateway", "local": "gateway", "node": "storage", "supervisor": "control"}
 PARTITIONS = 16
 CLIENTS = 8  # They send together, so half of the writes share their sync with others.
-FEW_WAVES, MANY_WAVES = 6, 30
+WAVES = {"few": 6, "many": 30}
 WAVE_SECONDS = 0.008
-PERIOD_SECONDS = 5.0  # Periodic work then falls alike into each period.
+PERIOD_SECONDS = 5.0
 SETTLE_SECONDS = 20.0  # until the nodes have measured the sizes of the new partitions
 ITEMS, COLLECTIONS = 128, 8
 DELAY_SECONDS = 0.0005  # of a message, and of a sync
@@ -71,11 +71,11 @@ REQUESTS = {
 
 
 class MeteredRun(run.Run):
-    def __init__(self, case, directory, calls):
+    def __init__(self, case, waves, directory, calls):
         nodes, features, self._kinds = CASES[case]
         super().__init__(Plan(1, (nodes,), ("rocksdb", *features)), directory, is_verbose=False)
         self._case, self._calls, self._chance = case, calls, random.Random(1)
-        self._key = ADMINISTRATOR
+        self._key, self._wave_count = ADMINISTRATOR, waves
         links = self.world.network.settings
         links.delay_seconds_min = links.delay_seconds_mean = DELAY_SECONDS
 
@@ -89,13 +89,12 @@ class MeteredRun(run.Run):
         gateway = self._region.gateways[0].name
         self._connections = [await connect(gateway, HTTP_PORT) for _ in range(CLIENTS)]
         for kind in self._kinds:
-            await self._send(self._waves(kind, FEW_WAVES))
+            await self._send(self._waves(kind, WAVES["few"]))
         await asyncio.sleep(SETTLE_SECONDS)
-        sizes = itertools.product(self._kinds, (FEW_WAVES, MANY_WAVES))
-        periods = [(kind, self._waves(kind, count)) for kind, count in sizes]
+        periods = [(kind, self._waves(kind, WAVES["many"])) for kind in self._kinds]
         cost_meter.start()
         for kind, waves in periods:
-            await self._measure(kind, waves)
+            await self._measure(kind, waves[: self._wave_count])
         cost_meter.stop()
 
     async def _call(self, operation, **body):
@@ -209,7 +208,7 @@ def _attach_meter(patch, calls):
     patch.setattr(streams, "SPLIT_CHANCE", 0)
 
 
-def main(cases):
+def main(size, *cases):
     calls = Counter()
     gc.freeze()
     for case in cases or CASES:
@@ -220,10 +219,10 @@ def main(cases):
             run.undisturbed(),
         ):
             _attach_meter(patch, calls)
-            outcome = run.outcome_of(MeteredRun(case, Path(directory), calls))
+            outcome = run.outcome_of(MeteredRun(case, WAVES[size], Path(directory), calls))
         if outcome.failure:
             sys.exit("\n".join([*outcome.journal[-20:], f"{case}: {outcome.failure}"]))
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    main(*sys.argv[1:])
