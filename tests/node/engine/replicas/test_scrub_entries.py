@@ -9,6 +9,7 @@ import pytest
 from stator_core.engine.system_partition import records
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.storage_node.partition_load import FOLLOWER_SECONDS
 from stator_node.interfaces import StorageDamaged
 from support import virtual_hosts
 from support.engine.lone_pod import LOW, on_lone_pod, settled, stored_key
@@ -24,7 +25,7 @@ def test_a_pod_that_starts_passes_over_scrubs_and_reads_no_item() -> None:
             for number in range(60):
                 item = {"pk": {"S": f"key-{number}"}, "v": {"S": "x" * 30_000}}
                 await cluster.execute("PutItem", TableName="Music", Item=item)
-            await asyncio.sleep(7)
+            await asyncio.sleep(FOLLOWER_SECONDS + 7)  # until the followers have stored their sizes
             leader = cluster.leader()
             pod = next(each for each in cluster.pods if each is not leader)
             pod.store.sync()
