@@ -5,8 +5,9 @@
 # nothing of it but what it installs comes into the image. The process needs no user of its own, no
 # home, no writable root and no capability: give it a volume for --folder, and any user and group.
 #
-# `--build-arg COMPILED=1` makes the compiled build (docs/design/compiled.md). BUILD_BASE must then
-# have Python's headers, and either gcc or apt-get.
+# The image has the compiled build (docs/production/compiled-build.md). For that, BUILD_BASE must
+# have Python's headers, and either gcc or apt-get. `--build-arg COMPILED=0` makes the interpreted
+# build, which needs neither and saves minutes.
 #
 # `--target dynamodb-local` builds another image, which replaces amazon/dynamodb-local in Compose
 # files and Testcontainers (docs/develop/dynamodb-local.md). Its BASE must be Debian or Ubuntu.
@@ -35,7 +36,7 @@ RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-
     && python3 -m compileall -q .
 
 FROM dependencies AS build
-ARG COMPILED=0
+ARG COMPILED=1
 RUN [ "$COMPILED" = 0 ] || command -v gcc \
     || { apt-get update && apt-get install --yes --no-install-recommends gcc libc6-dev; }
 WORKDIR /src

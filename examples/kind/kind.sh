@@ -7,6 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 
 ARCHIVE=${ARCHIVE:-0} REGIONS=${REGIONS:-1} CLUSTER=${KIND_NAME:-stator}
+COMPILED=${COMPILED:-0} # Compiling would add minutes to each change of the code.
 STATE=$PWD/.kind
 IMAGE=localhost/stator
 NAMESPACE=stator-system
@@ -55,7 +56,7 @@ has_secret() { [ -n "$(kubectl get secret "$1" --ignore-not-found --output name)
 build_image() {
     say "Building the image"
     # An attestation has the time in it, and would make each build another image.
-    BUILDX_NO_DEFAULT_ATTESTATIONS=1 docker build --tag "$IMAGE:$CLUSTER" .
+    BUILDX_NO_DEFAULT_ATTESTATIONS=1 docker build --build-arg "COMPILED=$COMPILED" --tag "$IMAGE:$CLUSTER" .
     # The tag follows the contents, so pods restart exactly when the code has changed.
     tag=$(docker image inspect --format '{{.Id}}' "$IMAGE:$CLUSTER")
     tag=kind-${tag:7:12}

@@ -140,6 +140,7 @@ def test_the_image_names_a_user_that_is_not_root_and_holds_nothing_that_builds(
 
     assert inside("id", "-u").stdout == "65532\n"
     assert inside("python3", "--version").stdout.startswith(f"Python {python_version()}.")
+    assert "(compiled" in inside("stator", "--version").stdout
     assert inside("stat", "--format=%a", "/data").stdout == "1777\n", "for Docker's new volumes"
     asked = " ".join(NOT_IN_IT)
     found = inside("sh", "-c", f"for name in {asked}; do command -v $name; done; true")

@@ -5,8 +5,9 @@
 Dockerfile on a base made by debootstrap, with the Python that the Dockerfile names. Root only.
 
 What is slow is kept in the cache folder: the base under the hash of how it is made, and the layers
-of the project's image, so that its packages are installed again only when they change. The last
-archives are kept under the hash of their sources: clusters side by side share one build.
+of the project's image, so that its packages are installed again only when they change, and the
+object files of its compiled modules. The last archives are kept under the hash of their sources:
+clusters side by side share one build.
 """
 
 from __future__ import annotations
@@ -26,18 +27,20 @@ from testbed.programs import Missing, found, program
 
 ROOT = Path(__file__).resolve().parents[3]
 STORAGE = CACHE / "layers"
+COMPILER_CACHE = CACHE / "compiler"
 BUSYBOX = "localhost/busybox:1"
 PAUSE = "localhost/pause:1"
 PYTHON = "localhost/python:{digest}"
 BUILDER = "localhost/python-with-pip:{digest}"
 STATOR = "localhost/stator:test"
 RELEASED = "localhost/stator:{}"
-COMMAND_SECONDS = 900.0
+COMMAND_SECONDS = 1_800.0  # Compiling on a busy machine takes longest.
 ARCHIVES_KEPT = 6  # each release's, today's, and some of the last commits
 # By the version of Python: the Debian that has it.
 SUITES = {"3.13": "trixie"}
 # What the base has besides the smallest Debian, and what it can do without.
 BASE_PACKAGES = "python3,ca-certificates"
+BUILDER_PACKAGES = f"{BASE_PACKAGES},gcc,libc6-dev,libpython3-dev"
 NOT_NEEDED = (
     "usr/share/doc",
     "usr/share/man",
@@ -112,7 +115,8 @@ def _build_basic_images(folder: Path) -> None:
 
 def _build_stator(archive: Path, image: str, source: Path) -> None:
     base = _base()
-    builder = _builder(base)
+    builder = _builder(_base(BUILDER_PACKAGES))
+    COMPILER_CACHE.mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory() as made:
         pip_settings = Path(made) / "pip.conf"
         pip_settings.write_text(_pip_settings())
@@ -120,6 +124,7 @@ def _build_stator(archive: Path, image: str, source: Path) -> None:
             *("--isolation=chroot", "--network=host", "--layers"),
             f"--volume={CERTIFICATES}:{CERTIFICATES}:ro",
             f"--volume={pip_settings}:/etc/pip.conf:ro",
+            f"--volume={COMPILER_CACHE}:/root/.cache/stator",
             *(f"--build-arg=BASE={base}", f"--build-arg=BUILD_BASE={builder}"),
         ]
         # The first stage has a name too, or its layers would go with what nothing uses.
@@ -149,16 +154,16 @@ def _lay_out_busybox(folder: Path) -> None:
 
 
 @functools.cache
-def _base() -> str:
+def _base(packages: str = BASE_PACKAGES) -> str:
     """The smallest Debian with the Dockerfile's version of Python. Raises Missing."""
     suite = SUITES[python_version()]
-    made_how = f"{BASE_FILE}{suite}{BASE_PACKAGES}{NOT_NEEDED}"
+    made_how = f"{BASE_FILE}{suite}{packages}{NOT_NEEDED}"
     image = PYTHON.format(digest=digest(made_how))
     if _exists(image):
         return image
     with tempfile.TemporaryDirectory() as made:
         root = Path(made) / "root"
-        lay_out_debian(root, suite, BASE_PACKAGES)
+        lay_out_debian(root, suite, packages)
         _build_from(BASE_FILE, root, image)
     return image
 
@@ -179,7 +184,7 @@ def lay_out_debian(root: Path, suite: str, packages: str) -> None:
 
 @functools.cache
 def _builder(base: str) -> str:
-    """The base with pip, for the stage that installs."""
+    """A base with pip, for the stage that installs."""
     image = BUILDER.format(digest=digest(f"{base}{PIP}"))
     if _exists(image):
         return image

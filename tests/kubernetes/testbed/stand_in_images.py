@@ -33,7 +33,8 @@ from testbed.programs import KUBERNETES, program, run_at, unpack_conda
 
 FILES = Path(__file__).resolve().parent / "kind_node"
 NODE, DEBIAN, UNFINISHED = "localhost/node:1", "localhost/debian:1", "localhost/unfinished:1"
-PYTHON_PACKAGES = "python3,python3-pip,python3-venv,ca-certificates"
+PYTHON_PACKAGES = "python3,python3-pip,python3-venv,libpython3-dev,ca-certificates"
+INSTALLED_BY_THE_DOCKERFILE = "curl", "gcc", "libc6-dev"
 NODE_PACKAGES = (
     "systemd,conntrack,iptables,nftables,iproute2,ethtool,kmod,runc,containernetworking-plugins,"
     "curl,jq,procps,ca-certificates"
@@ -77,7 +78,8 @@ class NodeSupplies:
 def fetch() -> Supplies:
     """Raises Missing."""
     python = _debian(SUITES[python_version()], PYTHON_PACKAGES)
-    debs = kept("debs", f"curl {python.name}", functools.partial(_fetch_curl, python))
+    recipe = f"{INSTALLED_BY_THE_DOCKERFILE} {python.name}"
+    debs = kept("debs", recipe, functools.partial(_fetch_debs, python))
     return Supplies(_wheels(), debs, python)
 
 
@@ -122,13 +124,13 @@ def _remove_images(engine: Engine, *pattern: str) -> None:
         engine.attempt("docker", "rmi", *older)
 
 
-def _fetch_curl(root: Path, folder: Path) -> None:
-    """Make a flat apt repository of curl and of the dependencies that `root` lacks."""
+def _fetch_debs(root: Path, folder: Path) -> None:
+    """Make a flat apt repository of what the Dockerfile installs and `root` lacks."""
     with tempfile.TemporaryDirectory() as made:
         apt = separate_apt(Path(made), SUITES[python_version()])
         places = f"Dir::State::status={root}/var/lib/dpkg/status", f"Dir::Cache::archives={folder}"
         how = "--download-only", "--no-install-recommends", *(f"--option={it}" for it in places)
-        run_at(folder, *apt, "install", *how, "curl")
+        run_at(folder, *apt, "install", *how, *INSTALLED_BY_THE_DOCKERFILE)
     entries = []
     for each in sorted(folder.glob("*.deb")):
         file = each.rename(folder / f"{each.name.partition('_')[0]}.deb")  # Versions may have a %.
@@ -153,6 +155,7 @@ def _wheels() -> Path:
     file = tomllib.loads((ROOT / "pyproject.toml").read_text())
     extras = file["project"]["optional-dependencies"]
     wanted = [*file["build-system"]["requires"], *file["project"]["dependencies"], "awscli"]
+    wanted += file["tool"]["hatch"]["build"]["targets"]["wheel"]["hooks"]["custom"]["dependencies"]
     wanted += [*extras["operator"], *extras["migrate"], f"--python-version={python_version()}"]
     wanted += ["--platform=manylinux_2_28_x86_64", "--platform=manylinux2014_x86_64"]
     command = (sys.executable, "-m", "pip", "download", "--quiet", "--only-binary=:all:", *wanted)
