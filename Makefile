@@ -25,9 +25,10 @@ export STATOR_CACHE ?= $(HOME)/.cache/stator
 export HYPOTHESIS_STORAGE_DIRECTORY ?= $(STATOR_CACHE)/hypothesis
 
 BIN := .venv/bin
-# COMPILED=1 is for `run` and benchmarks. Tests have SERVERS=compiled, because some call `make run`.
+# COMPILED=1 is for `run`, `fuzz` and benchmarks. Tests have SERVERS=compiled, because some call `make run`.
 IF_COMPILED := $(if $(filter-out 0,$(COMPILED)),compiled)
-STATOR := $(if $(IF_COMPILED),env PYTHONPATH=$(CURDIR)/.compiled )$(BIN)/stator
+IN_BUILD := $(if $(IF_COMPILED),env PYTHONPATH=$(CURDIR)/.compiled )
+STATOR := $(IN_BUILD)$(BIN)/stator
 ifeq ($(SERVERS),compiled)
 export STATOR_TEST_SERVERS := $(CURDIR)/.compiled
 endif
@@ -91,7 +92,7 @@ endif
 compiled: .venv/installed-development ## the compiled build in .compiled/: needs a C compiler and Python's headers
 	$(BIN)/python -m compiling .compiled
 
-kind: ## a pool in three zones on kind, with a table; again after a change of the code (ARCHIVE=0 REGIONS=1 KIND_VALUES=FILE)
+kind: ## a pool in three zones on kind, with a table; again after a change of the code (ARCHIVE=0 REGIONS=1 COMPILED=0 KIND_VALUES=FILE)
 	@examples/kind/kind.sh up
 
 kind-down: ## remove the clusters of `make kind`, with their data
@@ -172,8 +173,8 @@ simulate: setup ## seeds of the simulations of single protocols: SEEDS=20000 FIR
 differential: setup $(DYNOXIDE_FOR_TESTS) ## the same requests to Stator and Dynoxide (EXAMPLES=... for more)
 	DYNOXIDE=$(DYNOXIDE_FOR_TESTS) $(PYTEST) $(PARALLEL) tests/differential
 
-fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (SECONDS_EACH=30)
-	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
+fuzz: .venv/installed-fuzz $(IF_COMPILED) ## coverage-guided fuzzing of the parsers, bounded (SECONDS_EACH=30 COMPILED=0)
+	$(IN_BUILD)$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 mutate: .venv/installed-mutate ## do the quick tests notice planted mistakes? (AREA="raft cache" SAMPLE=100 SEED=1 ONLY=MODULE.FUNCTION)
 	PYTHONPATH=tests $(BIN)/python -m mutation.mutate $(if $(AREA),--area $(AREA)) \
@@ -183,10 +184,10 @@ mutate: .venv/installed-mutate ## do the quick tests notice planted mistakes? (A
 BENCHMARKS := cost smoke pages headline overload shapes disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers search vectors cache console fixture start migrate regions capacity metrics encryption access kubernetes
 .PHONY: soak $(addprefix bench-,$(BENCHMARKS))
 
-bench: setup $(DYNOXIDE) etcd ## write docs/performance.md and the figures of the README and the sizing page, in 25 minutes; resumes (OPTIONS="--again overload")
+bench: setup compiled $(DYNOXIDE) etcd ## write docs/performance.md and the figures of other pages, for both builds, in 45 minutes; resumes (OPTIONS="--again overload")
 	$(BIN)/python benchmarks/page_run.py $(OPTIONS)
 
-bench-smoke: setup $(DYNOXIDE) etcd ## the same with tiny durations, written into .bench/
+bench-smoke: setup compiled $(DYNOXIDE) etcd ## the same with tiny durations, written into .bench/
 	$(BIN)/python benchmarks/page_run.py --smoke $(OPTIONS)
 
 bench-pages: setup ## write those pages again from docs/performance.json, without measuring

@@ -4,6 +4,9 @@ Started without --target it runs each target in a process of its own, as many at
 cores, and ends with 1 if one of them found something; the input that did is in the named file, and
 `run.py --target NAME FILE` repeats it. With --target it is that process. Corpora are kept between
 runs under --corpus, so a run goes on where the last one ended.
+
+atheris sees no coverage inside compiled modules. So fuzz the compiled build after the interpreted
+one: it then runs and mutates the inputs that the coverage has led to.
 """
 
 from __future__ import annotations
@@ -45,7 +48,7 @@ def main() -> int:
         return 0
     # This takes seconds, so it is done once, and the targets' processes are forked.
     quiet = contextlib.redirect_stderr(io.StringIO())
-    with quiet, atheris.instrument_imports(include=["stator_core", "stator_node"]):
+    with quiet, atheris.instrument_imports(include=["stator_core", "stator_node", "fuzz.targets"]):
         from fuzz.targets import TARGETS
     if arguments.target:
         fuzz(arguments.target, arguments)
