@@ -19,19 +19,20 @@ import os
 import statistics
 import sys
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
 from itertools import chain, product
 from pathlib import Path
 from random import Random
+from typing import NamedTuple
 
 from cluster_events import TABLE, Zones
 from features import access, backups
 from harness.clusters import NO_HOT_SPLITS, stator_single, stator_zones
-from harness.commits import COMPILED, RELEASE, tree_of
-from harness.comparison import Line, Run, of_pairs, on_generator_core, processes_of
+from harness.commits import COMPILED, tree_of
+from harness.comparison import Run, on_generator_core, processes_of
 from harness.load import Connections, Signer
 from harness.partitions import split_evenly
 from harness.processor_time import given_to, of_tree
@@ -40,10 +41,12 @@ from harness.workloads import (
     ITEMS,
     changing_puts,
     create_table,
+    events,
     fill,
     get_item,
     item,
     put_document,
+    query,
     requests_of,
     strong_read,
     update_of_item,
@@ -68,10 +71,17 @@ REQUESTS: dict[str, Callable[[Signer], list[bytes]]] = {
     "eventual-get": partial(requests_of, get_item),
     "put": partial(changing_puts, TABLE),
     "update": partial(requests_of, update_of_item),
+    "query": partial(requests_of, query),
     "document": lambda signer: requests_of(partial(put_document, chance=Random(1)), signer),
 }
 COLUMNS = ("ratio", "95 %", "by start", "pairs", "µs", "before", "ratio of all time")
-Compared = tuple[list[tuple[float, float]], float]
+
+
+class Round(NamedTuple):
+    """Microseconds of CPU time for a request: the measured side's, and the other's."""
+
+    pairs: list[tuple[float, float]]  # of turns
+    in_all: tuple[float, float]  # with the time that a side has used during the other's turns
 
 
 def main() -> None:
@@ -90,7 +100,7 @@ def main() -> None:
     trees = (own, options.python), (tree_of(options.commit), sys.executable)
     print(row("case", "request", *COLUMNS), flush=True)
     for case in options.case or CASES:
-        results: dict[str, list[Compared]] = {name: [] for name in options.request or REQUESTS}
+        results: dict[str, list[Round]] = {name: [] for name in options.request or REQUESTS}
         for number in range(options.starts):
             run = Run(CLIENTS, rounds=0, seconds=0, items=ITEMS, tree=None, folder=None)
             step = -1 if number % 2 else 1  # Each side is the older process as often as the other.
@@ -98,20 +108,9 @@ def main() -> None:
                 started = [start(run, tree, python, *CASES[case]) for tree, python in trees[::step]]
                 for name, by_start in results.items():
                     sides = [Side(server, REQUESTS[name](signer)) for server, signer in started]
-                    by_start.append(compare(sides[::step], options.seconds))
+                    by_start += compare(sides[::step], options.seconds)
         for name, by_start in results.items():
             print(row(case, name, *cells(by_start)), flush=True)
-
-
-def put_beside_release(run: Run) -> Iterator[Line]:
-    trees = tree_of(None), tree_of(RELEASE)
-    started = [start(run, tree, sys.executable, *CASES["100-partitions"]) for tree in trees]
-    sides = [Side(server, changing_puts(TABLE, signer)) for server, signer in started]
-    pairs, _ = compare(sides, 4 * run.rounds * run.seconds)
-    case = (
-        "three zones on one core, processor time of a put over 100 partitions, beside the release"
-    )
-    yield of_pairs(f"{case} `{RELEASE}`", "at most 0.65", pairs, "{:,.0f} µs")
 
 
 def start(
@@ -128,6 +127,8 @@ def start(
     if partitions > 1:
         split_evenly(Zones(server), partitions)
     fill(server.port, SIGNER, TABLE, map(item, range(ITEMS)))
+    create_table(server.port, SIGNER, "events", "at", units=TABLE_WRITE_UNITS_MAX)
+    fill(server.port, SIGNER, "events", events())
     if production:
         backups.switch_on(server, TABLE)
         backups.catch_up(server, TABLE)
@@ -162,20 +163,24 @@ class Side:
         return (self.used() - before) / len(sent) / 1000
 
 
-def compare(sides: Sequence[Side], seconds: float) -> Compared:
-    """The costs in each pair of turns, and the ratio of all time."""
+def compare(sides: Sequence[Side], seconds: float, rounds: int = 1) -> list[Round]:
+    """Let the two sides take turns, for so many seconds in each round."""
     own, other = sides
-    pairs = []
     with closing(own.connections), closing(other.connections), on_generator_core():
         for _, side in product(range(WARM_UP_TURNS), sides):
             side.turn()
-        before, deadline = (own.used(), other.used()), time.monotonic() + seconds
-        while time.monotonic() < deadline:
-            pairs.append((own.turn(), other.turn()))
-    return pairs, (own.used() - before[0]) / (other.used() - before[1])
+        return [_round(own, other, seconds) for _ in range(rounds)]
 
 
-def cells(by_start: list[Compared]) -> list[str]:
+def _round(own: Side, other: Side, seconds: float) -> Round:
+    pairs, before, deadline = [], (own.used(), other.used()), time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        pairs.append((own.turn(), other.turn()))
+    scale = len(pairs) * TURN_REQUESTS * 1000
+    return Round(pairs, ((own.used() - before[0]) / scale, (other.used() - before[1]) / scale))
+
+
+def cells(by_start: list[Round]) -> list[str]:
     """Those of a row, from the ratio on."""
     ratios = [[after / earlier for after, earlier in pairs] for pairs, _ in by_start]
     low, middle, high = median_with_interval(list(chain(*ratios)))
@@ -186,7 +191,7 @@ def cells(by_start: list[Compared]) -> list[str]:
         " ".join(f"{statistics.median(each):.2f}" for each in ratios),
         str(len(pooled)),
         *(f"{statistics.median(each):.0f}" for each in zip(*pooled, strict=True)),
-        f"{statistics.mean(in_all for _, in_all in by_start):.3f}",
+        f"{statistics.mean(own / other for _, (own, other) in by_start):.3f}",
     ]
 
 

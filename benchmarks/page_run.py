@@ -2,6 +2,7 @@
 
     python benchmarks/page_run.py [--smoke] [--again PART ...]
 
+Servers run the compiled build, as the image does, unless a part compares the builds.
 Each part runs in a process of its own, and saves its figures in a folder below .bench/ that is
 named by the commit and the machine. A part that has its file there is not measured again. After
 a part fails the others go on, and no page is written.
@@ -26,23 +27,24 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-import against
+import builds
 import cluster_events
 import fixture
 import headline
 import headline_cases
 import moves
 import overload
+import pool_costs
 import write_pages
 import ycsb
 from features import large_restore
 from harness.clusters import Etcd
-from harness.commits import PACKAGES, git
+from harness.commits import COMPILED, PACKAGES, git
 from harness.comparison import Line, Run
 from harness.servers import ROOT
 from pages.performance_page import RATIOS
 
-WHOLE = {"clients": 64, "rounds": 5, "seconds": 1, "items": 300_000, "megabytes": 500}
+WHOLE = {"clients": 64, "rounds": 5, "seconds": 1.5, "items": 300_000, "megabytes": 500}
 SMOKE = {"clients": 64, "rounds": 1, "seconds": 0.1, "items": 2_000, "megabytes": 20}
 PART_SECONDS_MAX = 900
 
@@ -56,6 +58,7 @@ def main() -> None:
     options = parser.parse_args()
     if why := Etcd.missing():
         sys.exit(why)
+    os.environ["PYTHONPATH"] = str(COMPILED)  # for the servers
     sizes: dict[str, Any] = SMOKE if options.smoke else WHOLE
     origin = origin_now(options.smoke) | sizes
     folder = ROOT / ".bench" / f"{origin['commit']}-{zlib.crc32(repr(origin).encode()):08x}"
@@ -96,13 +99,16 @@ def origin_now(is_smoke: bool) -> dict[str, Any]:
 
 
 def parts_of(megabytes: int) -> dict[str, Part]:
-    cases = headline.CASES | {"release": against.put_beside_release}
     shown = [name for names in RATIOS.values() for name in names if name != "speed"]
     return {
         "speed": speed,
-        **{name: partial(ratios, cases[name]) for name in shown},
+        **{name: partial(ratios, headline.CASES[name]) for name in shown},
+        "compiled": partial(ratios, partial(builds.over_release, tree=COMPILED)),
+        "interpreted": partial(ratios, partial(builds.over_release, tree=ROOT)),
+        "builds": partial(ratios, builds.compiled_over_interpreted),
+        "pool": pool_costs.figures,
         "ycsb": ycsb.figures,
-        "overload": lambda run: overload.figures(10 * run.seconds),
+        "overload": lambda run: overload.figures(7 * run.seconds),
         "failover": failover,
         "fixture": lambda run: fixture.figures(run.rounds),
         "lost-volume": lambda _: moves.figures(megabytes),
@@ -126,7 +132,9 @@ def speed(run: Run) -> dict[str, Any]:
 
 def ratios(case: Callable[[Run], Iterable[Line]], run: Run) -> dict[str, Any]:
     lines = {
-        line.case: {"ratio": line.ratio, "figures": line.figures, "processor": line.processor}
+        line.case: {
+            name: getattr(line, name) for name in ("ratio", "spread", "figures", "processor")
+        }
         for line in case(run)
     }
     return {"lines": lines}

@@ -2,8 +2,8 @@
 
     python benchmarks/write_pages.py [--figures FILE] [--into FOLDER]
 
-Of the README and the sizing page it replaces what is between `<!-- make bench: NAME -->` and
-`<!-- end -->`.
+Of the README and the pages on sizing and the compiled build, it replaces what is between
+`<!-- make bench: NAME -->` and `<!-- end -->`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import statistics
 from pathlib import Path
 
 from pages import sizing
-from pages.performance_page import Figures, milliseconds, page, text_table, whole
+from pages.performance_page import Figures, builds_table, milliseconds, page, text_table, whole
 from pages.shapes_table import shapes_table
 from pages.soak_table import soak_table
 from pages.speed_picture import picture
@@ -23,6 +23,7 @@ from soak.verdict import results_in
 
 ROOT = Path(__file__).resolve().parents[1]
 FIGURES, README, SIZING = "docs/performance.json", "README.md", "docs/production/sizing.md"
+BUILDS = "docs/production/compiled-build.md"
 SHAPES, SOAKS = "docs/shapes.json", "docs/soak.json"
 
 
@@ -43,6 +44,7 @@ def write(figures: Figures, folder: Path) -> None:
         "docs/performance.svg": picture(figures["speed"]["servers"], figures["origin"]["clients"]),
         README: with_blocks(README, {"summary": summary(figures)}),
         SIZING: with_blocks(SIZING, sizing.blocks(figures)),
+        BUILDS: with_blocks(BUILDS, builds(figures)),
     }
     for name, text in texts.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
@@ -59,6 +61,14 @@ def with_blocks(path: str, blocks: dict[str, str]) -> str:
             raise SystemExit(f"{path} lacks a mark of the figures {name!r}")
         text = f"{before}{start}\n\n{block}\n\n{end}{after}"
     return text
+
+
+def builds(figures: Figures) -> dict[str, str]:
+    return {
+        "compiled": builds_table(figures, "compiled", ("compiled", "0.3.0")),
+        "interpreted": builds_table(figures, "interpreted", ("interpreted", "0.3.0")),
+        "builds": builds_table(figures, "builds", ("compiled", "interpreted")),
+    }
 
 
 def summary(figures: Figures) -> str:

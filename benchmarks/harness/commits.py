@@ -9,7 +9,7 @@ from pathlib import Path
 
 from harness.servers import CACHE, ROOT
 
-RELEASE = "a8fa3c1b"
+RELEASE = "0c4d3587"
 PACKAGES = ("core", "node")
 COMPILED = ROOT / ".compiled"  # as `make compiled` leaves it
 

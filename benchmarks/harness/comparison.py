@@ -41,6 +41,7 @@ class Line(NamedTuple):
     aim: str
     figures: tuple[str, str]  # of what is measured, and of what it stands beside
     processor: tuple[Sequence[float], Sequence[float]] = ((), ())  # as in `Turn`
+    spread: tuple[float, float] | None = None  # the least and the greatest ratio of a round
 
     def cells(self) -> list[str]:
         costs = map(as_sum, self.processor)
@@ -179,8 +180,10 @@ def _line(
 
 
 def of_pairs(case: str, aim: str, pairs: Sequence[tuple[float, float]], form: str) -> Line:
-    own, other = (form.format(statistics.median(each)) for each in zip(*pairs, strict=True))
-    return Line(case, statistics.median(a / b for a, b in pairs), aim, (own, other))
+    """The ratio is that of the two medians, so it agrees with the figures that are shown."""
+    own, other = (statistics.median(each) for each in zip(*pairs, strict=True))
+    ratios, figures = [a / b for a, b in pairs], (form.format(own), form.format(other))
+    return Line(case, own / other, aim, figures, spread=(min(ratios), max(ratios)))
 
 
 def processor_of(turns: Sequence[Turn]) -> list[float]:

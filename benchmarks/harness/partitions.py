@@ -10,7 +10,7 @@ import bisect
 import contextlib
 import time
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -29,25 +29,33 @@ REST_SECONDS_EACH = 0.001  # between two looks: a status costs the supervisor by
 LAYOUT = Layout(0, (KeyAttribute("id", "S"),), ())
 
 
-def split_evenly(zones: Zones, count: int) -> None:
-    """In each round, every partition that has to be cut is cut in the middle.
-
-    Halves keep their leader, so leaders are spread while there are few, and again at the end.
-    """
+def cut_evenly(zones: Zones, count: int, before_round: Callable[[], None] = lambda: None) -> None:
+    """In each round, every partition that has to be cut is cut in the middle."""
     cuts = _cuts(count)
     for _ in range(ROUNDS_MAX):
-        partitions = zones.partitions()
         splits = []
-        for partition in partitions:
+        for partition in zones.partitions():
             start, end = (int(each, 16) for each in partition["range"])
             if inside := cuts[bisect.bisect_right(cuts, start) : bisect.bisect_left(cuts, end)]:
                 subject, at = str(partition["partition_id"]), f"{inside[len(inside) // 2]:x}"
                 splits.append(ClusterSettings(zones.data, "split", "json", None, subject, at))
         if not splits:
             break
-        if len(partitions) == SPREAD_AT:
-            _ask_all(_transfers(zones, partitions))
+        before_round()
         _ask_all(splits)
+
+
+def split_evenly(zones: Zones, count: int) -> None:
+    """Cut the table of three nodes, and spread its leaders.
+
+    Halves keep their leader, so leaders are spread while there are few, and again at the end.
+    """
+
+    def spread_few() -> None:
+        if len(partitions := zones.partitions()) == SPREAD_AT:
+            _ask_all(_transfers(zones, partitions))
+
+    cut_evenly(zones, count, spread_few)
 
     def is_spread() -> bool:
         partitions = zones.partitions()

@@ -56,6 +56,10 @@ class Server:
 
         Returns the seconds to its first answer.
         """
+        self.prepare(parent, data)
+        return self.launch()
+
+    def prepare(self, parent: Path, data: Path | None = None) -> None:
         self.folder = folder = parent / self.name.replace(" ", "-")
         folder.mkdir(parents=True)
         write_access_keys(folder / "access-keys")
@@ -63,7 +67,6 @@ class Server:
             (folder / "data").mkdir()
         else:
             shutil.copytree(data, folder / "data", copy_function=link_or_copy)
-        return self.launch()
 
     def launch(self) -> float:
         """Start it on the folder that it has. Returns the seconds to its first answer."""
@@ -86,7 +89,7 @@ class Server:
         while time.perf_counter() - started < READY_SECONDS:
             if self.process.poll() is not None:
                 break
-            with contextlib.suppress(OSError):
+            with contextlib.suppress(OSError, RuntimeError):  # A pool may not be ready.
                 ask(self.port, SIGNER, "ListTables", {}, self.tls)
                 return
             time.sleep(0.001 if time.perf_counter() - started < 3 else 0.05)
@@ -115,11 +118,7 @@ class Server:
     def memory_bytes(self) -> int:
         """What the process keeps in memory now, with the share of what it shares (PSS)."""
         assert self.process is not None
-        rollup = Path(f"/proc/{self.process.pid}/smaps_rollup").read_text()
-        for line in rollup.splitlines():
-            if line.startswith("Pss:"):
-                return int(line.split()[1]) * 1024
-        raise RuntimeError("the kernel tells no PSS")
+        return memory_of(self.process.pid)
 
     def end(self) -> None:
         """End the process by its own id: politely, then not."""
@@ -138,6 +137,14 @@ class Server:
         if self.folder is not None:  # Never where it was not started: it has no folder of its own.
             shutil.rmtree(self.folder, ignore_errors=True)
             self.folder = None
+
+
+def memory_of(process_id: int) -> int:
+    """Return the bytes that a process has in memory, with its share of shared pages (PSS)."""
+    for line in Path(f"/proc/{process_id}/smaps_rollup").read_text().splitlines():
+        if line.startswith("Pss:"):
+            return int(line.split()[1]) * 1024
+    raise RuntimeError("the kernel tells no PSS")
 
 
 def link_or_copy(source: str, target: str) -> None:

@@ -12,7 +12,7 @@ from typing import Any
 Figures = dict[str, Any]
 
 RATIOS = {  # the parts of the run whose lines each table has
-    "replication": ("speed", "partitions-100", "release", "transaction"),
+    "replication": ("speed", "partitions-100", "transaction"),
     "features": (
         "production-1",
         "production-3",
@@ -81,13 +81,27 @@ def ratio_table(figures: Figures, parts: Iterable[str]) -> str:
         [
             case,
             f"{line['ratio']:.2f}",
+            spread_of(line),
             *line["figures"],
             *(whole(sum(each)) if each else "" for each in line["processor"]),
         ]
         for part in parts
         for case, line in figures[part]["lines"].items()
     ]
-    return text_table(("case", "ratio", "measured", "beside", "processor µs", "beside"), rows)
+    columns = "case", "ratio", "spread", "measured", "compared with", "CPU µs", "compared with"
+    return text_table(columns, rows)
+
+
+def builds_table(figures: Figures, part: str, columns: tuple[str, str]) -> str:
+    rows = [
+        [case, f"{line['ratio']:.2f}", spread_of(line), *line["figures"]]
+        for case, line in figures[part]["lines"].items()
+    ]
+    return text_table(("", "ratio", "spread", *columns), rows)
+
+
+def spread_of(line: Figures) -> str:
+    return "{:.2f}\N{EN DASH}{:.2f}".format(*line["spread"]) if line["spread"] else ""
 
 
 def ycsb_table(workloads: Figures) -> str:

@@ -5,56 +5,66 @@ from __future__ import annotations
 import math
 from typing import NamedTuple
 
-from pages.performance_page import RESTORES, Figures, text_table
+from pages import bill
+from pages.bill import READS, WRITES, Pool
+from pages.performance_page import RESTORES, Figures, text_table, whole
 
-WRITES, READS = 5_000, 20_000  # a second, in the example
 TERABYTE, POD_MEGABYTES = 1_000_000, 100_000
 ZONES, PODS_FOR_A_CORE = 3, 2
 VOLUME_FOR_A_BYTE = 1.1 / 0.75
+REQUESTS = {
+    "write": "a write",
+    "eventual read": "an eventually consistent read",
+    "strong read": "a strongly consistent read",
+}
 
 
 class Cost(NamedTuple):
-    """Milliseconds of processor for a request, rounded as shown, so that the example adds up."""
+    """Of one request. The milliseconds are rounded as shown, so that the example adds up."""
 
     gateway: float
     storage: float
-    factor: float  # in production
+    between_zones: int  # bytes
+
+    @staticmethod
+    def of(measured: Figures) -> Cost:
+        crossing = max(0, round(measured["between_zones"] / 10) * 10)  # Noise may exceed none.
+        return Cost(round(measured["gateway"], 2), round(measured["storage"], 2), crossing)
 
 
 def blocks(figures: Figures) -> dict[str, str]:
-    puts = figures["partitions-100"]["lines"]["three zones, puts over 100 partitions, beside one"]
-    write = cost_of(figures, puts["processor"][0], "PutItem")
-    read = cost_of(figures, figures["ycsb"]["C"]["processor"], "strong GetItem")
-    columns = "one request", "at the gateway", "at all storage pods together"
-    rows = [
-        [name, f"{it.gateway} ms", f"{it.storage} ms", f"{it.factor} times that"]
-        for name, it in (("a write", write), ("a read, as in YCSB's workload C", read))
-    ]
-    features = "with policies, encryption, recovery and enforced units"
-    text, pods = example(write, read)
+    measured = figures["pool"]["requests"]
+    text, pool = example(Cost.of(measured["write"]), Cost.of(measured["eventual read"]))
     return {
-        "requests": text_table((*columns, features), rows),
-        "restores": restores(figures["restores"], pods),
+        "requests": requests(figures["pool"]),
+        "restores": restores(figures["restores"], pool.storage_pods),
         "example": text,
+        "bill": bill.text(pool),
         "replacement": replacement(figures["lost-volume"], figures["origin"]["megabytes"]),
     }
 
 
-def cost_of(figures: Figures, microseconds: list[float], request: str) -> Cost:
-    line = figures["production-3"]["lines"][f"three zones, production beside bare: {request}"]
-    full, bare = map(sum, line["processor"])
-    gateway, *storage = (each / 1000 for each in microseconds)
-    return Cost(round(gateway, 3), round(sum(storage), 3), round(full / bare, 2))
+def requests(pool: Figures) -> str:
+    rows = []
+    for name, shown in REQUESTS.items():
+        cost, rate = Cost.of(measured := pool["requests"][name]), whole(measured["rate"])
+        times = f"{cost.gateway} ms", f"{cost.storage} ms"
+        rows.append([shown, *times, whole(cost.between_zones), rate])
+    percent = pool["at_rest"]["storage"] / pool["nodes"] / 10
+    kilobytes = pool["at_rest"]["between_zones"] / 1000
+    columns = "one request", "CPU time at the gateway", "at all storage pods together"
+    return (
+        f"{text_table((*columns, 'bytes between zones', 'measured at, a second'), rows)}\n\n"
+        f"That is above what this pool uses at rest: {percent:.1f} % of a core for each storage "
+        f"pod, and {kilobytes:,.0f} KB a second between zones in all."
+    )
 
 
-def example(write: Cost, read: Cost) -> tuple[str, int]:
-    """Its text, and its storage pods."""
-
+def example(write: Cost, read: Cost) -> tuple[str, Pool]:
     def pods_for(of_write: float, of_read: float) -> tuple[str, int]:
-        terms = (WRITES, of_write, write.factor), (READS, of_read, read.factor)
+        terms = (WRITES, of_write), (READS, of_read)
         cores = round(sum(map(math.prod, terms)) / 1000, 1)
-        said = " + ".join("{:,} x {} ms x {}".format(*each) for each in terms)
-        said = said.replace("x", "\N{MULTIPLICATION SIGN}")
+        said = " + ".join("{:,} \N{MULTIPLICATION SIGN} {} ms".format(*each) for each in terms)
         return f"{said} = {cores}", math.ceil(PODS_FOR_A_CORE * cores)
 
     gateway_cores, gateways = pods_for(write.gateway, read.gateway)
@@ -65,10 +75,12 @@ def example(write: Cost, read: Cost) -> tuple[str, int]:
         ["gateways", gateway_cores, str(gateways), "1 core, 512Mi"],
         ["storage", storage_cores, f"{pods}, or {in_zone} in a zone", f"1 core, 2Gi, {volume} GB"],
     ]
-    return (
-        f"One terabyte of items, {WRITES:,} writes and {READS:,} reads a second, with those four "
-        f"features:\n\n{text_table(('', 'cores', 'pods', 'each'), rows)}"
-    ), pods
+    text = (
+        f"One terabyte of items, {WRITES:,} writes and {READS:,} eventually consistent reads a "
+        f"second:\n\n{text_table(('', 'cores', 'pods', 'each'), rows)}"
+    )
+    crossing = WRITES * write.between_zones + READS * read.between_zones
+    return text, Pool(gateways, pods, pods * volume, crossing)
 
 
 def restores(cases: Figures, pods: int) -> str:

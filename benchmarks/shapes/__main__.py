@@ -12,7 +12,7 @@ import traceback
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from harness.commits import git
+from harness.commits import RELEASE, git
 from shapes import (
     checks,
     crowds,
@@ -25,7 +25,7 @@ from shapes import (
     quiet_day,
 )
 from shapes.figures import Figure
-from shapes.subjects import RELEASE, Run
+from shapes.subjects import Run
 
 SHAPES: dict[str, Callable[[Run], Iterator[Figure]]] = {
     "quiet-day": quiet_day.quiet_day,

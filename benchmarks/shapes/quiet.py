@@ -6,10 +6,11 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
+from harness.commits import RELEASE
 from shapes.client import STREAM, item, table
 from shapes.figures import Figure
 from shapes.quiet_day import DAY_MINUTES, STEP_SECONDS
-from shapes.subjects import RELEASE, Run, Subject
+from shapes.subjects import Run, Subject
 
 QUIET_TABLES = [f"Quiet{number}" for number in range(16)]
 MEASURED_MINUTES = 16  # as many trims of these tables as lie between two flushes

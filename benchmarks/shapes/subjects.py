@@ -11,12 +11,11 @@ from pathlib import Path
 
 from harness.calls import Json
 from harness.clusters import NO_HOT_SPLITS, stator_single, stator_zones
-from harness.commits import tree_of
+from harness.commits import RELEASE, tree_of
 from harness.processor_time import children_of, given_to, of_tree
 from harness.servers import Server
 from shapes.client import Client
 
-RELEASE = "0c4d3587"
 TURNS = 9
 MEGABYTE = 1_000_000
 

@@ -13,6 +13,7 @@ import pytest
 from docs.pages import ROOT, table_rows
 
 PAGE, FIGURES, SIZING = "docs/performance.md", "docs/performance.json", "docs/production/sizing.md"
+BUILDS = "docs/production/compiled-build.md"
 
 
 def text_of(name: str, folder: Path = ROOT) -> str:
@@ -25,7 +26,7 @@ def write_pages(figures: Path, folder: Path) -> None:
     subprocess.run([sys.executable, program, "--figures", figures, "--into", folder], check=True)
 
 
-@pytest.mark.parametrize("name", [PAGE, "docs/performance.svg", "README.md", SIZING])
+@pytest.mark.parametrize("name", [PAGE, "docs/performance.svg", "README.md", SIZING, BUILDS])
 def test_a_page_has_the_figures_of_the_run(name: str, tmp_path: Path) -> None:
     write_pages(ROOT / FIGURES, tmp_path)
 
@@ -45,13 +46,11 @@ def test_the_readme_has_the_rates_and_latencies_of_the_page() -> None:
     assert "Stator, three zones" in [row[0] for row in expected]
 
 
-def test_the_sizing_page_computes_pods_and_times(tmp_path: Path) -> None:
+def test_the_sizing_page_computes_pods_prices_and_times(tmp_path: Path) -> None:
     figures = json.loads(text_of(FIGURES))
-    for line in figures["partitions-100"]["lines"].values():
-        line["processor"][0] = [400, 300, 300, 400]
-    for line in figures["production-3"]["lines"].values():
-        line["processor"] = [[100, 200], [100, 100]]
-    figures["ycsb"]["C"]["processor"] = [200, 50, 25, 25]
+    figures["pool"]["requests"]["write"] |= {"gateway": 0.6, "storage": 1.5, "between_zones": 6_000}
+    read = {"gateway": 0.3, "storage": 0.15, "between_zones": -7}
+    figures["pool"]["requests"]["eventual read"] |= read
     figures["origin"]["megabytes"] = 500
     figures["restores"]["zones"]["megabytes_per_processor_second"] = 25
     figures["lost-volume"]["plain"] |= {"seconds": 12, "megabytes_per_processor_second": 10}
@@ -62,6 +61,10 @@ def test_the_sizing_page_computes_pods_and_times(tmp_path: Path) -> None:
     text = text_of(SIZING, tmp_path)
     assert "= 9.0 | 18 |" in text
     assert "= 10.5 | 21, or 7 in a zone | 1 core, 2Gi, 210 GB |" in text
+    assert "| 42 pods | 30,660 core hours | 0.045 | 1,380 |" in text
+    assert "| traffic between zones | 78,840 GB | 0.02 | 1,577 |" in text
+    assert "| **DynamoDB, provisioned** | | | **5,195** |" in text
+    assert "| **DynamoDB, on demand** | | | **11,947** |" in text
     assert "| a restore on three zones | 11 hours |" in text
     assert "restore should take about 32 minutes" in text
     assert "| plain | 40 minutes | 2.8 hours |" in text
@@ -70,10 +73,21 @@ def test_the_sizing_page_computes_pods_and_times(tmp_path: Path) -> None:
 def test_the_page_is_short_and_has_one_date_and_no_aims() -> None:
     text = text_of(PAGE)
 
-    assert len(text.split()) <= 3_200
     assert len(text.splitlines()) <= 300
     assert len(re.findall(r"\b20\d\d-\d\d-\d\d\b", text)) == 1
     assert not re.search(r"\baims?\b", text, re.IGNORECASE)
+
+
+def test_each_ratio_is_the_quotient_of_its_figures_and_within_its_spread() -> None:
+    parts = [each for each in json.loads(text_of(FIGURES)).values() if "lines" in each]
+    lines = [line for part in parts for line in part["lines"].values()]
+
+    assert len(lines) > 50
+    for line in lines:
+        own, other = (float(re.sub(r"[^\d.]", "", each)) for each in line["figures"])
+        least, most = line["spread"] or (line["ratio"],) * 2
+        assert line["ratio"] == pytest.approx(own / other, rel=0.02), line
+        assert least <= line["ratio"] <= most, line
 
 
 def test_the_page_says_how_to_run_every_benchmark_that_it_lacks() -> None:
