@@ -19,7 +19,7 @@ def test_a_window_turns_counts_into_rates_without_the_writes_of_a_restore():
 
 
 @pytest.mark.parametrize(
-    ("changed", "needs_none"),
+    "changed, needs_none",
     [
         ({}, True),
         ({"sample": PARTIAL}, False),
