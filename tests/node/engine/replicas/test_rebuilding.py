@@ -14,6 +14,7 @@ import pytest
 from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.rebuilding import REQUEST_MILLISECONDS, SnapshotRequests
+from stator_node.engine.storage_node.partition_load import FOLLOWER_SECONDS
 from stator_node.interfaces import StorageDamaged
 from support import virtual_hosts
 from support.engine import rebuilding
@@ -207,7 +208,7 @@ def test_damage_that_only_the_count_meets_rebuilds_the_replica_once(caplog):
             is_rebuilt = damage_block(follower, stays=True)
             for name in "bcd":
                 await put(cluster, name)
-                await asyncio.sleep(3)
+                await asyncio.sleep(FOLLOWER_SECONDS + 3)  # until the follower counts again
             assert is_rebuilt()
 
     virtual_hosts.run(story())
