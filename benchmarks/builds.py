@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
-from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import against
@@ -13,16 +13,13 @@ from harness.clusters import NO_HOT_SPLITS, stator_single, stator_zones
 from harness.commits import COMPILED, RELEASE, tree_of
 from harness.comparison import Line, Load, Run, by_rate, of_pairs, processes_of
 from harness.processor_time import given_nanoseconds, of_tree
-from harness.servers import SIGNER, Server, memory_of
+from harness.servers import SIGNER, memory_of
 from harness.workloads import (
-    ITEMS,
     changing_puts,
-    create_table,
-    fill,
-    item,
     requests_of,
     strong_read,
 )
+from headline_cases import filled
 
 REQUESTS = {  # by the cases of `against.py`
     "production-100": {
@@ -73,9 +70,12 @@ def _starts(run: Run, trees: tuple[Path, Path]) -> Line:
 
 def compiled_over_interpreted(run: Run) -> Iterator[Line]:
     """The greatest rates in one partition."""
-    zones = replace(stator_zones(), words=[*stator_zones().words, NO_HOT_SPLITS])
-    for where, kind in (("one process", stator_single()), ("three zones", zones)):
-        both = [_filled(run, of_tree(kind, kind.name, it)) for it in (COMPILED, tree_of(None))]
+    for where, kind, flags in (
+        ("one process", stator_single(), []),
+        ("three zones", stator_zones(), [NO_HOT_SPLITS]),
+    ):
+        trees = COMPILED, tree_of(None)
+        both = [filled(run, partial(of_tree, kind, kind.name, it), *flags) for it in trees]
         for name, signed in (
             ("PutItem", changing_puts(TABLE, SIGNER)),
             ("strong GetItem", requests_of(strong_read, SIGNER)),
@@ -84,10 +84,3 @@ def compiled_over_interpreted(run: Run) -> Iterator[Line]:
             yield by_rate(f"{where}, {name}", "", *turns)
         for server in both:
             server.stop()
-
-
-def _filled(run: Run, kind: Server) -> Server:
-    server = run.start(kind)
-    create_table(server.port, SIGNER, TABLE)
-    fill(server.port, SIGNER, TABLE, map(item, range(ITEMS)))
-    return server

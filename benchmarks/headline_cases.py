@@ -79,9 +79,9 @@ FEED_WARM_UP_SECONDS = 1.0  # so that a turn finds as much to archive or send as
 def speed(run: Run) -> tuple[dict[str, Any], list[Line]]:
     """Latency and rate by server and request, and from the same turns the ratios to etcd."""
     servers = {
-        "Stator, one process": _filled(run, stator_single),
-        "Dynoxide, one process": _filled(run, dynoxide_on_disk),
-        "Stator, three zones": _filled(run, stator_zones, NO_HOT_SPLITS),
+        "Stator, one process": filled(run, stator_single),
+        "Dynoxide, one process": filled(run, dynoxide_on_disk),
+        "Stator, three zones": filled(run, stator_zones, NO_HOT_SPLITS),
     }
     etcd, lines = run.start_etcd(), []
     found: dict[str, Any] = {name: {} for name in (*servers, "etcd, three members")}
@@ -207,7 +207,7 @@ def trigger(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
 
 def cache(run: Run) -> Iterator[Line]:
     port = free_port()
-    server = _filled(run, stator_zones, f"--cache-port={port}")
+    server = filled(run, stator_zones, f"--cache-port={port}")
     cached, signed = replace(server, port=port), requests_of(get_item, SIGNER, 1_000)
     calls.send(cached, signed)
     turns = run.turns(Load(cached, signed), Load(server, signed), length=0.5)
@@ -216,8 +216,8 @@ def cache(run: Run) -> Iterator[Line]:
 
 def peers(run: Run) -> Iterator[Line]:
     stator, yardstick, etcd = (
-        _filled(run, stator_zones),
-        _filled(run, yardstick_zones),
+        filled(run, stator_zones),
+        filled(run, yardstick_zones),
         run.start_etcd(),
     )
     turns = run.turns(_puts(stator), etcd_side(etcd, "put"), clients=1, length=0.5)
@@ -320,7 +320,7 @@ def _partitioned(run: Run, count: int) -> Server:
     return server
 
 
-def _filled(run: Run, kind: Callable[[], Server], *flags: str) -> Server:
+def filled(run: Run, kind: Callable[[], Server], *flags: str) -> Server:
     server = run.start(kind(), *flags)
     create_table(server.port, SIGNER, TABLE)
     fill(server.port, SIGNER, TABLE, map(item, range(ITEMS)))
