@@ -22,8 +22,11 @@ def main() -> None:
     escape_what_cannot_be_printed()
     build.refuse_if_stale()
     dataclass_code.keep()
+    gc.disable()
     from stator_node.cli import commands
 
+    gc.freeze()  # Modules stay to the end, so no later collection needs to look at them.
+    gc.enable()
     sys.exit(commands.run(sys.argv[1:]))
 
 

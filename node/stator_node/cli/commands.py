@@ -7,25 +7,15 @@ Called by `__main__.py`. Exit codes: 0 done, 1 the command failed (the reason is
 from __future__ import annotations
 
 import argparse
+import pkgutil
 import sys
 from dataclasses import replace
 
 from stator_node import build
 from stator_node.cli import arguments, dynamodb_local
 from stator_node.cli.abbreviations import Parser
-from stator_node.cli.access.arguments import ACCESS
-from stator_node.cli.backups.arguments import ARCHIVE, REHEARSE
-from stator_node.cli.checks.arguments import CHECK
 from stator_node.cli.command import Command, run_of, unchecked
-from stator_node.cli.console_flags import CONSOLE
-from stator_node.cli.global_tables.arguments import REGIONS
-from stator_node.cli.migration.arguments import MIGRATE
-from stator_node.cli.quorum_recovery.arguments import RECOVER
 from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
-from stator_node.cli.templates.arguments import APPLY
-from stator_node.cli.triggers.arguments import TRIGGERS
-from stator_node.cli.upgrade.arguments import UPGRADE
-from stator_node.cli.usage.arguments import COST, HOT
 from stator_node.roles.settings import LocalSettings
 
 
@@ -71,13 +61,19 @@ def _read(words: list[str]) -> tuple[Command, object]:
     )
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     chosen = words[0] if words and words[0] in COMMANDS else None
-    for name, command in COMMANDS.items():
-        if chosen in (name, None):  # The others would take a twentieth of a start.
-            said = f"stator {name}: {command.purpose}. Defaults are in parentheses."
-            command.add_arguments(commands.add_parser(name, help=command.purpose, description=said))
+    for name in [chosen] if chosen else COMMANDS:
+        command = command_named(name)
+        said = f"stator {name}: {command.purpose}. Defaults are in parentheses."
+        command.add_arguments(commands.add_parser(name, help=command.purpose, description=said))
     parsed = parser.parse_args(words)
-    command = COMMANDS[parsed.command]
+    command = command_named(parsed.command)
     return command, command.settings(parser, parsed)
+
+
+def command_named(name: str) -> Command:
+    entry = COMMANDS[name]
+    command: Command = pkgutil.resolve_name(entry) if isinstance(entry, str) else entry
+    return command
 
 
 def _verify(settings: VerifySettings) -> int:
@@ -87,14 +83,15 @@ def _verify(settings: VerifySettings) -> int:
     return verify.run(settings.folder, sys.stdout, key_source(settings.keys), settings.others)
 
 
-COMMANDS = {
+# A command of another module is named here, so that no start imports the flags of all commands.
+COMMANDS: dict[str, Command | str] = {
     "local": Command(
         "serve DynamoDB's API on this machine, with the data in one folder",
         arguments.add_local,
         arguments.local_settings,
         run_of("stator_node.cli.local"),
     ),
-    "apply": APPLY,
+    "apply": "stator_node.cli.templates.arguments:APPLY",
     "verify": Command(
         "check the data folder of a stopped server for damage",
         arguments.add_verify,
@@ -119,7 +116,7 @@ COMMANDS = {
         arguments.supervisor_settings,
         run_of("stator_node.processes.supervisor"),
     ),
-    "console": CONSOLE,
+    "console": "stator_node.cli.console_flags:CONSOLE",
     "drain": Command(
         "hand the partitions that this pod leads to other pods, before it stops",
         arguments.add_drain,
@@ -132,15 +129,15 @@ COMMANDS = {
         unchecked(ClusterSettings),
         run_of("stator_node.cli.cluster"),
     ),
-    "check": CHECK,
-    "recover": RECOVER,
-    "upgrade": UPGRADE,
-    "archive": ARCHIVE,
-    "rehearse": REHEARSE,
-    "regions": REGIONS,
-    "triggers": TRIGGERS,
-    "migrate": MIGRATE,
-    "access": ACCESS,
-    "hot": HOT,
-    "cost": COST,
+    "check": "stator_node.cli.checks.arguments:CHECK",
+    "recover": "stator_node.cli.quorum_recovery.arguments:RECOVER",
+    "upgrade": "stator_node.cli.upgrade.arguments:UPGRADE",
+    "archive": "stator_node.cli.backups.arguments:ARCHIVE",
+    "rehearse": "stator_node.cli.backups.arguments:REHEARSE",
+    "regions": "stator_node.cli.global_tables.arguments:REGIONS",
+    "triggers": "stator_node.cli.triggers.arguments:TRIGGERS",
+    "migrate": "stator_node.cli.migration.arguments:MIGRATE",
+    "access": "stator_node.cli.access.arguments:ACCESS",
+    "hot": "stator_node.cli.usage.arguments:HOT",
+    "cost": "stator_node.cli.usage.arguments:COST",
 }

@@ -32,7 +32,7 @@ async def fail(client):
     await client.call("Scan", {"TableName": "Absent"})
 
 settings = dataclasses.replace(commands.parse(sys.argv[1:]), steps=(fill, fail))
-sys.exit(commands.COMMANDS["local"].run(settings))
+sys.exit(commands.command_named("local").run(settings))
 """
 
 

@@ -1,8 +1,8 @@
 """The members of both calls: their JSON types and constraints, in DynamoDB's order and words.
 
-`usual` is the fast path: it takes what has the right form at a glance. All else goes through
-`writes_in_order` or `gets_in_order`, which raise the exact error. Out, either way: the actions with
-known members only, each of its JSON type. AWS: API reference, TransactWriteItems, TransactGetItems.
+Whatever `usual_members.py` does not accept goes through `writes_in_order` or `gets_in_order`, which
+raise the exact error. Out: the actions with known members only, each of its JSON type.
+AWS: API reference, TransactWriteItems, TransactGetItems.
 """
 
 from __future__ import annotations
@@ -15,16 +15,13 @@ from stator_core.limits import CLIENT_REQUEST_TOKEN_CHARACTERS_MAX, TRANSACTION_
 from stator_core.model.expressions.substitutions import NAMES, VALUES
 from stator_core.requests.members import shapes
 from stator_core.requests.members.constraints import (
-    RETURN_CONSUMED_CAPACITY,
-    RETURN_ITEM_COLLECTION_METRICS,
     RETURN_VALUES_ON_CONDITION_CHECK_FAILURE,
     TABLE_ARN,
     Violations,
     collect_table_arn,
-    is_table_name,
     path_name,
 )
-from stator_core.requests.members.return_values import NONE, OLD_OR_NOTHING
+from stator_core.requests.members.return_values import OLD_OR_NOTHING
 from stator_core.requests.members.rules import collection_metrics, consumed_capacity
 from stator_core.requests.members.shapes import ATTRIBUTE_MAP, STRING, STRING_MAP, Oddities, Shape
 
@@ -97,35 +94,6 @@ GET_SHAPE: Final = shapes.Structure(
     "TransactGetItemsInput",
     {"TransactItems": shapes.List(_Element("TransactGetItem", GETS)), CAPACITY: STRING},
 )
-
-
-def usual(body: Members, kinds: Mapping[str, Kind]) -> list[Asked] | None:
-    """The actions if all members are usual and right, or None. It does not look into maps."""
-    elements, token = body.get("TransactItems"), body.get(TOKEN, NONE)
-    if (
-        type(elements) is not list
-        or not 0 < len(elements) <= TRANSACTION_ACTIONS_MAX
-        or type(token) is not str
-        or not 0 < len(token) <= CLIENT_REQUEST_TOKEN_CHARACTERS_MAX
-        or body.get(CAPACITY, NONE) not in RETURN_CONSUMED_CAPACITY
-        or body.get(METRICS, NONE) not in RETURN_ITEM_COLLECTION_METRICS
-    ):
-        return None
-    asked: list[Asked] = []
-    try:
-        for element in elements:
-            ((name, members),) = element.items()
-            kind = kinds[name]
-            types = kind.types
-            for member, value in members.items():
-                if type(value) is not types[member]:
-                    return None
-            if not (members.keys() >= kind.required and is_table_name(members["TableName"])):
-                return None
-            asked.append((name, members))
-    except (AttributeError, KeyError, ValueError):  # no map; an unknown name; not just one kind
-        return None
-    return asked
 
 
 def writes_in_order(body: Members, is_foreign: IsForeign) -> list[Asked]:

@@ -22,6 +22,7 @@ from stator_core.requests.transactions import members, units
 from stator_core.requests.transactions.action_parsing import read_get
 from stator_core.requests.transactions.members import Asked, IsForeign
 from stator_core.requests.transactions.together import checked_keys
+from stator_core.requests.transactions.usual_members import usual_actions
 
 
 @dataclass(slots=True)
@@ -67,7 +68,7 @@ def _response(get: GetItem, found: tuple[bytes, int] | None) -> bytes:
 
 def parse(body: dict[str, Any], is_foreign: IsForeign) -> TransactGetItems:
     """Read and check a body by itself. Raises SerializationException and ValidationException."""
-    asked = members.usual(body, members.GETS)
+    asked = usual_actions(body, members.GETS)
     if asked is not None:
         try:
             return _read(body, asked)

@@ -27,6 +27,7 @@ from stator_core.requests.transactions.actions import Action, Token, Written
 from stator_core.requests.transactions.client_token import token_of
 from stator_core.requests.transactions.members import Asked, IsForeign
 from stator_core.requests.transactions.together import check_payload, checked_keys
+from stator_core.requests.transactions.usual_members import usual_actions
 
 
 @dataclass(slots=True)
@@ -69,7 +70,7 @@ class TransactWriteItems:
 
 def parse(body: dict[str, Any], is_foreign: IsForeign) -> TransactWriteItems:
     """Read and check a body by itself. Raises SerializationException and ValidationException."""
-    asked = members.usual(body, members.WRITES)
+    asked = usual_actions(body, members.WRITES)
     if asked is not None:
         try:
             return _read(body, asked)

@@ -57,6 +57,8 @@ class TransactionOperations:
     def _get(self, body: dict[str, Any], caller: Caller) -> Answer:
         request = transact_get_items.parse(body, partial(self._is_foreign, caller))
         found = self._engine.read(request.items(self._serving))
+        if found.done and sum(_sizes(found.result())) <= STEP_BYTES:
+            return request.answer(found.result())
         return in_steps(_answer_of_get(request, found))
 
     def _is_foreign(self, caller: Caller, arn: str) -> bool:
@@ -70,6 +72,10 @@ class TransactionOperations:
             return None
 
 
+def _sizes(found: list[Found]) -> list[int]:
+    return [len(each[0]) if each else 0 for each in found]
+
+
 def _answer_of_get(
     request: transact_get_items.TransactGetItems, reading: Pending[list[Found]]
 ) -> RequestSteps[bytes]:
@@ -77,7 +83,7 @@ def _answer_of_get(
     if not reading.done:
         yield reading
     found, responses = reading.result(), list[bytes]()
-    if len(parts := portions([len(each[0]) if each else 0 for each in found])) > 1:
+    if len(parts := portions(_sizes(found))) > 1:
         for part in parts:
             yield None
             responses += request.responses(found, part)

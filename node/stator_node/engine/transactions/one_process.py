@@ -18,19 +18,14 @@ from stator_core.engine.transactions.messages import NO_VOTES, Outcome
 from stator_core.errors import TransactionCanceledException
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, NO_DIGEST, Attempt
 from stator_core.model.tables.table import Table
-from stator_core.requests.transactions.actions import Action, Token, Written, cancelled, reason_of
+from stator_core.requests.transactions.actions import Action, Token, Written, cancelled
 from stator_core.requests.transactions.together import checked_keys
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.request_steps import RequestSteps, in_steps
 from stator_node.engine.operations.transactions import Found
 from stator_node.engine.transactions.index_preparation import IndexPreparation, needs_preparation
-from stator_node.engine.transactions.step_runner import (
-    charge_reads,
-    need_reads,
-    read_items,
-    run_step,
-)
+from stator_node.engine.transactions.step_runner import need_reads, read_together, run_step
 from stator_node.pending import Pending, all_ended, as_pending, then
 
 PRIMARY = bytes(ANCHOR_BYTES)  # of all tokens; no table has the identifier 0
@@ -106,15 +101,4 @@ class OneProcess:
         return then(durable, lambda _: written)
 
     def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
-        if (disk := self._executor.disk_reads).is_checking:
-            disk.need([("items", key) for _, key in items])
-        durable = self._executor.read_durable([key[:ANCHOR_BYTES] for _, key in items], bytes)
-        if isinstance(durable, bytes):
-            return as_pending(self._found(items))
-        return then(durable, lambda _: self._found(items))
-
-    def _found(self, items: Sequence[tuple[Table, bytes]]) -> list[Found]:
-        found = read_items(self._executor.store, items)
-        if any(refusals := charge_reads(self._executor, items, found)):
-            raise cancelled([None if each is None else reason_of(each) for each in refusals])
-        return [None if each is None else each[:2] for each in found]
+        return read_together(self._executor, items)

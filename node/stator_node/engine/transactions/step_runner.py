@@ -18,14 +18,20 @@ from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.limits import READ_UNIT_BYTES, TRANSACTION_BYTES_MAX
 from stator_core.model.formats import item_format
 from stator_core.model.formats.item_format import StoredItem
-from stator_core.model.formats.transaction_format import Attempt
+from stator_core.model.formats.transaction_format import ANCHOR_BYTES, Attempt
 from stator_core.model.tables.table import Table
-from stator_core.requests.transactions.actions import RESPONSE_TOO_LARGE, Action
+from stator_core.requests.transactions.actions import (
+    RESPONSE_TOO_LARGE,
+    Action,
+    cancelled,
+    reason_of,
+)
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import PointRead
+from stator_node.engine.operations.transactions import Found
 from stator_node.interfaces import ItemStore
-from stator_node.pending import Pending
+from stator_node.pending import Pending, as_pending, then
 
 
 def run_step(
@@ -53,6 +59,25 @@ def need_reads(
         for each in actions:
             reads += point_reads(each.table, each.request, each.key, needs_item=True)
         disk.need(reads)
+
+
+def read_together(
+    executor: ItemExecutor, items: Sequence[tuple[Table, bytes]]
+) -> Pending[list[Found]]:
+    """Read and charge items that all lie in this store, once what the read can see is durable."""
+    if (disk := executor.disk_reads).is_checking:
+        disk.need([("items", key) for _, key in items])
+    durable = executor.read_durable([key[:ANCHOR_BYTES] for _, key in items], bytes)
+    if isinstance(durable, bytes):
+        return as_pending(_read_and_charge(executor, items))
+    return then(durable, lambda _: _read_and_charge(executor, items))
+
+
+def _read_and_charge(executor: ItemExecutor, items: Sequence[tuple[Table, bytes]]) -> list[Found]:
+    found = read_items(executor.store, items)
+    if any(refusals := charge_reads(executor, items, found)):
+        raise cancelled([None if each is None else reason_of(each) for each in refusals])
+    return [None if each is None else (each[0], each.size) for each in found]
 
 
 def read_items(store: ItemStore, items: Sequence[tuple[Table, bytes]]) -> list[StoredItem | None]:
