@@ -181,7 +181,7 @@ mutate: .venv/installed-mutate ## do the quick tests notice planted mistakes? (A
 		$(addprefix --sample=,$(SAMPLE)) $(addprefix --seed=,$(SEED)) $(if $(ONLY),--only $(ONLY))
 
 # Only `bench` and `bench-pages` change the manual. Every other benchmark prints.
-BENCHMARKS := cost smoke pages headline overload shapes disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers search vectors cache console fixture start migrate regions capacity metrics encryption access kubernetes
+BENCHMARKS := cost smoke pages headline overload shapes disk large-pool peers cluster transactions feeds lopsided-index backups bulk-put large-restore moves triggers search vectors cache console fixture start migrate regions capacity metrics encryption access kubernetes
 .PHONY: soak $(addprefix bench-,$(BENCHMARKS))
 
 bench: setup compiled $(DYNOXIDE) etcd ## write docs/performance.md and the figures of other pages, for both builds, in 45 minutes; resumes (OPTIONS="--again overload")
@@ -238,6 +238,9 @@ bench-transactions: setup $(DYNOXIDE) ## transactions, statements and deduplicat
 
 bench-feeds: setup ## indexes and streams
 	$(BIN)/python benchmarks/feed_consumers.py
+
+bench-lopsided-index: setup ## an index with one partition key spreads over nine nodes, in five minutes
+	PYTHONPATH=benchmarks $(BIN)/python -m features.lopsided_index
 
 bench-backups: setup ## recovery, restore, export and import
 	PYTHONPATH=benchmarks $(BIN)/python -m features.backups

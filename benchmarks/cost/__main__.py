@@ -20,7 +20,7 @@ def main() -> None:
     add = parser.add_argument
     add("commit", nargs="?", help="what to compare with; it runs interpreted")
     add("--compiled", action="store_true", help="measure the compiled build")
-    add("--case", action="append", default=[], help="bare-3, production-3 or bare-1 (all)")
+    add("--case", action="append", default=[], help="bare-3, production-3, indexes-3, bare-1 (all)")
     add("--functions", type=int, default=0, help="list so many of the most expensive ones")
     options = parser.parse_args()
     own = COMPILED if options.compiled else ROOT

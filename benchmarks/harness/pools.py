@@ -51,8 +51,8 @@ def _bytes_sent(counts: str) -> int:
 
 
 @contextmanager
-def running(parent: Path, nodes: int) -> Iterator[Pool]:
-    """Start the processes in a directory, and end them afterwards."""
+def running(parent: Path, nodes: int, *flags: str) -> Iterator[Pool]:
+    """Start the processes in a directory, and end them afterwards. The supervisor gets `flags`."""
     ports, supervisor_port = [free_port() for _ in range(nodes)], free_port()
     seeds = ",".join(f"127.0.0.1:{port}" for port in ports)
     of_all = ["--cluster-id=benchmark", f"--seeds={seeds}", "--enforce-capacity", *_tls(parent)]
@@ -81,7 +81,7 @@ def running(parent: Path, nodes: int) -> Iterator[Pool]:
         stack.callback(gateway.stop)
         gateway.prepare(parent)
         own = f"--folder={gateway.folder}/data", f"--port={supervisor_port}", pool_key
-        zones[start("supervisor", "supervisor", *own)] = FIRST_ZONE
+        zones[start("supervisor", "supervisor", *own, *flags)] = FIRST_ZONE
         gateway.launch()
         assert gateway.process is not None
         yield Pool(gateway, node_ids, zones | {gateway.process.pid: FIRST_ZONE})

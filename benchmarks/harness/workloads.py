@@ -63,6 +63,27 @@ def events(partitions: int = PARTITIONS) -> Iterator[dict[str, Any]]:
     return (event(partition, n) for partition in range(partitions) for n in range(ITEMS_EACH))
 
 
+def order(number: int, due: int, payload_bytes: int = 40) -> dict[str, Any]:
+    """All orders have one status, which is the partition key of their index."""
+    return {
+        "id": key_of(number),
+        "status": {"S": "OPEN"},
+        "due": {"N": str(due)},
+        "payload": {"S": "x" * payload_bytes},
+    }
+
+
+def query_orders(table: str, due_from: int) -> Request:
+    return "Query", {
+        "TableName": table,
+        "IndexName": "by-status",
+        "KeyConditionExpression": "#status = :status AND due >= :due",
+        "ExpressionAttributeNames": {"#status": "status"},
+        "ExpressionAttributeValues": {":status": {"S": "OPEN"}, ":due": {"N": str(due_from)}},
+        "Limit": 10,
+    }
+
+
 def policy(condition: dict[str, Any]) -> str:
     """Return a user's policy that allows the workloads, under a condition unless that is empty."""
     statement = {
@@ -228,6 +249,22 @@ def definition(name: str, range_key: str | None, units: int | None) -> dict[str,
             {"AttributeName": key, "AttributeType": kind} for key, kind, _ in keys
         ],
         **({"ProvisionedThroughput": provisioned} if units else {"BillingMode": "PAY_PER_REQUEST"}),
+    }
+
+
+def with_index_by_status(table: dict[str, Any]) -> dict[str, Any]:
+    """Add the global index of `order` to the definition of a provisioned table."""
+    keys = ("status", "S", "HASH"), ("due", "N", "RANGE")
+    index = {
+        "IndexName": "by-status",
+        "KeySchema": [{"AttributeName": key, "KeyType": role} for key, _, role in keys],
+        "Projection": {"ProjectionType": "ALL"},
+        "ProvisionedThroughput": table["ProvisionedThroughput"],
+    }
+    defined = [{"AttributeName": key, "AttributeType": kind} for key, kind, _ in keys]
+    return table | {
+        "AttributeDefinitions": table["AttributeDefinitions"] + defined,
+        "GlobalSecondaryIndexes": [index],
     }
 
 

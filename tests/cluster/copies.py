@@ -6,8 +6,8 @@ from typing import Any
 
 from cluster.frames import FrameAnswer, FramePeer
 from cluster.zones import TABLE, ZONES, Zones
+from stator_core.model.expressions.translated import END_PLACE, START_PLACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.operations.items import END_PLACE, START_PLACE
 from stator_node.engine.transport.frame_format import EVENTUAL, Status
 from stator_node.processes import cluster_file
 from support.blackbox import wait_for

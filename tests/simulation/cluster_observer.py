@@ -20,6 +20,7 @@ from simulation.invariants.one_leader_per_term_checker import OneLeaderPerTermCh
 from simulation.invariants.stamp_order_checker import StampOrderChecker
 from simulation.machines.disk import SimulatedDisk
 from simulation.promise import PromiseBroken
+from stator_core.engine.partitions import descriptor as descriptors
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
@@ -27,7 +28,6 @@ from stator_core.model.formats import change_format, item_format, log_format
 from stator_core.model.formats.entry_format import EntryKind as ChangeKind
 from stator_core.model.formats.entry_format import change_body, decode_writes, read_header
 from stator_core.model.formats.log_format import entry_key
-from stator_core.model.keys.key_format import hash_of, identifier_of
 from stator_core.raft.log import BOOTSTRAP_INDEX
 from stator_core.raft.messages import EntryKind
 from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -85,7 +85,7 @@ class ClusterObserver:
         if descriptor.partition_id not in self.absorbed:
             self.descriptors.setdefault(descriptor.partition_id, descriptor)
         checker = self.maps.setdefault(descriptor.table_identifier, KeyOnceChecker())
-        start, end = place(descriptor.range.start), place(descriptor.range.end)
+        start, end = descriptors.to_json(descriptor)["range"]  # The texts order as the bounds do.
         if descriptor.parent_id is None:
             event = {"event": "created", "start": start, "end": end}
         else:
@@ -113,7 +113,7 @@ class ObservedDisk:
         self._observer = observer
         self._replica: dict[int, int] = {}  # partition: replica
         self._applied: dict[int, int] = {}
-        self._range: dict[int, tuple[int, int, int] | None] = {}  # as of what is applied
+        self._range: dict[int, tuple[bytes, bytes] | None] = {}  # as of what is applied
         self._of_index: set[int] = set()  # partitions of global indexes
         self._promised: list[tuple[int, bytes, bytes]] = []  # written and not known to be durable
         self._destroyed: list[tuple[int, int]] = []  # likewise: partitions and replicas
@@ -307,24 +307,24 @@ class ObservedDisk:
     def _check_range(
         self,
         partition: int,
-        held: tuple[int, int, int] | None,
+        held: tuple[bytes, bytes] | None,
         entries: list[tuple[int, bytes]],
     ) -> None:
         """No entry writes an item that the partition does not hold at that index."""
         if held is None:
             return
-        identifier, start, end = held
+        start, end = held
         for index, data in entries:
             for family, key, _ in decode_writes(data):
                 if family in ("items", "indexes"):
-                    if identifier_of(key) != identifier or not start <= hash_of(key) < end:
+                    if not start <= key < end:
                         raise PromiseBroken(
                             f"partition {partition}: entry {index} writes {key!r}, which lies "
-                            f"outside of [{place(start)}, {place(end)})"
+                            f"outside of [{start!r}, {end!r})"
                         )
 
-    def _stored_range(self, partition: int) -> tuple[int, int, int] | None:
-        """The table's identifier, and the hashes that the replica holds by its own record."""
+    def _stored_range(self, partition: int) -> tuple[bytes, bytes] | None:
+        """The stored keys that the replica holds by its own record."""
         record = self._record_of(partition)
         if record is None or record.state is None:
             return None
@@ -333,8 +333,7 @@ class ObservedDisk:
         if record.needs_snapshot is not None:
             # The record has the range of the snapshot to come, not that of the applied index.
             return self._range.get(partition)
-        descriptor = record.state.descriptor
-        return descriptor.table_identifier, descriptor.range.start, descriptor.range.end
+        return record.state.item_bounds()
 
     def _look_at_first(self, partition: int, replica: int) -> None:
         record = self._record_of(partition)

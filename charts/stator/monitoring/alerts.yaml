@@ -63,6 +63,22 @@ groups:
         annotations:
           summary: The clock of pod {{ $labels.namespace }}/{{ $labels.pod }} is wrong.
           description: It disagrees with most of the pool. A storage pod leads nothing meanwhile. Mend its machine's time service.
+      - alert: StatorCollectionTooLarge
+        expr: max by (namespace, pod) (stator_problem{cause="CollectionTooLarge"}) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: One partition key in namespace {{ $labels.namespace }} has outgrown a partition.
+          description: Its items stay on three pods, and may fill their volumes. `kubectl stator status` names the table, and `kubectl stator hot` the key.
+      - alert: StatorKeyTooHot
+        expr: max by (namespace, pod) (stator_problem{cause="KeyTooHot"}) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: One partition key in namespace {{ $labels.namespace }} takes most of a storage pod's CPU.
+          description: No split spreads it, so its requests will slow down. `kubectl stator status` names the table, and `kubectl stator hot` the key.
       - alert: StatorDiskHanging
         expr: max by (namespace, pod) (stator_problem{cause="DiskHanging"}) == 1
         for: 30s

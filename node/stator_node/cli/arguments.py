@@ -84,13 +84,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         help="with 3, run a cluster of three storage processes, each with a copy of every table "
         "(1)",
     )
-    group(parser, topics.CAPACITY).add_argument(
-        "--split-operations",
-        type=_operations,
-        metavar="COUNT",
-        help="with --zones 3: split a partition that serves this many reads a second; a write "
-        "counts as three reads (3000)",
-    )
+    _add_split_operations(parser, "with --zones 3: ")
     options.add_table_delay_seconds(parser)
     options.add_ttl_round_seconds(parser)
     group(parser, topics.TIMING).add_argument(
@@ -245,6 +239,16 @@ def gateway_settings(
     return _server(GatewaySettings, parser, parsed, tls=tls, https=https)
 
 
+def _add_split_operations(parser: argparse.ArgumentParser, when: str = "") -> None:
+    group(parser, topics.CAPACITY).add_argument(
+        "--split-operations",
+        type=_operations,
+        metavar="COUNT",
+        help=f"{when}split a partition that serves this many reads a second; a write counts as "
+        "three reads (3000)",
+    )
+
+
 def add_supervisor(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.DATA).add_argument(
         "--folder",
@@ -271,6 +275,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
         metavar="COUNT",
         help="how many replicas a storage pod sends at a time, and how many it receives (4)",
     )
+    _add_split_operations(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "")
     _add_features(parser, "supervisor")

@@ -291,7 +291,7 @@ def partition_tables(status: Any) -> str:
         (
             partition["table"],
             f"{partition['partition_id']}",
-            partition["range"][0][1:],
+            _start_of(partition),
             zones.get(partition["leader"], partition["leader"] or "none"),
             ", ".join(_member(member) for member in partition["replicas"]),
             f"{partition['items']:,}",
@@ -343,6 +343,12 @@ def _streams(partitions: Any) -> str:
 
 def _seconds(count: float | None, otherwise: str) -> str:
     return otherwise if count is None else f"{count:.1f} s"
+
+
+def _start_of(partition: dict[str, Any]) -> str:
+    """Return its first hash, and the number of the cut if it begins among that hash's keys."""
+    cut = partition.get("cuts", (0, 0))[0]
+    return f"{partition['range'][0][1:]}{f' part {cut + 1}' if cut else ''}"
 
 
 def _member(member: Any) -> str:

@@ -67,7 +67,6 @@ NEWS_SECONDS_MAX = 10.0
 LOOK_SECONDS = 0.25
 # On one machine a lost process is back in a moment or its folder is gone: no need to wait long.
 CONFIGURATION = Configuration(dead_node_seconds=60.0, settled_seconds=5.0)
-SPLIT_REST_SECONDS = 20.0  # with --split-operations: two windows of traffic, for someone watches
 
 
 def run(settings: LocalSettings) -> int:
@@ -291,7 +290,14 @@ class _Zones:
         """Run the control and gateway roles until the stop or a recovery. Returns the exit code."""
         settings, features, view = self._settings, self._features, self._view
         clock, ended = self._table_clock, asyncio.Event()
-        control = cluster_control(settings, features, leadership, view, _placement(settings), clock)
+        control = cluster_control(
+            settings,
+            features,
+            leadership,
+            view,
+            CONFIGURATION.splitting_at(settings.split_operations),
+            clock,
+        )
         role, partition_calls = control.role, control.data.partition_calls
         self._processes.may_replace = partial(is_dispensable, control.data)
         role.run(partial(self._lost.give_up, control.data.supervisor.membership))
@@ -331,17 +337,6 @@ async def _copy_level(level: FormatLevel, control: DataFolder) -> None:
         await StoredLevel(control.level, control.mark_level).raise_to(level.number)
     except (OSError, FolderRefused, StorageFailed) as error:
         logger.warning("the control folder is not marked with the format level: %s", error)
-
-
-def _placement(settings: LocalSettings) -> Configuration:
-    if (reads := settings.split_operations) is None:
-        return CONFIGURATION
-    return replace(
-        CONFIGURATION,
-        split_read_units=reads,
-        split_write_units=reads * CONFIGURATION.split_write_units / CONFIGURATION.split_read_units,
-        split_rest_seconds=SPLIT_REST_SECONDS,
-    )
 
 
 def is_dispensable(data: ClusterData, node_id: str) -> bool:

@@ -60,7 +60,8 @@ def run(settings: SupervisorSettings) -> int:
 
 def placement_of(settings: SupervisorSettings) -> Configuration:
     """The planner's numbers."""
-    usual, moves = machine.part(Configuration)(), settings.moves_per_pod
+    usual = machine.part(Configuration)().splitting_at(settings.split_operations)
+    moves = settings.moves_per_pod
     return usual if moves is None else replace(usual, moves_per_node_max=moves)
 
 

@@ -178,6 +178,7 @@ class SupervisorSettings(ServerSettings):
     health_port: int | None
     pool_key: Path | None = None  # None: the account is not sealed
     moves_per_pod: int | None = None  # None: the planner's default
+    split_operations: int | None = None  # a second; likewise
 
     @property
     def label(self) -> str:

@@ -43,10 +43,11 @@ PRODUCTION = ("encryption", "capacity")
 CASES = {
     "bare-3": (3, (), ("get", "query", "put", "document")),
     "production-3": (3, PRODUCTION, ("get", "put", "update")),
+    "indexes-3": (3, (), ("query", "index-query", "split-index-query", "indexed-put")),
     "bare-1": (1, (), ("get", "query", "put", "update")),
 }
 ROLES = {"gateway": "gateway", "local": "gateway", "node": "storage", "supervisor": "control"}
-PARTITIONS = 16
+PARTITIONS, INDEX_PARTS = 16, 4
 CLIENTS = 8  # They send together, so half of the writes share their sync with others.
 WAVES = {"few": 6, "many": 30}
 WAVE_SECONDS = 0.008
@@ -61,12 +62,27 @@ def _put(number, chance):
     return "PutItem", {"TableName": "items", "Item": workloads.item(number) | {"payload": payload}}
 
 
+def _index_query(table, number, _):
+    """The first or the last ten entries of the only partition key. One part has them all."""
+    return workloads.query_orders(table, number % 2 * (ITEMS - 10))
+
+
+def _put_order(number, chance):
+    return "PutItem", {
+        "TableName": "orders",
+        "Item": workloads.order(number, chance.randrange(ITEMS)),
+    }
+
+
 REQUESTS = {
     "put": _put,
     "update": lambda number, _: workloads.update_of_item(number),
     "get": lambda number, _: workloads.strong_read(number),
     "query": lambda number, _: workloads.query(number % COLLECTIONS),
     "document": workloads.put_document,
+    "index-query": partial(_index_query, "orders"),
+    "split-index-query": partial(_index_query, "split-orders"),
+    "indexed-put": _put_order,
 }
 
 
@@ -106,7 +122,9 @@ class MeteredRun(run.Run):
         if "query" in self._kinds:
             events = workloads.events(COLLECTIONS)
             await self._create("events", "at", events)
-        if self._region.size > 1:
+        if "index-query" in self._kinds:
+            await self._create_orders()
+        elif self._region.size > 1:
             await self._divide()
         if "capacity" in self.plan.features:
             on = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
@@ -114,8 +132,17 @@ class MeteredRun(run.Run):
             self._key = await self._user()
             await asyncio.sleep(PERIOD_SECONDS)
 
-    async def _create(self, name, range_key, items):
+    async def _create_orders(self):
+        for name in ("orders", "split-orders"):
+            orders = (workloads.order(number, number) for number in range(ITEMS))
+            await self._create(name, None, orders, is_indexed=True)
+        for _ in range(INDEX_PARTS - 1):
+            await asyncio.sleep(PERIOD_SECONDS)
+            await self.client.command(self._region, "split", subject="split-orders/by-status")
+
+    async def _create(self, name, range_key, items, is_indexed=False):
         definition = workloads.definition(name, range_key, TABLE_WRITE_UNITS_MAX // 50)
+        definition = workloads.with_index_by_status(definition) if is_indexed else definition
         await self._call("CreateTable", **definition)
         describe = partial(self._call, "DescribeTable", TableName=name)
         while (await describe())["Table"]["TableStatus"] != "ACTIVE":

@@ -51,6 +51,7 @@ FEATURES = {
     "expiring items": 0.4,
     "recovery": 0.4,
     "index": 0.3,
+    "index of one key": 0.25,
     "trigger": 0.25,
     "replica": 0.4,
     "two partitions": 0.3,

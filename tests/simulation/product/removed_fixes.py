@@ -59,6 +59,7 @@ FIXES = {
             "no NEW_AND_OLD_IMAGES",
             "no recovery",
             "no index",
+            "no index of one key",
         ),
         [
             ("replicas/proposing.py", "(self.barrier or self.description)", "self.barrier"),
@@ -91,6 +92,7 @@ FIXES = {
             *POOL,
             ">stall_partition",
             "no index",
+            "no index of one key",
             "two partitions",
             "denials amid faults",
             "indexes amid faults",
@@ -172,6 +174,7 @@ FIXES = {
             ">split",
             "bursts amid splits",
             "no index",
+            "no index of one key",
             "NEW_IMAGE",
         ),
         [("delivery/deliverer.py", "if cursor < split.stamp else", "if False else")],

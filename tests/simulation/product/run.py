@@ -41,6 +41,7 @@ FAULT_MOMENT_SECONDS = 2.0
 STRETCH_SECONDS = 0.05
 FIRST_STEPS = {
     "two partitions": "split",
+    "index of one key": "split_index",
     "recovery": "switch_recovery",
     "trigger": "change_trigger",
     "vector index": "change_vector_index",

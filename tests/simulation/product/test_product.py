@@ -26,6 +26,15 @@ def test_a_pool_keeps_every_promise_through_a_crash_amid_a_split():
     assert outcome.counts["crash", "(split)"] and outcome.counts["history linearizable"]
 
 
+@pytest.mark.long
+def test_an_encrypted_index_of_one_key_keeps_every_promise_through_splits_a_move_and_a_crash():
+    steps = Step("drain", 1), Step("split_index", 2), Step("crash", 3, aim="split")
+    outcome = simulate(Plan(1, (3,), ("index of one key", "encryption"), {}, steps))
+
+    assert outcome.failure == ""
+    assert outcome.counts["index cut at keys"]
+
+
 def test_every_promise_holds_for_the_whole_product(product_seed):
     assert simulate(draw(product_seed)).failure == ""
 

@@ -80,6 +80,7 @@ class Group:
     write_units: float = 0.0
     hot_key_share: float = 0.0
     range_since: float = 0.0
+    lopsided: dict[str, Any] = field(default_factory=dict)  # further members of its reports
     rebuilding: set[int] = field(default_factory=set)  # replica ids
 
     @property
@@ -215,6 +216,7 @@ class World:
             middle if middle > range_.start else None,
             group.range_since,
             is_rebuilding=replica_id in group.rebuilding,
+            **group.lopsided,
         )
 
     # ------------------------------------------------------------------------------------- living
@@ -387,7 +389,9 @@ class World:
         group = self.groups.get(action.partition_id)
         if group is None or group.leader is None or action.epochs != group.descriptor.epochs:
             raise Refused
-        left, right = descriptors.split(group.descriptor, action.at_hash, action.child_id)
+        left, right = descriptors.split(
+            group.descriptor, action.at_hash, action.child_id, action.at_rest
+        )
         for half in ("size_bytes", "read_units", "write_units"):
             setattr(group, half, type(getattr(group, half))(getattr(group, half) / 2))
         group.range_since = self.now

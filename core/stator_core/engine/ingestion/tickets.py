@@ -24,9 +24,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import orjson
 
-from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, range_between
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.entry_format import EntryRefused
+from stator_core.model.keys.bounds import bound_from_text, bound_text
 
 if TYPE_CHECKING:
     from stator_core.engine.ingestion.index_files import Origin
@@ -56,22 +57,22 @@ class Name(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Ticket:
-    """Permits staging items with the hashes [start, end) on `nodes`. The items get `stamp`."""
+    """Permits staging the items of a `range` on `nodes`. The items get `stamp`."""
 
     name: Name
-    start: int
-    end: int
+    range: HashRange
     nodes: tuple[str, ...]
     stamp: int
 
     def to_json(self) -> bytes:
-        hashes = [f"{each:x}" for each in (self.start, self.end)]
-        return orjson.dumps([list(self.name), *hashes, self.nodes, self.stamp])
+        bounds = bound_text(self.range.low), bound_text(self.range.high)
+        return orjson.dumps([list(self.name), *bounds, self.nodes, self.stamp])
 
     @classmethod
     def from_json(cls, encoded: bytes) -> Ticket:
-        name, start, end, nodes, stamp = orjson.loads(encoded)
-        return cls(Name(*name), int(start, 16), int(end, 16), tuple(nodes), stamp)
+        name, low, high, nodes, stamp = orjson.loads(encoded)
+        held = range_between(bound_from_text(low), bound_from_text(high))
+        return cls(Name(*name), held, tuple(nodes), stamp)
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,9 +152,8 @@ class Tickets:
         valid_for = now + TICKET_SECONDS, descriptor.range_epoch, _replica_ids(descriptor)
         self._open[self._given] = _Open(*valid_for, origin)
         nodes = tuple(each.node_id for each in descriptor.replicas)
-        held = descriptor.range
         name = Name(self._partition_id, self.term, self._given)
-        return Ticket(name, held.start, held.end, nodes, stamp)
+        return Ticket(name, descriptor.range, nodes, stamp)
 
     def are_open(self, now: float) -> bool:
         self._open = {number: each for number, each in self._open.items() if now < each.until}

@@ -11,7 +11,7 @@ agree. An entry that does not fit changes nothing.
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass, replace
-from typing import Final
+from typing import Any, Final
 
 import orjson
 
@@ -41,6 +41,7 @@ from stator_core.engine.partitions.state import (
 )
 from stator_core.model.feeds import stream_shards
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
+from stator_core.model.keys.bounds import Bound, bound_from_text, bound_text
 from stator_core.model.tables import table
 from stator_core.model.tables.table import Table
 from stator_core.raft.messages import Configuration
@@ -59,9 +60,20 @@ KINDS: Final = WHILE_FROZEN.union(
 WRITE_BARRIERS: Final = frozenset((EntryKind.SPLIT, EntryKind.FREEZE))
 
 
-def split_body(at_hash: int, child_id: int) -> bytes:
-    """Return the body of a SPLIT entry. Hashes exceed 2**53, so they travel as text."""
-    return orjson.dumps({"at_hash": f"{at_hash:017x}", "child_id": child_id})
+def split_body(at_hash: int, child_id: int, at_rest: bytes = b"") -> bytes:
+    """Return the body of a SPLIT entry.
+
+    A cut at a key has a member of another name, so that 0.3.0 refuses it and does not misread it.
+    """
+    member = "at_key" if at_rest else "at_hash"
+    return orjson.dumps({member: bound_text((at_hash, at_rest)), "child_id": child_id})
+
+
+def cut_of(members: dict[str, Any]) -> Bound:
+    """Return where a SPLIT cuts. Raises KeyError, TypeError or ValueError."""
+    if "at_key" in members:
+        return bound_from_text(members["at_key"])
+    return int(members["at_hash"], 16), b""
 
 
 def describe_body(description: Table, epoch: int) -> bytes:
@@ -116,7 +128,7 @@ def apply_change(state: PartitionState, kind: EntryKind, stamp: int, body: bytes
             return Changed(state)
         match kind:
             case EntryKind.SPLIT:
-                return _split(state, int(members["at_hash"], 16), int(members["child_id"]), stamp)
+                return _split(state, cut_of(members), int(members["child_id"]), stamp)
             case EntryKind.DESCRIBE:
                 description = table_of(members["table"])
                 if int(members["epoch"]) != state.description_epoch:
@@ -150,9 +162,12 @@ def apply_change(state: PartitionState, kind: EntryKind, stamp: int, body: bytes
     raise EntryRefused(f"an entry of kind {kind.name} is no change of a partition")
 
 
-def _split(state: PartitionState, at_hash: int, child_id: int, stamp: int) -> Changed:
-    """Return the parent, which keeps the hashes below `at_hash`, and the child with the rest."""
-    left, right = partition_descriptor.split(state.descriptor, at_hash, child_id)
+def _split(state: PartitionState, cut: Bound, child_id: int, stamp: int) -> Changed:
+    """Return the parent, which keeps the keys below `cut`, and the child with the rest."""
+    at_hash, at_rest = cut
+    if at_rest and not state.is_of_index:
+        raise ChangeRefused("streams, locks and the archive need a table's collections whole")
+    left, right = partition_descriptor.split(state.descriptor, at_hash, child_id, at_rest)
     own_id = state.descriptor.partition_id
     left_shards, right_shards = stream_shards.split(state.shards, own_id, child_id, stamp)
     cursors = [_split_cursor(state, each, at_hash, stamp) for each in state.cursors]

@@ -11,13 +11,23 @@ greater epoch is the newer, whatever their partitions are called.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any, Final
 
+from stator_core.model.keys.bounds import (
+    FIRST_BOUND,
+    LAST_BOUND,
+    Bound,
+    bound_from_text,
+    bound_text,
+)
 from stator_core.model.keys.key_format import HASH_SPACE
 
-DESCRIPTOR_VERSION: Final = 1
+DESCRIPTOR_VERSION: Final = 2
+# Version 2 is written only for a range that is cut at a key, so that 0.3.0 reads all others.
+PLAIN_VERSION: Final = 1
+KEY_CUTS_FORMAT_LEVEL: Final = 2
 
 
 class ChangeRefused(ValueError):
@@ -35,34 +45,68 @@ class Role(Enum):
 
 @dataclass(frozen=True, slots=True, order=True)
 class HashRange:
-    """The hashes from `start` up to, not including, `end`. The whole space ends at 2**64."""
+    """The hashes from `start` up to, not including, `end`. The whole space ends at 2**64.
+
+    A global index's range may also begin or end among the keys of one hash. `start_rest` and
+    `end_rest` are then the bytes that follow the hash in that stored key. They hold users' data, so
+    they are never shown. Code that may meet such a range must compare `low` and `high`.
+    """
 
     start: int
+    start_rest: bytes = field(default=b"", kw_only=True, repr=False)
     end: int
+    end_rest: bytes = field(default=b"", kw_only=True, repr=False)
 
     def __post_init__(self) -> None:
-        if not 0 <= self.start < self.end <= HASH_SPACE:
+        if not FIRST_BOUND <= self.low < self.high <= LAST_BOUND:
             raise DescriptorRefused(f"no range of hashes: [{self.start}, {self.end})")
 
+    @property
+    def low(self) -> Bound:
+        return self.start, self.start_rest
+
+    @property
+    def high(self) -> Bound:
+        return self.end, self.end_rest
+
+    @property
+    def is_cut_at_keys(self) -> bool:
+        return bool(self.start_rest or self.end_rest)
+
+    @property
+    def last_hash(self) -> int:
+        """The highest hash of which it has any key."""
+        return self.end if self.end_rest else self.end - 1
+
     def __contains__(self, place: int) -> bool:
-        return self.start <= place < self.end
+        """Return whether it has all keys of this hash."""
+        return self.start < place < self.end or (
+            self.start == place < self.end and not self.start_rest
+        )
 
     def overlaps(self, other: HashRange) -> bool:
-        return self.start < other.end and other.start < self.end
+        return self.low < other.high and other.low < self.high
+
+    def is_cut_by(self, bound: Bound) -> bool:
+        return self.low < bound < self.high
 
 
 WHOLE_SPACE: Final = HashRange(0, HASH_SPACE)
 
 
+def range_between(low: Bound, high: Bound) -> HashRange:
+    return HashRange(low[0], high[0], start_rest=low[1], end_rest=high[1])
+
+
 def gaps_between(ranges: Iterable[HashRange]) -> Iterator[HashRange]:
-    """Yield the hashes that none of these ranges has. They must be sorted by their starts."""
-    place = 0
+    """Yield the keys that none of these ranges has. They must be sorted by their starts."""
+    reached = FIRST_BOUND
     for each in ranges:
-        if place < each.start:
-            yield HashRange(place, each.start)
-        place = max(place, each.end)
-    if place < HASH_SPACE:
-        yield HashRange(place, HASH_SPACE)
+        if reached < each.low:
+            yield range_between(reached, each.low)
+        reached = max(reached, each.high)
+    if reached < LAST_BOUND:
+        yield range_between(reached, LAST_BOUND)
 
 
 @dataclass(frozen=True, slots=True)
@@ -198,13 +242,14 @@ def new_partition(
 
 
 def split(
-    parent: PartitionDescriptor, at_hash: int, child_id: int
+    parent: PartitionDescriptor, at_hash: int, child_id: int, at_rest: bytes = b""
 ) -> tuple[PartitionDescriptor, PartitionDescriptor]:
     """Return the parent with the left half, and a child for [at_hash, end) with the same members.
 
-    Raises ChangeRefused if a half would be empty, or during a joint configuration.
+    With `at_rest` the cut lies among the keys of that hash. Raises ChangeRefused if a half would be
+    empty, or during a joint configuration.
     """
-    if not parent.range.start < at_hash < parent.range.end:
+    if not parent.range.is_cut_by(cut := (at_hash, at_rest)):
         raise ChangeRefused(f"{at_hash} does not cut {parent.range}")
     if child_id == parent.partition_id:
         raise ChangeRefused("a child needs an id of its own")
@@ -212,14 +257,14 @@ def split(
         raise ChangeRefused(f"partition {parent.partition_id} is changing its members")
     left = replace(
         parent,
-        range=HashRange(parent.range.start, at_hash),
+        range=range_between(parent.range.low, cut),
         range_epoch=parent.range_epoch + 1,
         parents=(parent.generation,),
     )
     right = replace(
         left,
         partition_id=child_id,
-        range=HashRange(at_hash, parent.range.end),
+        range=range_between(cut, parent.range.high),
         parent_id=parent.partition_id,
     )
     return left, right
@@ -233,7 +278,7 @@ def merge(left: PartitionDescriptor, right: PartitionDescriptor) -> PartitionDes
     """
     if left.table_identifier != right.table_identifier:
         raise ChangeRefused("two tables do not merge")
-    if left.range.end != right.range.start:
+    if left.range.high != right.range.low:
         raise ChangeRefused(f"{left.range} and {right.range} are no neighbours in this order")
     if any(side.joint is not None or side.learners for side in (left, right)):
         raise ChangeRefused("a partition that is changing its members does not merge")
@@ -243,7 +288,7 @@ def merge(left: PartitionDescriptor, right: PartitionDescriptor) -> PartitionDes
         )
     return replace(
         left,
-        range=HashRange(left.range.start, right.range.end),
+        range=range_between(left.range.low, right.range.high),
         range_epoch=max(left.range_epoch, right.range_epoch) + 1,
         parents=(left.generation, right.generation),
     )
@@ -271,14 +316,13 @@ def with_learner(partition: PartitionDescriptor, node_id: str) -> PartitionDescr
 
 
 def to_json(partition: PartitionDescriptor) -> dict[str, Any]:
-    """Return version 1. Hashes are 17 hexadecimal digits, because 2**64 is too large for orjson."""
     joint = partition.joint
     return {
-        "version": DESCRIPTOR_VERSION,
+        "version": DESCRIPTOR_VERSION if partition.range.is_cut_at_keys else PLAIN_VERSION,
         "partition_id": partition.partition_id,
         "table_name": partition.table_name,
         "table_identifier": partition.table_identifier,
-        "range": [f"{partition.range.start:017x}", f"{partition.range.end:017x}"],
+        "range": [bound_text(partition.range.low), bound_text(partition.range.high)],
         "range_epoch": partition.range_epoch,
         "members_epoch": partition.members_epoch,
         "replicas": [[r.replica_id, r.node_id, r.role.value] for r in partition.replicas],
@@ -308,7 +352,7 @@ def from_json(stored: Any) -> PartitionDescriptor:
             partition_id=_integer(stored["partition_id"]),
             table_name=_text(stored["table_name"]),
             table_identifier=_integer(stored["table_identifier"]),
-            range=HashRange(int(start, 16), int(end, 16)),
+            range=range_between(bound_from_text(_text(start)), bound_from_text(_text(end))),
             replicas=tuple(
                 Replica(_integer(replica_id), _text(node_id), Role(role))
                 for replica_id, node_id, role in stored["replicas"]

@@ -20,20 +20,22 @@ from stator_core.engine.partitions.descriptor import (
     HashRange,
     PartitionDescriptor,
     gaps_between,
+    range_between,
 )
+from stator_core.model.keys.bounds import FIRST_BOUND, Bound, bound_of
+from stator_core.model.keys.key_format import hash_of
 
 
 @dataclass(frozen=True, slots=True)
 class Segment:
-    """Hashes whose newest known owner is `descriptor`, which is outdated if its range is wider."""
+    """Keys whose newest known owner is `descriptor`, which is outdated if its range is wider."""
 
-    start: int
-    end: int
+    range: HashRange
     descriptor: PartitionDescriptor
 
     @property
     def is_whole(self) -> bool:
-        return (self.start, self.end) == (self.descriptor.range.start, self.descriptor.range.end)
+        return self.range is self.descriptor.range or self.range == self.descriptor.range
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,13 +44,19 @@ class PartitionMap:
 
     table_identifier: int
     segments: tuple[Segment, ...] = ()  # in order, without overlap
+    is_cut_at_keys: bool = field(init=False, repr=False, compare=False)
+    _lows: tuple[Bound, ...] = field(init=False, repr=False, compare=False)
+    # The first hash whose first key each has. Most requests look up a hash, and integers are quick.
     _starts: tuple[int, ...] = field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "_starts", tuple(segment.start for segment in self.segments))
+        ranges = [segment.range for segment in self.segments]
+        object.__setattr__(self, "is_cut_at_keys", any(it.is_cut_at_keys for it in ranges))
+        object.__setattr__(self, "_lows", tuple(it.low for it in ranges))
+        object.__setattr__(self, "_starts", tuple(it.start + bool(it.start_rest) for it in ranges))
 
     def partition_of(self, place: int) -> PartitionDescriptor | None:
-        """Return the best guess at the owner of a hash, or None if nothing is known of it.
+        """Return the best guess at the owner of a hash's first key, or None if none is known.
 
         While a split is half known the guess is the outdated parent, whose members know the child.
         """
@@ -56,11 +64,30 @@ class PartitionMap:
         if index < 0:
             return None
         segment = self.segments[index]
-        return segment.descriptor if place < segment.end else None
+        held = segment.range
+        return segment.descriptor if place < held.end or place == held.last_hash else None
+
+    def partition_of_key(self, key: bytes) -> PartitionDescriptor | None:
+        """Return the best guess at the owner of a stored key."""
+        if self.is_cut_at_keys:
+            return self.partition_at(bound_of(key))
+        return self.partition_of(hash_of(key))
+
+    def partition_at(self, bound: Bound, *, is_below: bool = False) -> PartitionDescriptor | None:
+        """Return the best guess at the owner of the keys that begin at a bound, or end there."""
+        index = (bisect_left if is_below else bisect_right)(self._lows, bound) - 1
+        if index < 0:
+            return None
+        segment = self.segments[index]
+        high = segment.range.high
+        return segment.descriptor if bound < high or (is_below and bound == high) else None
 
     def partitions_of(self, start: int, end: int) -> tuple[PartitionDescriptor, ...]:
         """Return the best guesses for the hashes [start, end), in order."""
-        found = self.segments[self._first_touching(start) : bisect_left(self._starts, end)]
+        return self.partitions_between((start, b""), (end, b""))
+
+    def partitions_between(self, low: Bound, high: Bound) -> tuple[PartitionDescriptor, ...]:
+        found = self.segments[self._first_touching(low) : bisect_left(self._lows, high)]
         return tuple(dict.fromkeys([segment.descriptor for segment in found]))
 
     @property
@@ -79,22 +106,23 @@ class PartitionMap:
                 f"partition {news.partition_id} is of table {news.table_identifier}, "
                 f"this map is of table {self.table_identifier}"
             )
-        start, end = news.range.start, news.range.end
-        first, behind = self._first_touching(start), bisect_left(self._starts, end)
+        start, end = news.range.low, news.range.high
+        first, behind = self._first_touching(start), bisect_left(self._lows, end)
         middle: list[Segment] = []
-        place = start
+        reached = start
         for segment in self.segments[first:behind]:
+            low, high = segment.range.low, segment.range.high
             if not news.is_newer_than(segment.descriptor):
-                _append(middle, place, segment.start, news)
-                _append(middle, segment.start, segment.end, segment.descriptor)
-                place = segment.end
+                _append(middle, reached, low, news)
+                _append(middle, low, high, segment.descriptor)
+                reached = high
                 continue
-            _append(middle, segment.start, start, segment.descriptor)
-            if segment.end > end:
-                _append(middle, place, end, news)
-                _append(middle, end, segment.end, segment.descriptor)
-                place = segment.end
-        _append(middle, place, end, news)
+            _append(middle, low, start, segment.descriptor)
+            if high > end:
+                _append(middle, reached, end, news)
+                _append(middle, end, high, segment.descriptor)
+                reached = high
+        _append(middle, reached, end, news)
         if tuple(middle) == self.segments[first:behind]:
             return self
         return PartitionMap(
@@ -102,19 +130,19 @@ class PartitionMap:
             (*self.segments[:first], *middle, *self.segments[behind:]),
         )
 
-    def _first_touching(self, start: int) -> int:
+    def _first_touching(self, start: Bound) -> int:
         """Return the index of the first segment that ends after `start`."""
-        index = bisect_right(self._starts, start) - 1
-        return index if index >= 0 and self.segments[index].end > start else index + 1
+        index = bisect_right(self._lows, start) - 1
+        return index if index >= 0 and self.segments[index].range.high > start else index + 1
 
 
-def _append(segments: list[Segment], start: int, end: int, descriptor: PartitionDescriptor) -> None:
-    """Add [start, end) unless it is empty, and join it to a neighbour with the same descriptor."""
-    if start >= end:
+def _append(segments: list[Segment], low: Bound, high: Bound, owner: PartitionDescriptor) -> None:
+    """Add [low, high) unless it is empty, and join it to a neighbour with the same owner."""
+    if low >= high:
         return
-    if segments and segments[-1].end == start and segments[-1].descriptor == descriptor:
-        start = segments.pop().start
-    segments.append(Segment(start, end, descriptor))
+    if segments and segments[-1].range.high == low and segments[-1].descriptor == owner:
+        low = segments.pop().range.low
+    segments.append(Segment(range_between(low, high), owner))
 
 
 # ------------------------------------------------------------------------------------------ leaders
@@ -195,15 +223,15 @@ def from_reports(
 
 
 def _overlapping(reports: list[PartitionReport]) -> Iterator[list[PartitionReport]]:
-    """Yield a table's reports in groups that share no hash, in order. Most are one partition's."""
+    """Yield a table's reports in groups that share no key, in order. Most are one partition's."""
     part: list[PartitionReport] = []
-    end = 0
-    for report in sorted(reports, key=attrgetter("descriptor.range.start")):
-        if part and report.descriptor.range.start >= end:
+    end = FIRST_BOUND
+    for report in sorted(reports, key=attrgetter("descriptor.range.low")):
+        if part and report.descriptor.range.low >= end:
             yield part
             part = []
         part.append(report)
-        end = max(end, report.descriptor.range.end)
+        end = max(end, report.descriptor.range.high)
     yield part
 
 
@@ -211,7 +239,7 @@ def _segments(reports: list[PartitionReport]) -> tuple[Segment, ...]:
     """Return the segments for one table's reports, by the rules of `from_reports`."""
     first = reports[0].descriptor
     if all(each.descriptor is first or each.descriptor == first for each in reports[1:]):
-        return (Segment(first.range.start, first.range.end, first),)
+        return (Segment(first.range, first),)
     led = unled = PartitionMap(first.table_identifier)
     for report in reports:
         if report.is_leader:

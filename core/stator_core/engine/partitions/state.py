@@ -24,7 +24,7 @@ from stator_core.model.feeds import expiry, stream_shards
 from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.formats import change_format, transaction_format
 from stator_core.model.formats.entry_format import StoredFamily
-from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES
+from stator_core.model.keys.bounds import bound_key
 from stator_core.model.tables import table
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
@@ -104,6 +104,12 @@ class PartitionState:
         return next((each for each in self.table.global_indexes if each.identifier == own), None)
 
     @property
+    def may_be_cut_at_keys(self) -> bool:
+        """Whether it may split within one hash: it is of a global index, and has no vectors."""
+        index = self.index
+        return index is not None and index.vector is None
+
+    @property
     def is_being_filled(self) -> bool:
         """Whether its table, or its global index, gets its first items and no client reads it."""
         index = self.index
@@ -174,7 +180,7 @@ class PartitionState:
     def item_bounds(self) -> tuple[bytes, bytes]:
         """Return [start, end) of its items' stored keys."""
         held, identifier = self.descriptor.range, self.descriptor.table_identifier
-        return place_key(identifier, held.start), place_key(identifier, held.end)
+        return bound_key(identifier, held.low), bound_key(identifier, held.high)
 
     def _ranges(self, feed_from: int) -> list[OwnedRange]:
         start, end = self.item_bounds()
@@ -231,9 +237,7 @@ def region_cursors(
 
 def place_key(identifier: int, place: int) -> bytes:
     """Return the least stored key of a table at or after the hash `place`."""
-    if place == HASH_SPACE:
-        return (identifier + 1).to_bytes(IDENTIFIER_BYTES, "big")
-    return identifier.to_bytes(IDENTIFIER_BYTES, "big") + place.to_bytes(8, "big")
+    return bound_key(identifier, (place, b""))
 
 
 def to_json(state: PartitionState) -> bytes:

@@ -11,10 +11,18 @@ same plan, in whatever order nodes and reports are listed.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from stator_core.engine.placement.leaders import balance_leader, drain_leader, part_leader
 from stator_core.engine.placement.ledger import Ledger
 from stator_core.engine.placement.replicas import REPAIRS, Purpose, ReplicaRules
-from stator_core.engine.placement.splits import SplitRules, desired_moves, hot_halves, merge
+from stator_core.engine.placement.splits import (
+    SplitRules,
+    desired_moves,
+    hot_halves,
+    merge,
+    unsplittable_keys,
+)
 from stator_core.engine.placement.tables import TableRules
 from stator_core.engine.placement.types import (
     CreatePartition,
@@ -69,7 +77,8 @@ def decide(specification: Specification, observation: Observation, now: float) -
     replicas.balance(partitions)
     for node in view.nodes.values():
         tables.remove(node)
-    return ledger.decision(lacks_copies=any(lacking.values()) or _has_unled_hashes(view))
+    decision = ledger.decision(lacks_copies=any(lacking.values()) or _has_unled_hashes(view))
+    return replace(decision, unsplittable=tuple(unsplittable_keys(partitions, view)))
 
 
 def _plan_tables(tables: TableRules, specification: Specification) -> None:

@@ -10,28 +10,38 @@ changed is left alone for a while. So splits and merges never undo each other in
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from itertools import pairwise
+from typing import Final
 
 from stator_core.engine.placement.ledger import Ledger
 from stator_core.engine.placement.types import (
     MergePartitions,
     NodeState,
+    ReplicaReport,
     SplitPartition,
     TableSpecification,
+    Unsplittable,
 )
 from stator_core.engine.placement.view import ClusterView, Partition
+from stator_core.model.keys.bounds import Bound
 
 Pair = tuple[Partition, Partition]
 
+# A cut at a key is made from this heat on. With enforced capacity, a key's ceiling is the split
+# rate itself, so its partition would never quite reach that.
+THROTTLED_HEAT: Final = 0.9
+HOT_KEY_HEAT: Final = 0.75  # A pod's one core serves little more than one partition's split rate.
+
 
 def hot_halves(partitions: list[Partition], view: ClusterView) -> list[Partition]:
-    """Return the partitions to spread: split lately and too busy to merge, or made for units."""
+    """Return the partitions to spread: split lately and too busy to merge, or always spread."""
     least = view.configuration.merge_fraction
     return [
         each
         for each in partitions
         if each.partition_id in view.halves.groups
-        if view.heat[each.partition_id] > least or view.partitions_for_units(each) > 1
+        if view.heat[each.partition_id] > least or view.is_always_spread(each)
     ]
 
 
@@ -64,41 +74,47 @@ class SplitRules:
         """
         limits, hashes = self.view.configuration, partition.descriptor.range
         if self.view.is_too_wide(partition) and self._is_made(partition):
-            self._cut(partition, (hashes.start + hashes.end) // 2, self._why_not(partition))
+            middle = (hashes.start + hashes.end) // 2
+            self._cut(partition, (middle, b""), self._why_not(partition))
             return
         leader = partition.leader
         assert leader is not None
         is_big = partition.size_bytes >= _split_bytes(partition, self.view)
         warmth = self.view.heat[partition.partition_id]
-        if not is_big and warmth < 1.0:
+        if not is_big and warmth < THROTTLED_HEAT:
+            return
+        busiest = _busiest(partition)
+        is_lopsided = busiest.hot_key_share > limits.hot_key_share_max
+        cut = _key_cut(partition, self.view, leader.byte_cut if is_big else busiest.traffic_cut)
+        if not is_big and not is_lopsided:
+            cut = None  # A cut between hashes does as well, and keeps each Query in one partition.
+        if not is_big and warmth < 1.0 and cut is None:
             return
         why_not = self._why_not(partition)
         if not why_not and _rests(partition, self.view, limits.split_rest_seconds):
             why_not = "should be split, but rests after its last change of range"
-        # Eventual reads go to the nearest replica, so the leader may have seen none of them.
-        busiest = max(
-            (leader, *partition.members.values()),
-            key=lambda each: each.read_units_per_second + each.write_units_per_second,
-        )
-        at_hash = leader.byte_median if is_big else busiest.traffic_median
-        if not why_not and not is_big and busiest.hot_key_share > limits.hot_key_share_max:
+        if not why_not and not is_big and is_lopsided and cut is None:
             share = round(100 * busiest.hot_key_share)
             why_not = f"hot, but one key makes {share} % of the traffic: a split would not help"
-        if not why_not and (at_hash is None or not hashes.start < at_hash < hashes.end):
+        at_hash = leader.byte_median if is_big else busiest.traffic_median
+        if cut is None and at_hash is not None and hashes.is_cut_by((at_hash, b"")):
+            cut = at_hash, b""
+        if not why_not and cut is None:
             why_not = f"too {'big' if is_big else 'hot'}, but no hash cuts it in halves"
-        self._cut(partition, at_hash, why_not)
+        self._cut(partition, cut, why_not)
 
     def _is_made(self, partition: Partition) -> bool:
         """Return whether the table is past CREATING. Until then it keeps its first partitions."""
         table = self.view.table_of(partition)
         return table is not None and table.status != "CREATING"
 
-    def _cut(self, partition: Partition, at_hash: int | None, why_not: str) -> None:
-        if why_not or at_hash is None:
+    def _cut(self, partition: Partition, cut: Bound | None, why_not: str) -> None:
+        if why_not or cut is None:
             self.ledger.skip(partition.subject, why_not)
         elif self.ledger.may_disturb(partition):
+            at_hash, at_rest = cut
             self.ledger.decide(
-                SplitPartition(*partition.as_planned, at_hash, self.next_partition_id)
+                SplitPartition(*partition.as_planned, at_hash, self.next_partition_id, at_rest)
             )
             self.next_partition_id += 1
 
@@ -113,6 +129,42 @@ class SplitRules:
         if not self.view.has_good_majority(partition):
             return "should be split, but too few members have caught up"
         return ""
+
+
+def _busiest(partition: Partition) -> ReplicaReport:
+    """Eventual reads go to the nearest replica, so the leader may have seen none of them."""
+    assert partition.leader is not None
+    return max(
+        (partition.leader, *partition.members.values()),
+        key=lambda each: each.read_units_per_second + each.write_units_per_second,
+    )
+
+
+def _key_cut(partition: Partition, view: ClusterView, reported: Bound | None) -> Bound | None:
+    """Return a reported cut at a key, if the partition may be split there."""
+    table = view.table_of(partition)
+    if reported is None or table is None or not table.is_cut_at_keys:
+        return None
+    return reported if partition.descriptor.range.is_cut_by(reported) else None
+
+
+def unsplittable_keys(partitions: list[Partition], view: ClusterView) -> Iterator[Unsplittable]:
+    """Yield the keys that outgrow a partition or take most of its rate, and that no cut divides."""
+    limits = view.configuration
+    for each in partitions:
+        table, leader, heat = view.table_of(each), each.leader, view.heat[each.partition_id]
+        if table is None or leader is None or table.pinned or table.is_in_memory:
+            continue
+        is_big = leader.has_one_hash and each.size_bytes >= limits.split_bytes
+        if is_big and not table.is_cut_at_keys:
+            yield Unsplittable(each.descriptor, None, each.size_bytes, heat)
+        if heat < HOT_KEY_HEAT or _rests(each, view, limits.split_rest_seconds):
+            continue
+        busiest = _busiest(each)
+        heat *= busiest.hot_key_share
+        is_hot = busiest.hot_hash is not None and heat >= HOT_KEY_HEAT
+        if is_hot and _key_cut(each, view, busiest.traffic_cut) is None:
+            yield Unsplittable(each.descriptor, busiest.hot_hash, each.size_bytes, heat)
 
 
 # ------------------------------------------------------------------------------------------- merge
@@ -133,7 +185,7 @@ def merging_pair(table: TableSpecification, view: ClusterView) -> Pair | None:
     if len(in_order) <= least:
         return None
     for left, right in pairwise(in_order):
-        touching = left.descriptor.range.end == right.descriptor.range.start
+        touching = left.descriptor.range.high == right.descriptor.range.low
         if touching and (table.pinned or _is_small_and_cold(left, right, view)):
             return left, right
     return None

@@ -253,7 +253,7 @@ class TableRules:
         if any(gap.overlaps(old.range) for gap in known.gaps()):
             return "nobody leads some of its hashes"
         was_removed = old.partition_id in self.view.led
-        for descriptor in known.partitions_of(old.range.start, old.range.end):
+        for descriptor in known.partitions_between(old.range.low, old.range.high):
             partition = self.view.led.get(descriptor.partition_id)
             is_own_group = descriptor.partition_id == old.partition_id
             # A leader that was removed has applied that itself: it knows as much as its group.

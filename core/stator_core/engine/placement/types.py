@@ -23,14 +23,16 @@ What the shell owes each action:
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Final, Literal
 
 from stator_core.engine.partitions.descriptor import Epochs, PartitionDescriptor
 from stator_core.limits import PARTITION_READ_UNITS_PER_SECOND, PARTITION_WRITE_UNITS_PER_SECOND
+from stator_core.model.keys.bounds import Bound
 
 GIBIBYTE: Final = 1_073_741_824
+WATCHED_SPLIT_REST_SECONDS: Final = 20.0  # two windows of traffic
 
 
 class NodeState(Enum):
@@ -83,6 +85,9 @@ class ReplicaReport:
     Read units count where they were read, write units at the leader; both per second over a recent
     window. `hot_key_share`: the part (0 to 1) of that traffic which one key takes. The medians are
     hashes that cut the partition's bytes or traffic in halves; None where nothing does.
+    A global index that no hash halves well also reports cuts at keys (`keys/key_cuts.py`).
+    `hot_hash` is the hash that takes most of the traffic, if one does. `has_one_hash`: a count has
+    found that all its items have the same.
     `range_since`: when (seconds) the range last changed; 0 if that was before `started_at`, which
     is when the node's process started.
     `is_rebuilding`: it waits for a snapshot or receives one, so it is no copy whatever its indexes.
@@ -105,6 +110,10 @@ class ReplicaReport:
     receiving: Receiving | None = None
     is_rebuilding: bool = False
     started_at: float = 0.0
+    byte_cut: Bound | None = field(default=None, repr=False)
+    traffic_cut: Bound | None = field(default=None, repr=False)
+    hot_hash: int | None = None
+    has_one_hash: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +123,7 @@ class TableSpecification:
     `has_shards`: it has or recently had a stream, or has a trigger. Then no partitions merge, since
     a shard has one parent. `is_in_memory`: it is a vector index, whose replicas hold their vectors
     in memory. `partitions_for_units`: how many partitions it gets and keeps, spread over the nodes
-    (`readiness.py`).
+    (`readiness.py`). `is_cut_at_keys`: it is a global index, which may split within one hash.
     """
 
     name: str
@@ -127,6 +136,7 @@ class TableSpecification:
     recorded: tuple[PartitionDescriptor, ...] = ()  # the CreatePartitions on record
     is_in_memory: bool = False
     partitions_for_units: int = 1
+    is_cut_at_keys: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,6 +179,18 @@ class Configuration:
         # A merge must not make what a split would cut at once.
         assert 0 < self.merge_fraction <= 0.5
         assert self.merge_rest_seconds >= self.split_rest_seconds
+
+    def splitting_at(self, reads: int | None) -> Configuration:
+        """Return the numbers for `--split-operations`. Somebody watches, so splits rest briefly."""
+        if reads is None:
+            return self
+        writes = reads * self.split_write_units / self.split_read_units
+        return replace(
+            self,
+            split_read_units=reads,
+            split_write_units=writes,
+            split_rest_seconds=WATCHED_SPLIT_REST_SECONDS,
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -238,6 +260,7 @@ class TransferLeader:
 class SplitPartition(_Change):
     at_hash: int
     child_id: int
+    at_rest: bytes = field(default=b"", repr=False)  # of a cut among the keys of that hash
 
 
 @dataclass(frozen=True, slots=True)
@@ -334,9 +357,23 @@ class Reason:
 
 
 @dataclass(frozen=True, slots=True)
+class Unsplittable:
+    """A partition key that is too large or too hot for its partition, and that no split spreads.
+
+    `hot_hash` is its hash if it is hot. Otherwise it is the partition's only key.
+    """
+
+    partition: PartitionDescriptor
+    hot_hash: int | None
+    size_bytes: int
+    heat: float  # the key's traffic, as a fraction of the rate that splits a partition
+
+
+@dataclass(frozen=True, slots=True)
 class Decision:
     """A plan. `lacks_copies`: some partition has too few good copies, or no leader."""
 
     actions: tuple[Action, ...]
     reasons: tuple[Reason, ...]
     lacks_copies: bool = False
+    unsplittable: tuple[Unsplittable, ...] = ()

@@ -27,7 +27,8 @@ from stator_core.engine.placement.types import (
 
 _HEARD = (NodeState.ALIVE, NodeState.DRAINING, NodeState.SUSPECT)
 _SERVING = (NodeState.ALIVE, NodeState.DRAINING)
-Group = tuple[int, bool]  # of halves: their table, and whether their ranges have changed lately
+# Of halves: their table, whether their ranges are new, and whether they are cut at keys.
+Group = tuple[int, bool, bool]
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,6 +89,7 @@ class Halves:
     A table's halves of recent splits are one group. If it has several partitions for its units, the
     rest of them is another: counted together, two hot halves could hide among many cold ones. They
     are spread by these counts and not by traffic, so a load that swings moves nothing back.
+    For the same reason, an index's parts of one partition key are counted apart from its others.
     """
 
     def __init__(self) -> None:
@@ -96,7 +98,8 @@ class Halves:
         self._leaders: Counter[tuple[Group, str]] = Counter()
 
     def add(self, partition: Partition, *, is_recent: bool) -> None:
-        group = partition.descriptor.table_identifier, is_recent
+        descriptor = partition.descriptor
+        group = descriptor.table_identifier, is_recent, descriptor.range.is_cut_at_keys
         self.groups[partition.partition_id] = group
         self.voters.update((group, voter.node_id) for voter in partition.descriptor.voters)
         self._leaders[group, partition.leader_node_id] += 1
@@ -145,7 +148,7 @@ class ClusterView:
         since = max(now - self.configuration.merge_rest_seconds, 0.0)
         self.halves = Halves()
         for each in self.led.values():
-            if (is_recent := each.range_since > since) or self.partitions_for_units(each) > 1:
+            if (is_recent := each.range_since > since) or self.is_always_spread(each):
                 self.halves.add(each, is_recent=is_recent)
 
     def _is_heard(self, report: ReplicaReport) -> bool:
@@ -220,6 +223,10 @@ class ClusterView:
         """Return how many partitions its table needs for its units."""
         table = self.table_of(partition)
         return 1 if table is None or table.pinned else table.partitions_for_units
+
+    def is_always_spread(self, partition: Partition) -> bool:
+        """Return whether it was made for its table's units, or is a part of one partition key."""
+        return self.partitions_for_units(partition) > 1 or partition.descriptor.range.is_cut_at_keys
 
     def is_too_wide(self, first: Partition, last: Partition | None = None) -> bool:
         """Whether the hashes from `first` to `last` take too much of their table's units."""

@@ -78,7 +78,7 @@ def _partition(loss: Loss) -> Json:
     survivor = loss.survivor
     return {
         "Name": loss.keyspace.name,
-        "Range": [f"{loss.range.start:017x}", f"{loss.range.end:017x}"],
+        "Range": [f"{loss.range.start:017x}", f"{loss.range.last_hash + 1:017x}"],
         "Outcome": loss.outcome.value,
         "PartitionId": survivor and survivor.partition_id,
         "Survivor": survivor and survivor.node_id,

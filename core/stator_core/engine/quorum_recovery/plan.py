@@ -216,7 +216,7 @@ class _Planner:
                 step = Step(Action.CREATE_EMPTY, describing_node)
             elif source.has_tail and source.partition_id not in self._intact:
                 step = _step(Action.APPLY_LOG, source)
-            elif source.partition_id in taken or source.descriptor.range.start < loss.range.start:
+            elif source.partition_id in taken or source.descriptor.range.low < loss.range.low:
                 step = _step(Action.CARVE, source)
                 unused += [source] * (source.partition_id in self._intact)
             else:
@@ -247,10 +247,10 @@ class _Planner:
             owners = owners.updated(each.descriptor)
         for part in owners.segments:
             if (source := sources.get(part.descriptor.generation)) is not None:
-                yield Loss(keyspace, HashRange(part.start, part.end), Outcome.RECOVERED, source)
+                yield Loss(keyspace, part.range, Outcome.RECOVERED, source)
         if self._are_two_lost and not keyspace.may_have_gaps:
             outcome = Outcome.EMPTIED if self._may_empty(keyspace) else Outcome.NO_SURVIVOR
-            for gap in gaps_between(HashRange(each.start, each.end) for each in owners.segments):
+            for gap in gaps_between(each.range for each in owners.segments):
                 yield Loss(keyspace, gap, outcome)
 
     def _may_empty(self, keyspace: Keyspace) -> bool:

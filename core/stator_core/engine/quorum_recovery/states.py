@@ -37,7 +37,7 @@ def promoted(state: PartitionState, node_id: str, result: Result, stamp: int) ->
     if result.range == old.range:
         state = changes.apply_change(state, EntryKind.ROLL, stamp, b"{}").state
     else:  # It has missed a split, whose child survives elsewhere.
-        body = changes.split_body(result.range.end, old.partition_id + 1)
+        body = changes.split_body(result.range.end, old.partition_id + 1, result.range.end_rest)
         state = changes.apply_change(state, EntryKind.SPLIT, stamp, body).state
     assert state.descriptor.range == result.range
     descriptor = replace(

@@ -7,6 +7,7 @@ applies to each partition key, which is where DynamoDB ends up once it has split
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable
 from math import inf
 
 from stator_core.engine.throttling.allowance import KEY_CEILINGS, Limit, counts_for_account
@@ -14,13 +15,17 @@ from stator_core.engine.throttling.bucket import Bucket
 from stator_core.model.keys.key_format import PREFIX_BYTES
 from stator_core.model.samples import Point
 
+# Names the partition of an index entry's stored key, or is empty if its hash has only one.
+PartOf = Callable[[bytes], bytes]
+
 
 class Budget:
     """A `key` here is a stored key, or at least its table and hash. For a Scan it is empty."""
 
     __slots__ = (
         "_account", "_by_key", "_ceiling", "_least", "_most", "_number", "_second_ends", "_told",
-        "_too_hot", "account", "bucket", "consumed", "index", "is_write", "refusals",
+        "_too_hot", "account", "bucket", "consumed", "index", "is_write", "part_of",
+        "refusals",
     )  # fmt: skip
 
     def __init__(self, index: str | None, is_write: bool, bucket: Bucket, account: Bucket) -> None:
@@ -28,6 +33,7 @@ class Budget:
         self.is_write = is_write
         self.bucket = bucket
         self._account = account
+        self.part_of: PartOf | None = None  # of a global index in a cluster
         self._ceiling = KEY_CEILINGS[is_write]
         self._by_key: dict[bytes, float] = {}  # units in this second
         self._too_hot: set[bytes] = set()
@@ -53,7 +59,7 @@ class Budget:
             return bucket.allowance.limit
         if self._too_hot:
             self.forget_keys(now)
-            if key[:PREFIX_BYTES] in self._too_hot:
+            if self._limited_as(key) in self._too_hot:
                 return Limit.KEY_RANGE
         return None
 
@@ -64,10 +70,16 @@ class Budget:
         if key:
             if now >= self._second_ends:
                 self.forget_keys(now)
-            prefix, by_key = key[:PREFIX_BYTES], self._by_key
+            prefix, by_key = self._limited_as(key), self._by_key
             by_key[prefix] = total = by_key.get(prefix, 0.0) + units
             if total >= self._ceiling:
                 self._too_hot.add(prefix)
+
+    def _limited_as(self, key: bytes) -> bytes:
+        """A partition key has one ceiling in each partition that has some of its entries."""
+        if self.part_of is None:
+            return key[:PREFIX_BYTES]
+        return key[:PREFIX_BYTES] + self.part_of(key)
 
     def count(self, units: float) -> None:
         """Count a request's units for metrics, whether or not they were taken from the bucket."""

@@ -14,7 +14,7 @@ from stator_core import capacity
 from stator_core.engine.partitions.partition import Evaluation, View, WriteRequest, evaluate_write
 from stator_core.engine.throttling.allowance import Allowance, Limit, allowance
 from stator_core.engine.throttling.bucket import Bucket
-from stator_core.engine.throttling.budget import Budget
+from stator_core.engine.throttling.budget import Budget, PartOf
 from stator_core.engine.throttling.refusals import refusal
 from stator_core.errors import ConditionalCheckFailedException, DynamoDBError
 from stator_core.limits import ITEM_SIZE_BYTES_MAX, READ_UNIT_BYTES
@@ -42,7 +42,9 @@ class Meter:
         now: Callable[[], float],
         *,
         enforces: bool,
+        part_of: PartOf | None = None,
     ) -> None:
+        self._part_of = part_of
         self._buckets = buckets
         self._accounts = accounts
         self._now = now
@@ -63,6 +65,7 @@ class Meter:
             known = before.get(name)
             budget = known or Budget(name[1] or None, is_write, bucket, self._accounts[is_write])
             budget.allowed_anew()
+            budget.part_of = self._part_of if index is not None and is_write else None
             self.budgets[name] = budget
         self.reads = self.budgets[table.identifier, "", False]
         self.writes = self.budgets[table.identifier, "", True]

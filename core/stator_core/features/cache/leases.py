@@ -14,6 +14,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
+from stator_core.model.keys.bounds import Bound
+
 BEHIND_SECONDS_MAX: Final = 2.0
 LEASE_SECONDS: Final = BEHIND_SECONDS_MAX - 0.2  # a margin for clocks and the answer's travel
 RENEW_SECONDS: Final = 0.5
@@ -29,6 +31,16 @@ class Grant(NamedTuple):
     identifier: int  # of the table or global index
     start: int
     end: int
+    start_rest: bytes = b""  # as in a `HashRange`
+    end_rest: bytes = b""
+
+    @property
+    def low(self) -> Bound:
+        return self.start, self.start_rest
+
+    @property
+    def high(self) -> Bound:
+        return self.end, self.end_rest
 
 
 @dataclass(slots=True, eq=False)
@@ -58,14 +70,14 @@ class Leases:
         self, partition_ids: Iterable[int], start: int, end: int, now: float
     ) -> tuple[Lease, ...] | None:
         """The running leases of these partitions, if they leave no gap in the hashes."""
-        found = []
+        found, reached = [], (start, b"")
         for partition_id in partition_ids:
             lease = self._leases.get(partition_id)
-            if lease is None or lease.until <= now or lease.grant.start > start:
+            if lease is None or lease.until <= now or lease.grant.low > reached:
                 return None
-            lease.used_at, start = now, max(start, lease.grant.end)
+            lease.used_at, reached = now, max(reached, lease.grant.high)
             found.append(lease)
-        return tuple(found) if start >= end else None
+        return tuple(found) if reached >= (end, b"") else None
 
     def granted(self, session: str, grant: Grant, asked_at: float) -> None:
         """Start or renew a lease. The caller must first apply the changes that came with it."""

@@ -84,17 +84,24 @@ def watch_of(body: bytes) -> Watch:
 
 def news_bytes(news: News) -> bytes:
     said = news._asdict()
-    for name in ("granted", "revoked"):  # The last hash has 65 bits, and JSON's numbers have 64.
-        said[name] = [each._replace(end=each.end - 1) for each in said[name]]
+    for name in ("granted", "revoked"):
+        said[name] = [_grant_row(each) for each in said[name]]
     return _joined(said, said.pop("changes"))
+
+
+def _grant_row(grant: Grant) -> list[int | str]:
+    """The end is sent less one, because it may have 65 bits, and JSON's numbers have 64."""
+    rests = [grant.start_rest.hex(), grant.end_rest.hex()]
+    return [*grant[:4], grant.end - 1, *(rests if any(rests) else ())]
+
+
+def _grant_of(row: list[Any]) -> Grant:
+    return Grant._make([*row[:4], row[4] + 1, *map(bytes.fromhex, row[5:] or ("", ""))])
 
 
 def news_of(body: bytes) -> News:
     said, changes = _parts(body)
-    granted, revoked = (
-        [Grant._make([*each[:4], each[4] + 1]) for each in said[name]]
-        for name in ("granted", "revoked")
-    )
+    granted, revoked = ([*map(_grant_of, said[name])] for name in ("granted", "revoked"))
     nodes = [CacheNode(*each) for each in said["nodes"]]
     return News(said["session"], said["position"], changes, granted, revoked, nodes)
 

@@ -13,6 +13,12 @@ from typing import Any, Final
 NAME_PREFIX: Final = "#_"
 VALUE_PREFIX: Final = ":_"
 PAGE_BYTES: Final = "StatorPageBytes"  # of a Query or Scan that fills the rest of a page
+# A gateway adds these where a page may have several partitions. The first two are the bounds
+# between which this one is to read, since it may hold more after a merge. The third is for a global
+# index: the bytes that the page has read before.
+START_PLACE: Final = "StatorStartPlace"
+END_PLACE: Final = "StatorEndPlace"
+BYTES_BEFORE: Final = "StatorBytesBefore"
 _PREFIXES: Final = (NAME_PREFIX, VALUE_PREFIX)
 
 

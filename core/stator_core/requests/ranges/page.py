@@ -32,6 +32,9 @@ from stator_core.requests.ranges.read import RangeRead
 # Each result of orjson keeps a buffer of 4 KB. A page of tiny items would hold 160 MB in them, and
 # take long to free it, so further results are copied.
 UNCOPIED_ITEMS: Final = 100
+# A part of a global index's page that has room left begins so, and tells the gateway its bytes.
+BYTES_READ: Final = "StatorBytesRead"
+UNFINISHED: Final = b'{"StatorBytesRead":'
 _ITEMS: Final = b'"Items":['
 
 
@@ -195,12 +198,13 @@ class PageReader:
 
     def units(self) -> float:
         """What the page costs its table or global index."""
-        own = capacity.read_units(self.bytes_read, self._range_read.consistent_read)
-        return own + self._fetched_units
+        return self._range_read.units(self.bytes_read) + self._fetched_units
 
     def response(self, consumed: dict[str, Any] | None = None) -> bytes:
         """The JSON answer."""
         parts = [b'{"Count":%d,"ScannedCount":%d' % (self.count, self.scanned_count)]
+        if self._range_read.bytes_before is not None and not self.full:
+            parts[0] = b"%b%d,%b" % (UNFINISHED, self.bytes_read, parts[0][1:])
         if not self._count_only:
             parts += (b',"Items":[', b",".join(self.items), b"]")
         if self.full:

@@ -25,7 +25,13 @@ from stator_core.model.expressions.key_condition import (
 )
 from stator_core.model.expressions.legacy import compile_key_conditions
 from stator_core.model.expressions.substitutions import Layer, Substitutions
-from stator_core.model.expressions.translated import PAGE_BYTES, Translated
+from stator_core.model.expressions.translated import (
+    BYTES_BEFORE,
+    END_PLACE,
+    PAGE_BYTES,
+    START_PLACE,
+    Translated,
+)
 from stator_core.model.keys import keys
 from stator_core.model.keys.rules import surely_fits
 from stator_core.model.tables.table import Index, Table
@@ -58,7 +64,8 @@ NO_KEY_CONDITION: Final = (
     "Either the KeyConditions or KeyConditionExpression parameter must be specified in the request."
 )
 NO_RESTART: Final = "The query can return at most one row and cannot be restarted"
-_USUAL: Final = (SHAPE.members.keys() - LEGACY["Query"]) | {PAGE_BYTES}
+_OF_A_GATEWAY: Final = {PAGE_BYTES, START_PLACE, END_PLACE, BYTES_BEFORE}
+_USUAL: Final = (SHAPE.members.keys() - LEGACY["Query"]) | _OF_A_GATEWAY
 
 
 @dataclass(slots=True, kw_only=True)

@@ -62,6 +62,10 @@ class RangeRead:
     # Where the page ends: less than 1 MB where other partitions have filled a part of it.
     page_bytes_max: int
     hash_values: tuple[dict[str, Any], ...]  # of a Query
+    # Whether the page has begun in another partition, which has admitted it.
+    goes_on: bool
+    # Of a part of a global index's page: the bytes that the parts before it have read.
+    bytes_before: int | None
 
     def __init__(
         self,
@@ -81,6 +85,8 @@ class RangeRead:
         whole: bool = False,
         page_bytes_max: int = PAGE_BYTES_MAX,
         hash_values: tuple[dict[str, Any], ...] = (),
+        goes_on: bool = False,
+        bytes_before: int | None = None,
     ) -> None:
         self.table = table
         self.table_name = table_name
@@ -98,6 +104,8 @@ class RangeRead:
         self.whole = whole
         self.page_bytes_max = page_bytes_max
         self.hash_values = hash_values
+        self.goes_on = goes_on
+        self.bytes_before = bytes_before
 
     @property
     def family(self) -> Family:
@@ -150,6 +158,14 @@ class RangeRead:
         """The stored key of the item that an index entry, given by its JSON, stands for."""
         return keys.item_key(self.table, orjson.loads(payload))
 
+    def units(self, bytes_read: int) -> float:
+        """The read units of these bytes. A global index's page is rounded once, not by part."""
+        is_strong, before = self.consistent_read, self.bytes_before
+        if before is None or not self.goes_on:
+            return capacity.read_units(bytes_read, is_strong)
+        paid = capacity.read_units(before, is_strong)
+        return capacity.read_units(before + bytes_read, is_strong) - paid
+
     def consumed_capacity(
         self, bytes_read: int, fetched_units: float = 0.0
     ) -> dict[str, Any] | None:
@@ -161,7 +177,7 @@ class RangeRead:
         mode = self.return_consumed_capacity
         if mode == "NONE":
             return None
-        units = capacity.read_units(bytes_read, self.consistent_read)
+        units = self.units(bytes_read)
         if self.index is None:
             return capacity.consumed(self.table_name, mode, units)
         by_index = {self.index.name: units}

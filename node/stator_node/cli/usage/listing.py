@@ -29,8 +29,10 @@ NO_INSIGHTS: Final = (
 def hot_listing(answer: Json) -> str:
     """By an answer of StatorListHotKeys."""
     parts, last = [], f"in the last {answer['Minutes']} min"
+    if unsplittable := answer.get("Unsplittable"):
+        parts.append(_unsplittable(unsplittable))
     for each in answer["Insights"]:
-        name = "/".join(each[it] for it in ("TableName", "IndexName") if it in each)
+        name = _name(each)
         parts += [_ranking(name, last, ranking) for ranking in each["Rankings"]]
         if not each["Rankings"]:
             parts.append(f"{name}: no key was counted {last}.\n")
@@ -39,6 +41,23 @@ def hot_listing(answer: Json) -> str:
             f"{answer['LeftOut']} more are left out: name a table, or ask for fewer keys.\n"
         )
     return "\n".join(parts) or NO_INSIGHTS
+
+
+def _name(entry: Json) -> str:
+    return "/".join(entry[it] for it in ("TableName", "IndexName") if it in entry)
+
+
+def _unsplittable(entries: list[Json]) -> str:
+    rows = [
+        (_name(each), str(each["PartitionId"]), each["Cause"], _unsplittable_key(each))
+        for each in entries
+    ]
+    table = table_text("TABLE PARTITION PROBLEM KEY", rows).removesuffix("\n")
+    return f"Partition keys that no split spreads\n{table}"
+
+
+def _unsplittable_key(entry: Json) -> str:
+    return key_text(entry["Key"]) if "Key" in entry else "unknown: no item of it could be read"
 
 
 def _ranking(name: str, last: str, ranking: Json) -> str:

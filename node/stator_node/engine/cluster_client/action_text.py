@@ -37,7 +37,8 @@ def describe_action(action: Action) -> str:
         case TransferLeader(partition_id=partition, from_node_id=before, to_node_id=node_id):
             return f"{_short(node_id)} leads partition {partition}, instead of {_short(before)}"
         case SplitPartition(partition_id=partition, at_hash=place, child_id=child):
-            return f"partition {partition} is cut at {place:016x}: {child} begins there"
+            where = "among the keys of" if action.at_rest else "at"
+            return f"partition {partition} is cut {where} {place:016x}: {child} begins there"
         case MergePartitions(partition_id=partition, right_id=right):
             return f"partition {partition} takes over {right}"
         case DeletePartition(partition_id=partition, node_ids=nodes):

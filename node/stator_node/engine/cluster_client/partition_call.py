@@ -30,7 +30,9 @@ import orjson
 
 from stator_core import errors
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.engine.partitions.map import PartitionMap
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_core.model.keys.bounds import Bound, bounds_of
 from stator_core.services import ServiceError
 from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -73,7 +75,35 @@ _NOBODY: Final[frozenset[str]] = frozenset()
 
 
 class Scattered(Exception):
-    """The hashes of a call now lie in several partitions; nothing was begun."""
+    """The keys of a call now lie in several partitions; nothing was begun."""
+
+
+class KeySpan:
+    """The keys [low, high) of a call, where hashes do not tell their partition.
+
+    The call goes to the owner of the first key, or with `is_reverse` to that of the last.
+    """
+
+    __slots__ = ("high", "is_reverse", "low")
+
+    def __init__(self, low: Bound, high: Bound, is_reverse: bool = False) -> None:
+        self.low = low
+        self.high = high
+        self.is_reverse = is_reverse
+
+    def first_partition(self, known: PartitionMap) -> PartitionDescriptor | None:
+        if self.is_reverse and self.low < self.high:
+            return known.partition_at(self.high, is_below=True)
+        return known.partition_at(self.low)
+
+    def lies_in(self, partition: PartitionDescriptor) -> bool:
+        return partition.range.low <= self.low and self.high <= partition.range.high
+
+
+def span_of(keys: Sequence[bytes]) -> KeySpan:
+    """Return the least span that has all these stored keys."""
+    first, last = min(keys), max(keys)
+    return KeySpan(*bounds_of(first, last + b"\0"))
 
 
 class PartitionCall(Pending[bytes]):
@@ -104,6 +134,7 @@ class PartitionCall(Pending[bytes]):
         "_refusers",
         "_route",
         "_routed_at",
+        "_span",
         "_tried_at",
         "_tries",
     )  # fmt: skip
@@ -127,8 +158,10 @@ class PartitionCall(Pending[bytes]):
         is_write: bool,
         began: float,
         seconds: float,
+        span: KeySpan | None,
     ) -> None:
         Pending.__init__(self)
+        self._span = span
         self._calls = partition_calls
         self._identifier = identifier
         self._places = places
@@ -148,12 +181,15 @@ class PartitionCall(Pending[bytes]):
 
     def attempt(self, now: float) -> None:
         """Send the next try to the node that the view suggests."""
-        view, places = self._calls.view, self._places
-        partition = view.partition_of(self._identifier, places[0])
+        view, places, span = self._calls.view, self._places, self._span
+        if span is None:
+            partition = view.partition_of(self._identifier, places[0])
+        else:
+            partition = span.first_partition(view.map_of(self._identifier))
         if partition is None:
             self._again()
             return
-        if len(places) > 1 and not _holds_all(partition, places):
+        if not (_holds_all(partition, places) if span is None else span.lies_in(partition)):
             self.fail(Scattered())
             return
         if self._eventual:
@@ -440,21 +476,26 @@ class PartitionCalls:
         eventual: bool = False,
         is_write: bool = False,
         seconds: float = TOTAL_SECONDS_MAX,
+        span: KeySpan | None = None,
     ) -> Pending[bytes]:
         """Execute an operation at the partition of a table or global index that holds `places`.
 
-        `places` are hashes. Set `is_write` if the operation must not be executed twice.
-        Fails with DynamoDBError, or with Scattered if the hashes lie in several partitions.
+        `places` are hashes. A `span` decides the partition in their stead. Set `is_write` if the
+        operation must not be executed twice. Fails with DynamoDBError, or with Scattered if the
+        hashes or the span lie in several partitions.
         """
         now = self.clock.monotonic()
         call = self.make(
-            self, identifier, places, operation, body, eventual, is_write, now, seconds
+            self, identifier, places, operation, body, eventual, is_write, now, seconds, span
         )
         call.attempt(now)
         return call
 
 
 def _holds_all(partition: PartitionDescriptor, places: Sequence[int]) -> bool:
+    """The partition is the owner of the first hash's first key."""
+    if len(places) == 1:
+        return places[0] < partition.range.end
     return all(place in partition.range for place in places)
 
 

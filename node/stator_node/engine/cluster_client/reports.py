@@ -19,7 +19,7 @@ from stator_core.engine.partitions.merge_steps import ReplicaSeen
 from stator_core.engine.placement.types import Receiving, ReplicaReport
 from stator_core.model.feeds import stream_shards
 from stator_core.model.feeds.stream_shards import Shards
-from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.keys.bounds import FIRST_BOUND, LAST_BOUND, Bound, bound_from_text
 from stator_core.model.tables import table
 from stator_core.model.tables.description import IndexStatistics, TableStatistics
 from stator_core.model.tables.table import Table
@@ -72,6 +72,10 @@ class ReportedReplica:
             receiving=Receiving(**said["receiving"]) if "receiving" in said else None,
             is_rebuilding=said.get("rebuilding", False),
             started_at=self.started_at,
+            byte_cut=_bound(said.get("byte_cut")),
+            traffic_cut=_bound(said.get("traffic_cut")),
+            hot_hash=_place(said.get("hot_hash")),
+            has_one_hash=said.get("has_one_hash", False),
         )
 
     @cached_property
@@ -162,12 +166,12 @@ def parse_replica(
 
 def cover_all_hashes(ranges: Iterable[HashRange]) -> bool:
     """Return whether these sorted ranges cover every hash exactly once."""
-    place = 0
+    reached = FIRST_BOUND
     for held in ranges:
-        if held.start != place:
+        if held.low != reached:
             return False
-        place = held.end
-    return place == HASH_SPACE
+        reached = held.high
+    return reached == LAST_BOUND
 
 
 def holds_everywhere(leaders: Sequence[ReportedReplica], holds: Callable[[Members], bool]) -> bool:
@@ -178,6 +182,10 @@ def holds_everywhere(leaders: Sequence[ReportedReplica], holds: Callable[[Member
 
 def _place(text: str | None) -> int | None:
     return None if text is None else int(text, 16)
+
+
+def _bound(text: str | None) -> Bound | None:
+    return None if text is None else bound_from_text(text)
 
 
 def identifiers_of(table: Table) -> list[int]:

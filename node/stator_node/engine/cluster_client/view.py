@@ -188,10 +188,12 @@ class ClusterView:
         known = self.maps.get(identifier)
         return None if known is None else known.partition_of(place)
 
+    def map_of(self, identifier: int) -> PartitionMap:
+        return self.maps.get(identifier) or PartitionMap(identifier)
+
     def partitions_of(self, identifier: int, start: int, end: int) -> list[PartitionDescriptor]:
         """The partitions that hold the hashes [start, end), in order."""
-        known = self.maps.get(identifier)
-        return [] if known is None else list(known.partitions_of(start, end))
+        return list(self.map_of(identifier).partitions_of(start, end))
 
     def replicas_of(self, identifier: int) -> list[ReportedReplica]:
         """What was reported of the replicas of a table or global index."""
@@ -590,7 +592,7 @@ class ClusterView:
     def leaders_of(self, identifier: int) -> list[ReportedReplica]:
         """The replicas of a table that are believed to lead, in order of their ranges."""
         led = filter(self.leads, self.replicas_of(identifier))
-        return sorted(led, key=lambda each: each.descriptor.range.start)
+        return sorted(led, key=lambda each: each.descriptor.range.low)
 
     def leads(self, replica: ReportedReplica) -> bool:
         """Return whether the replica reports that it leads, and its node's report is recent."""

@@ -36,12 +36,11 @@ from stator_core.errors import DynamoDBError
 from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import LAG_SECONDS_MAX, IndexEntry
 from stator_core.model.formats import change_format
-from stator_core.model.keys.key_format import hash_of
 from stator_core.model.sizes import BATCH_FILL_BYTES_MAX
 from stator_core.model.tables.table import Index, Table
 from stator_node import maintenance
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
+from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered, span_of
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import BatchConsumer, Consumers, NotTaken
 from stator_node.engine.feeds.fill_turns import FillTurns
@@ -186,8 +185,9 @@ class IndexFeeder:
     async def deliver(self, identifier: int, entries: list[IndexEntry], sent_at: int) -> bool:
         """Send entries to the partitions of an index, and return whether all were stored."""
         parts: dict[int, list[IndexEntry]] = {}
+        known = self._view.map_of(identifier)
         for entry in entries:
-            partition = self._view.partition_of(identifier, hash_of(entry.key))
+            partition = known.partition_of_key(entry.key)
             parts.setdefault(-1 if partition is None else partition.partition_id, []).append(entry)
         if -1 in parts:
             await self._look()
@@ -204,12 +204,10 @@ class IndexFeeder:
 
     async def _send(self, identifier: int, entries: list[IndexEntry], sent_at: int) -> bool:
         body = index_entries.encode_batch(sent_at, entries)
-        places = sorted({hash_of(entry.key) for entry in entries})
+        span, code = span_of([entry.key for entry in entries]), OperationCode.INDEX_WRITE
         try:
             await wait(
-                self._calls.send(
-                    identifier, places, OperationCode.INDEX_WRITE, body, seconds=CALL_SECONDS
-                )
+                self._calls.send(identifier, (), code, body, seconds=CALL_SECONDS, span=span)
             )
         except (DynamoDBError, Scattered) as error:
             logger.info("index %d does not take its entries: %r", identifier, error)

@@ -28,12 +28,12 @@ from stator_core.engine.ingestion import messages, sorted_runs
 from stator_core.engine.ingestion.messages import Built, Stage
 from stator_core.engine.ingestion.sorted_runs import Run
 from stator_core.engine.ingestion.tickets import Name, Ticket
-from stator_core.engine.partitions.state import place_key
 from stator_core.errors import ResourceNotFoundException
-from stator_core.model.keys.key_format import hash_of, identifier_of
+from stator_core.model.keys.bounds import bound_key, bound_of
+from stator_core.model.keys.key_format import identifier_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.partition_call import PartitionCalls, span_of
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
@@ -170,14 +170,17 @@ class ClusterFileSink:
         origin: Origin | tuple[()] = (),
         confirm: Confirm | None = None,
     ) -> Written | None:
-        identifier, place = identifier_of(run[0].start), hash_of(run[0].start)
-        send = partial(self._calls.send, identifier, (place,))
-        asked = b" ".join(b"%x" % each for each in (place, *origin))
+        identifier, first = identifier_of(run[0].start), bound_of(run[0].start)
+        send = partial(self._calls.send, identifier, (), span=span_of([run[0].start]))
+        asked = b" ".join(b"%x" % each for each in (first[0], *origin))
         for _ in range(TICKETS_MAX):
             ticket = Ticket.from_json(await wait(send(OperationCode.RUN_TICKET, asked)))
+            if not ticket.range.low <= first < ticket.range.high:
+                await self._calls.view.poll()  # An index has split among the keys of that hash.
+                continue
             if confirm is not None:
                 await confirm()
-            end = min(run[-1].end, place_key(identifier, ticket.end))
+            end = min(run[-1].end, bound_key(identifier, ticket.range.high))
             staging = _Staging(self._links, ticket, batches, self._hand_over)
             if self._builder not in ticket.nodes:
                 self._builder = ticket.nodes[0]

@@ -28,10 +28,12 @@ from stator_core.engine.ingestion.tickets import (
     may_be_named,
     takes_files,
 )
-from stator_core.engine.partitions.state import PartitionState, place_key
+from stator_core.engine.partitions.state import PartitionState
 from stator_core.errors import ResourceNotFoundException
 from stator_core.model.feeds.index_entries import IndexEntry
 from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.keys.bounds import bound_key
+from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.raft.refusals import Refusal
 from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -40,7 +42,7 @@ from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import OutcomeUnknown
 from stator_node.engine.ingestion.file_sinks import INGESTED
 from stator_node.engine.operations.items import Answer
-from stator_node.engine.operations.key_guard import KeyGuard
+from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage.staged_files.kept_files import KeptFiles, ingest_kept
@@ -70,7 +72,7 @@ class IngestEntries:
         self.news = asyncio.Event()  # There is a new file, or one may be needless.
 
     def requests_of(
-        self, hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard
+        self, hosted: HostedReplica, executor: ItemExecutor, _guard: KeyGuard
     ) -> dict[int, Callable[[bytes], Answer]]:
         """Return the handlers of the requests that this replica answers while it leads."""
         now, description_epoch = self._host.clock.monotonic, 0
@@ -89,7 +91,8 @@ class IngestEntries:
 
         def give(body: bytes) -> Answer:
             held, (place, *of_index) = state(), (int(each, 16) for each in body.split())
-            guard.check_held(place_key(held.descriptor.table_identifier, place))
+            if not held.descriptor.range.start <= place <= held.descriptor.range.last_hash:
+                raise OutsideRange
             origin = Origin(*of_index) if held.is_of_index else None
             stamp = executor.write_view().stamp() if origin is None else origin.stamp
             return hosted.tickets.give(held.descriptor, stamp, now(), origin).to_json()
@@ -214,5 +217,6 @@ def note_entries(hosted: HostedReplica, clock: Clock, entries: Sequence[IndexEnt
 def _file_of(state: PartitionState, name: Name) -> TableFile:
     """Describe a kept file by the partition's range, since its keys must not be stored plain."""
     identifier, held = state.descriptor.table_identifier, state.descriptor.range
-    first, last = (place_key(identifier, each) for each in (held.start, held.end - 1))
+    first = bound_key(identifier, held.low)
+    last = bound_key(identifier, min(held.high, (HASH_SPACE - 1, b"\xff")))
     return TableFile(name.text, "items", first, last, 0)

@@ -18,14 +18,20 @@ import orjson
 
 from stator_core.capacity import merge_consumed, read_units
 from stator_core.engine.partitions.partition import WriteRequest
-from stator_core.engine.partitions.state import place_key
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.errors import DynamoDBError, ResourceNotFoundException
 from stator_core.limits import BATCH_GET_PARTITION_BYTES_MAX, PAGE_BYTES_MAX, READ_UNIT_BYTES
-from stator_core.model.expressions.translated import PAGE_BYTES, Translated
+from stator_core.model.expressions.translated import (
+    BYTES_BEFORE,
+    END_PLACE,
+    PAGE_BYTES,
+    START_PLACE,
+    Translated,
+)
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
-from stator_core.model.keys.key_format import PREFIX_BYTES, identifier_of
+from stator_core.model.keys.bounds import bound_from_text
+from stator_core.model.keys.key_format import PREFIX_BYTES
 from stator_core.model.tables.table import Table
 from stator_core.requests.items import (
     batch_get_item,
@@ -55,10 +61,7 @@ ItemOperation = Callable[[dict[str, Any]], Answer]
 ParseWrite = Callable[[dict[str, Any]], WriteRequest]
 
 
-# Members that a gateway adds to a Scan, beside PAGE_BYTES. The first two are the hashes, in
-# hexadecimal, between which this partition is to read. After a merge it may hold more than that.
-START_PLACE: Final = "StatorStartPlace"
-END_PLACE: Final = "StatorEndPlace"
+# Members that a gateway adds to a Scan, beside those of `translated.py`.
 IS_OWN: Final = "StatorIsOwn"  # whether the body was an `OwnScan`
 IS_STATEMENT: Final = "StatorIsStatement"  # whether it was `Translated` from PartiQL
 # With a Limit, what exceeds this for each item is not loaded ahead.
@@ -137,6 +140,9 @@ class ItemOperations:
     def _query(self, body: dict[str, Any]) -> Answer:
         request = query.parse(body)
         read = request.bind(self._serving(request.table_name))
+        is_global = read.index is not None and read.index.is_global
+        if is_global and self._guard is not None and START_PLACE in body:
+            _take_part(self._guard, read, body)
         if self._executor.disk_reads.is_checking:
             self._need_page(read)
         if self._guard is not None:
@@ -150,27 +156,22 @@ class ItemOperations:
     def _scan(self, body: dict[str, Any]) -> Answer:
         request = scan.parse(body)
         read = request.bind(self._serving(request.table_name))
-        is_own, is_statement, goes_on = type(body) is OwnScan, type(body) is Translated, False
+        is_own, is_statement = type(body) is OwnScan, type(body) is Translated
         if self._guard is not None:
-            is_statement = body.get(IS_STATEMENT, False)
-            is_own, start = body.get(IS_OWN, False), int(body[START_PLACE], 16)
-            goes_on = any(low < place_key(identifier_of(low), start) for low, _ in read.ranges)
-            read = self._guard.clip(read, start, int(body[END_PLACE], 16))
-            read.page_bytes_max = min(read.page_bytes_max, body.get(PAGE_BYTES, PAGE_BYTES_MAX))
+            is_own, is_statement = body.get(IS_OWN, False), body.get(IS_STATEMENT, False)
+            _take_part(self._guard, read, body)
         if self._executor.disk_reads.is_checking:
             self._need_page(read)
         if is_own:
             return self._page(read, lambda _units, _items: None)
         operation = "ExecuteStatement" if is_statement else "Scan"
-        return self._page(read, self._admitted(read, operation, b"", goes_on=goes_on))
+        return self._page(read, self._admitted(read, operation, b""))
 
     def _need_page(self, read: RangeRead) -> None:
         fetched = self._executor.fetched_by(read) if read.fetch_base else None
         self._executor.disk_reads.need((), _walks(read), fetched)
 
-    def _admitted(
-        self, read: RangeRead, operation: str, prefix: bytes, *, goes_on: bool = False
-    ) -> Charge:
+    def _admitted(self, read: RangeRead, operation: str, prefix: bytes) -> Charge:
         """Admit a page or raise a throttling error, and return the function that charges it.
 
         A page that `goes_on` from another partition was admitted there, and must be able to end.
@@ -180,7 +181,7 @@ class ItemOperations:
         budget = meter.reads_of(read.index)
         if prefix and meter.watcher is not None:
             prefix = read.partition_key()
-        if not goes_on:
+        if not read.goes_on:
             meter.admit(budget, prefix)
 
         def charge(units: float, items: int) -> None:
@@ -313,6 +314,14 @@ class ItemOperations:
         else:
             written = self._executor.write_all(writes)
         return then(written, partial(_batch_write_answer, request, tables))
+
+
+def _take_part(guard: KeyGuard, read: RangeRead, body: dict[str, Any]) -> None:
+    """Narrow a read to the part of its page that the gateway asks of this partition."""
+    guard.clip(read, bound_from_text(body[START_PLACE]), bound_from_text(body[END_PLACE]))
+    read.page_bytes_max = min(read.page_bytes_max, body.get(PAGE_BYTES, PAGE_BYTES_MAX))
+    if (before := body.get(BYTES_BEFORE)) is not None:
+        read.bytes_before, read.whole = before, False
 
 
 def _walks(read: RangeRead) -> list[Walk]:

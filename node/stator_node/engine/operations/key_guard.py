@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from stator_core.engine.partitions.state import place_key
+from stator_core.engine.partitions.descriptor import HashRange
+from stator_core.model.keys.bounds import Bound, bound_key, bound_of, bounds_of
 from stator_core.model.keys.key_format import PREFIX_BYTES, hash_of, identifier_of, successor
 from stator_core.requests.ranges.read import RangeRead
 from stator_node.engine.commit.open_records import LockCheck
@@ -62,26 +63,26 @@ class KeyGuard:
             self.check(start[:PREFIX_BYTES])
         self._check_walk(read)
 
-    def clip(self, read: RangeRead, start: int, end: int) -> RangeRead:
-        """Narrow a Scan to the hashes [start, end), and check it for locks.
+    def clip(self, read: RangeRead, low: Bound, high: Bound) -> None:
+        """Narrow a read to the keys [low, high), and check it for locks.
 
         Raises OutsideRange if the partition holds less: the gateway would take the rest for empty.
         """
-        held_start, held_end = self._held()
-        if start < held_start or held_end < end:
+        if not self._holds(low, high):
             raise OutsideRange
         clipped: list[tuple[bytes, bytes]] = []
-        for low, high in read.ranges:
-            identifier = identifier_of(low)
-            low, high = (
-                max(low, place_key(identifier, start)),
-                min(high, place_key(identifier, end)),
-            )
-            if low < high:
-                clipped.append((low, high))
+        for start, end in read.ranges:
+            identifier = identifier_of(start)
+            first, behind = bound_key(identifier, low), bound_key(identifier, high)
+            read.goes_on = read.goes_on or (behind < end if read.reverse else start < first)
+            if max(start, first) < min(end, behind):
+                clipped.append((max(start, first), min(end, behind)))
         read.ranges = clipped
         self._check_walk(read)
-        return read
+
+    def _holds(self, low: Bound, high: Bound) -> bool:
+        start, end = self._held()
+        return (start, b"") <= low and high <= (end, b"")
 
     def _check_walk(self, read: RangeRead) -> None:
         if self.locks is None:
@@ -90,3 +91,34 @@ class KeyGuard:
         if read.index is not None:  # Any item of a collection may get any entry of a local index.
             ranges = [(low[:PREFIX_BYTES], successor(high[:PREFIX_BYTES])) for low, high in ranges]
         self.locks.check_ranges(ranges)
+
+
+class IndexGuard(KeyGuard):
+    """Guards a partition of a global index, which may hold only some of one hash's keys.
+
+    An index has no locks. `note` gets each stored key at which a request begins.
+    """
+
+    def __init__(self, held: Callable[[], HashRange], note: Callable[[bytes], None]) -> None:
+        super().__init__(lambda: (held().start, held().end), lambda _: None)
+        self._range = held
+        self._note_key = note
+
+    def check(self, key: bytes) -> None:
+        self.check_held(key)
+        self._note_key(key)
+
+    def check_held(self, key: bytes) -> None:
+        held, place = self._range(), hash_of(key)
+        if place not in held and not held.low <= bound_of(key) < held.high:
+            raise OutsideRange
+
+    def check_query(self, read: RangeRead) -> None:
+        for start, end in read.ranges:
+            if hash_of(start) not in self._range() and not self._holds(*bounds_of(start, end)):
+                raise OutsideRange
+            self._note_key(end if read.reverse else start)
+
+    def _holds(self, low: Bound, high: Bound) -> bool:
+        held = self._range()
+        return held.low <= low and high <= held.high

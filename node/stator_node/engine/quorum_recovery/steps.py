@@ -10,12 +10,13 @@ import asyncio
 from typing import Any
 
 from stator_core.engine.partitions.changes import first_configuration
-from stator_core.engine.partitions.descriptor import Generation, HashRange
+from stator_core.engine.partitions.descriptor import Generation, range_between
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.quorum_recovery import states
 from stator_core.engine.quorum_recovery.plan import Action, Result, Step
 from stator_core.engine.quorum_recovery.record import MARGIN
 from stator_core.engine.quorum_recovery.survey import Condition
+from stator_core.model.keys.bounds import bound_from_text, bound_text
 from stator_core.model.tables.table import Table
 from stator_core.raft.messages import Configuration, SnapshotMetadata
 from stator_node.engine.quorum_recovery import surveying
@@ -30,7 +31,7 @@ HELD_MILLISECONDS_MAX = 2_000  # well before the host would give the replica's i
 def to_json(step: Step) -> list[Any]:
     members: list[Any] = [step.action.name, step.node_id, step.partition_id, step.replica_id]
     if (result := step.result) is not None:
-        members += [result.identifier, result.range.start, result.range.end - 1]
+        members += [result.identifier, bound_text(result.range.low), bound_text(result.range.high)]
         members += [result.generation.partition_id, result.generation.range_epoch]
     return members
 
@@ -40,10 +41,9 @@ def from_json(members: list[Any]) -> Step:
     step = Step(Action[action], node_id, partition_id, replica_id)
     if not rest:
         return step
-    identifier, first, last, *generation = rest
-    return step._replace(
-        result=Result(identifier, HashRange(first, last + 1), Generation(*generation))
-    )
+    identifier, low, high, *generation = rest
+    held = range_between(bound_from_text(low), bound_from_text(high))
+    return step._replace(result=Result(identifier, held, Generation(*generation)))
 
 
 async def take(host: ReplicaHost, step: Step) -> None:

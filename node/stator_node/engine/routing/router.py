@@ -21,8 +21,7 @@ from stator_core.errors import (
     UnknownOperationException,
 )
 from stator_core.model.keys import keys
-from stator_core.model.keys.key_format import HASH_SPACE, hash_of, identifier_of
-from stator_core.model.tables.table import Table
+from stator_core.model.keys.key_format import hash_of
 from stator_core.requests.items import (
     delete_item,
     get_item,
@@ -30,24 +29,26 @@ from stator_core.requests.items import (
     update_item,
 )
 from stator_core.requests.ranges import query, scan
-from stator_core.requests.ranges.read import RangeRead
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.partition_call import NO_LEADER, PartitionCalls, Scattered
+from stator_node.engine.cluster_client.partition_call import NO_LEADER, PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.operations.items import ParseWrite
 from stator_node.engine.operations.plain import is_plain_get, is_plain_put, put_body
 from stator_node.engine.operations.statements import StatementOperations
 from stator_node.engine.operations.transactions import TransactionOperations
 from stator_node.engine.routing.batches import Batches
-from stator_node.engine.routing.pages import ScanOverPartitions
+from stator_node.engine.routing.page_calls import (
+    PARTITION_RETRY_SECONDS,
+    PARTITION_TRIES_MAX,
+    index_query,
+    read_page,
+)
 from stator_node.engine.transactions.coordinator import Coordinator
 from stator_node.engine.transactions.deduplication import SINGLE_WRITES, Repeatable, call_of
 from stator_node.interfaces import ApiOperation, Caller
-from stator_node.pending import Pending, Tasks, wait
+from stator_node.pending import Pending
 
 Body = dict[str, Any]
-PARTITION_TRIES_MAX: Final = 40
-PARTITION_RETRY_SECONDS: Final = 0.2
 # Bound once, because an enumeration's members cost a lookup by name each time.
 _PLAIN_GET: Final = OperationCode.PLAIN_GET
 _PLAIN_PUT: Final = OperationCode.PLAIN_PUT
@@ -65,7 +66,6 @@ class ClusterRouter:
         """`others` are the operations on tables and streams by name."""
         self._view = view
         self._calls = partition_calls
-        self._tasks = Tasks()
         self._engine = Coordinator(partition_calls)
         self._others = {
             **others,
@@ -136,8 +136,10 @@ class ClusterRouter:
         request = query.parse(body)
         table = self._view.serving(request.table_name)
         read = request.bind(table)
+        if read.index is not None and read.index.is_global:
+            return index_query(self._calls, body, read)
         return self._calls.send(
-            holder_of(table, read),
+            table.identifier,
             (hash_of(read.ranges[0][0]) if read.ranges else 0,),
             OperationCode.QUERY,
             orjson.dumps(body),
@@ -148,37 +150,8 @@ class ClusterRouter:
 
     def _scan(self, body: Body) -> Pending[bytes]:
         request = scan.parse(body)
-        table = self._view.serving(request.table_name)
-        read = request.bind(table)
-        pages, eventual = ScanOverPartitions(body, request.limit), not request.consistent_read
-        start, end = places_of(read.ranges)
-        return self._tasks.start(self._walk(pages, holder_of(table, read), start, end, eventual))
-
-    async def _walk(
-        self, pages: ScanOverPartitions, holder: int, start: int, end: int, eventual: bool
-    ) -> bytes:
-        place = start
-        while not pages.full:
-            partition = await partition_holding(self._view, holder, place)
-            behind = partition.range.end
-            answer = self._calls.send(
-                holder,
-                (place, behind - 1),
-                OperationCode.SCAN,
-                pages.next_body(place, behind),
-                eventual=eventual,
-            )
-            try:
-                page = await wait(answer)
-            except Scattered:
-                continue  # The partition was split. Ask again, for the smaller range.
-            if place == start and behind >= end:
-                return page  # One partition held the whole range.
-            pages.take(page)
-            place = behind
-            if place >= end:
-                break
-        return pages.response()
+        read = request.bind(self._view.serving(request.table_name))
+        return read_page(self._calls, OperationCode.SCAN, body, read)
 
 
 async def partition_holding(view: ClusterView, identifier: int, place: int) -> PartitionDescriptor:
@@ -189,21 +162,3 @@ async def partition_holding(view: ClusterView, identifier: int, place: int) -> P
             return partition
         await asyncio.sleep(PARTITION_RETRY_SECONDS)
     raise ServiceUnavailable(NO_LEADER)
-
-
-def holder_of(table: Table, read: RangeRead) -> int:
-    """The identifier of the partitions that are read: the table's own, or a global index's."""
-    index = read.index
-    return index.identifier if index is not None and index.is_global else table.identifier
-
-
-def places_of(ranges: list[tuple[bytes, bytes]]) -> tuple[int, int]:
-    """The hashes [start, end) that ranges of stored keys walk over."""
-    if not ranges:
-        return 0, 0
-    first, last = ranges[0][0], ranges[-1][1]
-    start = hash_of(first.ljust(12, b"\0"))
-    if identifier_of(last) != identifier_of(first):
-        return start, HASH_SPACE
-    end = hash_of(last.ljust(12, b"\0"))
-    return start, end + 1 if len(last) > 12 else end

@@ -36,6 +36,7 @@ class Sizes(NamedTuple):
     local: dict[str, list[int]]
     local_walks: Mapping[str, Walk] = {}  # Records of 0.3.0 have none.
     exact_at: int | None = None  # the log's newest timestamp, if the walk saw all entries
+    may_need_byte_cut: bool = True  # No hash halves it well, or 0.3.0 has not looked.
 
 
 class KeptSizes:
@@ -64,6 +65,7 @@ class KeptSizes:
                 for name, (found, then) in record.get("local_walks", {}).items()
             },
             record.get("exact_at"),
+            record.get("may_need_byte_cut", True),
         )
 
     def keep(self, hosted: HostedReplica, sizes: Sizes | None) -> None:
@@ -98,6 +100,7 @@ def _record(hosted: HostedReplica, sizes: Sizes) -> Record:
         "byte_median": None if sizes.byte_median is None else f"{sizes.byte_median:x}",
         "figures": list(sizes.figures),
         "local": sizes.local,
+        **({} if sizes.may_need_byte_cut else {"may_need_byte_cut": False}),
         **({"local_walks": local_walks} if local_walks else {}),
         **({"exact_at": sizes.exact_at} if sizes.exact_at else {}),
     }

@@ -5,11 +5,13 @@ from __future__ import annotations
 import itertools
 from collections import Counter, deque
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Any, Final
 
 from stator_core.capacity import write_units
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.item_format import size_of
+from stator_core.model.keys.bounds import Bound, bound_text
+from stator_core.model.keys.key_cuts import TrafficCuts
 from stator_core.model.keys.key_format import hash_of
 from stator_node.engine.tables.range_count import (
     Count,
@@ -44,9 +46,13 @@ class Load:
     extras: deque[tuple[int, float]] = field(default_factory=lambda: deque(maxlen=SAMPLES_MAX))
     traffic_median: int | None = None  # None until it is computed in this window
     hot_share: float = 0.0
+    hot_hash: int = 0  # the hash that has that share
+    traffic_cuts: TrafficCuts | None = None  # only of a global index
     unwalked_writes: int = 0  # of items since the last walk began, while this replica led
     size_bytes: int = 0
     byte_median: int | None = None
+    byte_cut: Bound | None = None
+    lacks_byte_cut: bool = False  # The stored sizes hold no keys, so only a walk finds it again.
     figures: RangeSize | None = None  # None until the first sample
     local: dict[str, list[int]] = field(default_factory=dict)  # the figures of each local index
     local_samples: dict[str, Sample] = field(default_factory=dict)
@@ -92,11 +98,15 @@ class Load:
             for name, sample in self.local_samples.items()
         }
 
+    @property
+    def is_walked(self) -> bool:
+        """Whether the last walk has seen all that the last sample has."""
+        return self.sampled is not None and self.sampled[1] == self.walked_index
+
     def is_exact_since(self, moment: float) -> bool:
         """Return whether a sample since then has covered all items, and has had its walk."""
-        is_walked = self.sampled is not None and self.sampled[1] == self.walked_index
         is_whole = self.sample is not None and self.sample.is_whole
-        return is_walked and is_whole and self.is_kept and self.sampled_at > moment
+        return self.is_walked and is_whole and self.is_kept and self.sampled_at > moment
 
     def lacks_local_walk(self) -> bool:
         samples = self.local_samples.items()
@@ -113,6 +123,8 @@ class Load:
         self.operations = self.writes = 0
         self.extra_reads = self.extra_writes = 0.0
         self.window_start, self.traffic_median = now, None
+        if self.traffic_cuts is not None:
+            self.traffic_cuts.end_window()
 
     def median_and_hot_share(self) -> tuple[int | None, float]:
         """Return the hash that halves the sampled units best, and the busiest hash's share of them.
@@ -120,8 +132,21 @@ class Load:
         They are computed once in a window, as the rates are by which the planner splits.
         """
         if self.traffic_median is None and len(self.hashes) >= SAMPLES_MAX // 4:
-            self.traffic_median, self.hot_share = _median_and_hot_share(self)
+            self.traffic_median, self.hot_hash, self.hot_share = _median_and_hottest(self)
         return self.traffic_median, self.hot_share
+
+    def lopsidedness(self) -> dict[str, Any]:
+        """Return the members of a report that only a partition with one dominant hash has."""
+        members: dict[str, Any] = {}
+        if self.byte_cut is not None:
+            members["byte_cut"] = bound_text(self.byte_cut)
+        if self.walk is not None and self.byte_median is None and self.size_bytes:
+            members["has_one_hash"] = True
+        if self.hot_share > 0.5 and self.rate:
+            members["hot_hash"] = f"{self.hot_hash:017x}"
+            if self.traffic_cuts is not None and self.traffic_cuts.cut is not None:
+                members["traffic_cut"] = bound_text(self.traffic_cuts.cut)
+        return members
 
     @property
     def is_all_sampled(self) -> bool:
@@ -132,18 +157,18 @@ class Load:
     @property
     def needs_no_walks(self) -> bool:
         """Whether the partition is so small that each sample counts as its walk."""
-        is_walked = self.sampled is not None and self.sampled[1] == self.walked_index
-        return is_walked and self.is_all_sampled and not self.was_being_filled
+        return self.is_walked and self.is_all_sampled and not self.was_being_filled
 
     def take_count(self, count: Count, sample: Sample, applied: int, now: float) -> None:
         """Note a count of all items. It began after `sample`, which was taken at `applied`."""
         self.walk, self.walked_index = Walk(count.found, sample.estimate, now), applied
         self.size_bytes, self.byte_median = count.stored_bytes, count.byte_median
+        self.byte_cut, self.lacks_byte_cut = count.byte_cut, False
         self.figures = carried_on(self.walk, self.sample or sample)
         self.has_met_damage = self.is_kept = False
 
 
-def _median_and_hot_share(load: Load) -> tuple[int, float]:
+def _median_and_hottest(load: Load) -> tuple[int, int, float]:
     weights: dict[int, float] = dict(Counter(load.hashes))
     if load.rate and any(load.extra_rates):
         # The two samples cover different times, so each is scaled to its rate.
@@ -155,4 +180,5 @@ def _median_and_hot_share(load: Load) -> tuple[int, float]:
     places = sorted(weights)
     sums = list(itertools.accumulate(map(weights.__getitem__, places)))
     borders = list(zip(sums, places, places[1:], strict=False))
-    return halving_hash(borders, sums[-1]) or places[0], max(weights.values()) / sums[-1]
+    hottest = max(weights, key=weights.__getitem__)
+    return halving_hash(borders, sums[-1]) or places[0], hottest, weights[hottest] / sums[-1]

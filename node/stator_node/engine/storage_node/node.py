@@ -12,11 +12,13 @@ import logging
 import random
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TypeVarTuple
 
 from stator_core.engine.scheduling import Clients
 from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.keys.key_format import identifier_of
 from stator_core.raft.settings import Settings
 from stator_node import machine, periodic
 from stator_node.engine.cluster_client.members import ClusterMembers
@@ -152,6 +154,7 @@ class Node:
             requests.register(kinds.handlers(host))
         items.register(system_requests.kinds(clock))
         host.meters = Meters(clock, enforces=enforce_capacity, nodes=max(ZONES, len(view.nodes)))
+        host.meters.part_of = partial(_part_of, view)
         scheduler_of(loop).clients = Clients(host.meters.consumed)
         links.own = requests.own
         if isinstance(clock, MovableClock):
@@ -313,3 +316,12 @@ class Node:
         self.run(entries.run)
         self.background.append(when_cancelled(receiver.stop))
         return ClusterFileSink(self.partition_calls, receiver.hand_over)
+
+
+def _part_of(view: ClusterView, key: bytes) -> bytes:
+    """A `budget.PartOf`."""
+    known = view.map_of(identifier_of(key))
+    if not known.is_cut_at_keys:
+        return b""
+    partition = known.partition_of_key(key)
+    return b"" if partition is None else partition.partition_id.to_bytes(8, "big")

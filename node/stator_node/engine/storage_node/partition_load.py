@@ -26,6 +26,7 @@ from typing import Any, Final
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
+from stator_core.model.keys.key_cuts import TrafficCuts
 from stator_core.model.keys.key_format import hash_of
 from stator_node import machine, maintenance, periodic
 from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -104,6 +105,14 @@ class PartitionLoads:
         load.operations += 1
         load.hashes.append(place)
 
+    def note_key(self, partition_id: int, key: bytes) -> None:
+        """Count an operation of a global index, whose traffic may be cut among one hash's keys."""
+        self.note(partition_id, hash_of(key))
+        load = self._loads[partition_id]
+        if load.traffic_cuts is None:
+            load.traffic_cuts = TrafficCuts()
+        load.traffic_cuts.note(key)
+
     def note_large_read(self, partition_id: int, key: bytes, units: float) -> None:
         """Add the units of a read that `note` has counted as one."""
         if units > 1 and (load := self._loads.get(partition_id)) is not None:
@@ -123,6 +132,7 @@ class PartitionLoads:
             None if is_slight else (load.operations, load.rate, load.write_rate),
             load.size_bytes,
             load.byte_median,
+            load.byte_cut,
             load.figures,
             load.local,
         )
@@ -156,6 +166,7 @@ class PartitionLoads:
             "byte_median": None if load.byte_median is None else f"{load.byte_median:017x}",
             "traffic_median": None if median is None else f"{median:017x}",
             "hot_key_share": share,
+            **load.lopsidedness(),
         }
 
     def summaries(self, partitions: dict[int, HostedReplica]) -> list[dict[str, Any]]:
@@ -310,6 +321,8 @@ class PartitionLoads:
             load.walked_index, load.size_bytes = kept.walked_index, kept.size_bytes
             load.byte_median, load.figures, load.local = kept.byte_median, kept.figures, kept.local
             load.local_walks, load.exact_at = dict(kept.local_walks), kept.exact_at
+            if counted.may_be_cut_at_keys and kept.may_need_byte_cut:
+                load.lacks_byte_cut, load.exact_at = True, None
             load.is_spared = not self._quiet.admits(kept.size_bytes)
             return
         sample = counted.sample(self._store, SHORT_SAMPLE_ENTRIES)
@@ -346,6 +359,7 @@ class PartitionLoads:
             sizes = Sizes(
                 *walked, load.size_bytes, load.byte_median, figures, load.local, load.local_walks
             )
+            sizes = sizes._replace(may_need_byte_cut=load.lacks_byte_cut or bool(load.byte_cut))
             if load.walked_index == hosted.log.applied:
                 sizes = sizes._replace(exact_at=hosted.log.newest_timestamp)
         self._kept.keep(hosted, sizes)
@@ -375,14 +389,14 @@ class PartitionLoads:
         load.budget.charge([sample, *others])
         if counted != load.counted:  # Split, or merged.
             load.counted, load.walk, load.byte_median, load.is_spared = counted, None, None, False
-            load.local_walks = {}
+            load.local_walks, load.byte_cut = {}, None
         if load.walk is None and not _is_being_filled(hosted):
             load.size_bytes = sample.stored_bytes if sample.tells_size else load.size_bytes
         entries = load.figures.entries if load.figures and is_routine else 0
         load.sample, load.figures = sample, carried_on(load.walk, sample)
         load.local_samples, load.is_kept = _by_name(local, others), False
         if load.is_all_sampled and not (load.was_being_filled or _is_being_filled(hosted)):
-            count = Count(sample.seen, sample.stored_bytes, sample.byte_median)
+            count = Count(sample.seen, sample.stored_bytes, sample.byte_median, sample.byte_cut)
             load.take_count(count, sample, applied, self._clock.monotonic())
             load.local_walks, load.unwalked_writes, load.is_spared = {}, 0, False
         load.update_local()
@@ -472,8 +486,10 @@ class PartitionLoads:
         now = self._clock.monotonic()
         if load.sample is None or now < load.walk_at:
             return False
+        if load.lacks_byte_cut or load.lacks_local_walk():
+            return True
         changes = applied - load.walked_index
-        return load.lacks_local_walk() or is_walk_due(
+        return is_walk_due(
             load.walk, load.sample, changes, now, is_busy=load.is_busy, writes=load.unwalked_writes
         )
 
@@ -491,7 +507,7 @@ def _is_being_filled(hosted: HostedReplica) -> bool:
 
 def _ranges_of(state: PartitionState) -> list[CountedRange]:
     """Return the range of the partition's items, and then those of its local indexes."""
-    counted = CountedRange(*state.owned_ranges()[0])
+    counted = CountedRange(*state.owned_ranges()[0], may_be_cut_at_keys=state.may_be_cut_at_keys)
     local = () if state.is_of_index else state.table.local_indexes
     shared = replace(counted, family="indexes", shares=len(local) + 1)
     return [counted, *[replace(shared, local=index) for index in local]]

@@ -16,6 +16,7 @@ import orjson
 from stator_core.engine.partitions import changes as partition_changes
 from stator_core.engine.partitions import merge_steps
 from stator_core.engine.partitions import state as partition_state
+from stator_core.engine.partitions.changes import split_body
 from stator_core.engine.partitions.descriptor import Epochs, PartitionDescriptor
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.placement.types import (
@@ -113,7 +114,7 @@ class ClusterActions:
                 members = {"remove": removed, "epochs": _pair(epochs)}
                 return await self._ask_leader(partition_id, OperationCode.CHANGE_MEMBERS, members)
             case SplitPartition(partition_id=partition_id, epochs=epochs, child_id=child_id):
-                members = {"at_hash": f"{action.at_hash:017x}", "child_id": child_id}
+                members = orjson.loads(split_body(action.at_hash, child_id, action.at_rest))
                 members["epochs"] = _pair(epochs)
                 return await self._ask_leader(partition_id, OperationCode.SPLIT, members)
             case MergePartitions(right_id=right_id, right_epochs=epochs):

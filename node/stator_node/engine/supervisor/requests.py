@@ -15,7 +15,11 @@ from typing import Any
 import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
-from stator_core.engine.partitions.descriptor import ChangeRefused, PartitionDescriptor
+from stator_core.engine.partitions.descriptor import (
+    KEY_CUTS_FORMAT_LEVEL,
+    ChangeRefused,
+    PartitionDescriptor,
+)
 from stator_core.engine.placement.types import (
     MergePartitions,
     NodeState,
@@ -25,6 +29,7 @@ from stator_core.engine.placement.types import (
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.format_level import NEWEST
+from stator_core.model.keys.bounds import Bound, bound_from_text
 from stator_core.requests.members.constraints import table_name_of
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
@@ -243,14 +248,12 @@ class SupervisorRequests:
         partition = self._partition(members["subject"])
         if partition.partition_id == SYSTEM_PARTITION:
             raise NotPossible("the system partition is never split")
-        if members["at"] is not None:
-            place = int(members["at"], 16)
-        else:
-            place = self._middle(partition)
-        if not partition.range.start < place < partition.range.end:
+        cut = self._middle(partition) if members["at"] is None else (int(members["at"], 16), b"")
+        place, rest = cut
+        if not partition.range.is_cut_by(cut):
             raise NotPossible(
                 f"{place:016x} does not cut partition {partition.partition_id}, which holds "
-                f"{partition.range.start:016x} up to {partition.range.end:016x}"
+                f"{partition.range.start:016x} up to {partition.range.last_hash + 1:016x}"
             )
         child_id = self._supervisor.next_partition_id
 
@@ -260,7 +263,7 @@ class SupervisorRequests:
             except NotPossible:  # Maybe by this very split, whose child has not reported yet.
                 now = partition
             identifier = now.table_identifier
-            return SplitPartition(now.partition_id, identifier, now.epochs, place, child_id)
+            return SplitPartition(now.partition_id, identifier, now.epochs, place, child_id, rest)
 
         def is_done() -> bool:
             exists = any(each.partition_id == child_id for each in self._partitions())
@@ -322,7 +325,7 @@ class SupervisorRequests:
         return {
             "partition_id": left.partition_id,
             "right_id": right.partition_id,
-            "end": f"{whole.range.end:017x}",
+            "end": f"{whole.range.last_hash + 1:017x}",
             **await self._merged(left.partition_id, right.partition_id),
         }
 
@@ -413,21 +416,22 @@ class SupervisorRequests:
         """The neighbour that begins where this partition ends. Raises NotPossible."""
         known = self._view.maps[left.table_identifier].partitions
         for each in known:
-            if each.range.start == left.range.end:
+            if each.range.low == left.range.high:
                 return each
         raise NotPossible(f"partition {left.partition_id} has no right neighbour")
 
     def _size(self, partition: PartitionDescriptor) -> int:
         return max((each["size_bytes"] for each in self._reports(partition)), default=0)
 
-    def _middle(self, partition: PartitionDescriptor) -> int:
-        """Return the hash that halves the bytes or, if none is reported, the range's middle."""
-        held = partition.range
-        for report in self._reports(partition):
-            median = None if report["byte_median"] is None else int(report["byte_median"], 16)
-            if median is not None and held.start < median < held.end:
-                return median
-        return (held.start + held.end) // 2
+    def _middle(self, partition: PartitionDescriptor) -> Bound:
+        """Return the cut that halves the bytes or, if none is reported, the range's middle."""
+        held, reports = partition.range, self._reports(partition)
+        may_cut_at_keys = self._supervisor.level.number >= KEY_CUTS_FORMAT_LEVEL
+        for name in ("byte_cut", "byte_median") if may_cut_at_keys else ("byte_median",):
+            for cut in (bound_from_text(each[name]) for each in reports if each.get(name)):
+                if held.is_cut_by(cut):
+                    return cut
+        return (held.start + held.end) // 2, b""
 
     def _reports(self, partition: PartitionDescriptor) -> list[Members]:
         return [

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator, Mapping
 
-from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.engine.partitions.descriptor import KEY_CUTS_FORMAT_LEVEL, PartitionDescriptor
 from stator_core.engine.placement.types import TableSpecification
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_NAME
+from stator_core.format_level import FIRST
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
 from stator_node.engine.cluster_client.view import ClusterView
@@ -23,6 +24,7 @@ def specified_tables(
     for_units: Mapping[int, int],
     *,
     is_replicated: bool = False,
+    format_level: int = FIRST,
 ) -> tuple[TableSpecification, ...]:
     """Return the tables that the planner should provide.
 
@@ -40,6 +42,11 @@ def specified_tables(
     for descriptor in record.recorded.values():
         recorded.setdefault(descriptor.table_identifier, []).append(descriptor)
     of_vectors = {it.identifier for each in catalog.tables.values() for it in each.vector_indexes}
+    cut_at_keys = {
+        index.identifier
+        for table in (catalog.tables.values() if format_level >= KEY_CUTS_FORMAT_LEVEL else ())
+        for index in table.global_secondary_indexes
+    }
     tables = [SYSTEM] if is_replicated else []
     for name, identifier, status, partitions in _wanted(catalog, record.leaving):
         assert status in ("CREATING", "ACTIVE", "UPDATING", "DELETING")
@@ -52,6 +59,7 @@ def specified_tables(
             partitions_on_creation=partitions,
             is_in_memory=identifier in of_vectors,
             partitions_for_units=for_units.get(identifier, 1),
+            is_cut_at_keys=identifier in cut_at_keys,
         )
         tables.append(wanted)
     return tuple(tables)

@@ -16,6 +16,7 @@ from stator_core.engine.partitions.state import index_consumer
 from stator_core.engine.placement.types import NodeState, Receiving
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
 from stator_core.model.keys import key_format
+from stator_core.model.keys.bounds import Bound
 from stator_core.model.tables.status import DELETED, DELETED_MARK
 from stator_node.engine.cluster_client.reports import ReportedReplica, entries_behind
 from stator_node.engine.cluster_client.view import RESOURCES, ClusterView
@@ -68,7 +69,7 @@ def partitions_of(view: ClusterView, now: float, table: str | None = None) -> li
         or (table is None and partition_id != SYSTEM_PARTITION)
     )
     lines = _lines(view, now, replicas)
-    return sorted(lines, key=lambda line: (line["table"], line["range"]))
+    return sorted(lines, key=lambda line: (line["table"], line["range"], line.get("cuts", [])))
 
 
 def partitions_with(view: ClusterView, now: float, identifiers: Iterable[int]) -> list[Report]:
@@ -81,7 +82,22 @@ def _lines(view: ClusterView, now: float, replicas: Iterable[ReportedReplica]) -
     reports: dict[int, list[ReportedReplica]] = {}
     for each in replicas:
         reports.setdefault(each.descriptor.partition_id, []).append(each)
-    return [_partition(of_partition, view, fresh, now) for of_partition in reports.values()]
+    cuts = _numbered_cuts(it.descriptor for each in reports.values() for it in each)
+    return [_partition(of_partition, view, fresh, now, cuts) for of_partition in reports.values()]
+
+
+def _numbered_cuts(descriptors: Iterable[PartitionDescriptor]) -> dict[tuple[int, Bound], int]:
+    """Number each index's cuts at keys from 1. Their keys are users' data, and are not shown."""
+    cuts: dict[int, set[Bound]] = {}
+    for each in descriptors:
+        if each.range.is_cut_at_keys:
+            bounds = each.range.low, each.range.high
+            cuts.setdefault(each.table_identifier, set()).update(it for it in bounds if it[1])
+    return {
+        (identifier, cut): number
+        for identifier, of_index in cuts.items()
+        for number, cut in enumerate(sorted(of_index), 1)
+    }
 
 
 def system_of(view: ClusterView, now: float) -> list[Report]:
@@ -138,18 +154,28 @@ def _name(replica: Report) -> str:
 
 
 def _partition(
-    reports: list[ReportedReplica], view: ClusterView, fresh: set[str], now: float
+    reports: list[ReportedReplica],
+    view: ClusterView,
+    fresh: set[str],
+    now: float,
+    cuts: dict[tuple[int, Bound], int],
 ) -> Report:
+    """`range` has the hashes of which it holds any key. Where it begins or ends among the keys of
+    one hash, `cuts` has that cut's number, and else 0.
+    """
     leading = (each for each in reports if each.said["leads"] and each.node_id in fresh)
     leader = max(leading, key=lambda each: each.said["term"], default=None)
     led = None if leader is None else leader.said
     descriptor = (leader or max(reports, key=lambda each: each.descriptor.seniority)).descriptor
     newest = (leader or max(reports, key=lambda each: each.said["applied"])).said
     by_node = {each.node_id: each.said for each in reports if each.node_id in fresh}
+    held = descriptor.range
+    numbers = [cuts.get((descriptor.table_identifier, it), 0) for it in (held.low, held.high)]
     return {
         "partition_id": descriptor.partition_id,
         "table": _name(newest),
-        "range": [f"{descriptor.range.start:017x}", f"{descriptor.range.end:017x}"],
+        "range": [f"{held.start:017x}", f"{held.last_hash + 1:017x}"],
+        **({"cuts": numbers} if held.is_cut_at_keys else {}),
         "range_epoch": descriptor.range_epoch,
         "members_epoch": descriptor.members_epoch,
         "leader": None if leader is None else leader.node_id,

@@ -58,6 +58,7 @@ from stator_node.engine.supervisor.maintenance import Merges, Scrubs
 from stator_node.engine.supervisor.membership import Membership
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.supervisor.specification import made_before, specified_tables
+from stator_node.engine.supervisor.unsplittable_keys import UnsplittableKeys
 from stator_node.engine.supervisor.warming import Warming
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.leadership import Leadership
@@ -140,6 +141,7 @@ class Supervisor:
         self._empty_replicas = EmptyReplicas(catalog, view, self.actions)
         self.merges = Merges(view, self.actions, clock)
         self.scrubs = Scrubs(view, self.actions, clock)
+        self.unsplittable_keys = UnsplittableKeys(view.problems, clock)
         # The actions for which no pod is asked.
         self._done_at_once: dict[type[Action], Callable[[Any], None]] = {
             MarkTableActive: lambda action: self.ready.add(action.table_identifier),
@@ -194,6 +196,7 @@ class Supervisor:
     async def stop(self) -> None:
         """Cancel the actions under way. The next leader plans them again."""
         self.descriptions.stop()
+        self.unsplittable_keys.clear()
         for task in tuple(self._tasks):
             task.cancel()
             with contextlib.suppress(asyncio.CancelledError):
@@ -293,6 +296,7 @@ class Supervisor:
 
     def _follow(self, decision: Decision, began: float, *, may_idle: bool = True) -> None:
         self.reasons = decision.reasons
+        self.unsplittable_keys.note(decision.unsplittable, self.level.number)
         self.lacking_copies.note(is_lacking=decision.lacks_copies)
         self._take_on([each for each in decision.actions if type(each) not in self._done_at_once])
         for action in decision.actions:
@@ -384,7 +388,9 @@ class Supervisor:
         """The tables on record, as the planner needs them."""
         is_replicated = self.leadership.epoch > 0
         parts = self._catalog, self._view, self._record, self.warming.partitions()
-        tables = specified_tables(*parts, is_replicated=is_replicated)
+        tables = specified_tables(
+            *parts, is_replicated=is_replicated, format_level=self.level.number
+        )
         return Specification(tables, self._configuration, frozenset(self._left_over()))
 
     def observation(self) -> Observation:

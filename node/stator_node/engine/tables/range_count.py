@@ -22,6 +22,8 @@ from typing import NamedTuple
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
+from stator_core.model.keys.bounds import Bound
+from stator_core.model.keys.key_cuts import ByteCuts
 from stator_core.model.keys.key_format import PREFIX_BYTES, hash_of, local_index_of
 from stator_core.model.tables.table import Index
 from stator_node.engine.disk_reads import misses
@@ -45,6 +47,8 @@ DOUBT_SHARE = 0.05  # Counts that may have moved by this share are walked after 
 DOUBT_REST_SECONDS_PER_ENTRY = 0.000_2
 WALK_BYTES_PER_ENTRY = 4_096  # Walking this many bytes takes about as long as another entry.
 
+Border = tuple[float, int, int]  # the weight before it, and the hashes on its two sides
+
 
 class RangeSize(NamedTuple):
     """Entries, and their bytes as DynamoDB counts them."""
@@ -64,6 +68,7 @@ class Sample(NamedTuple):
     estimate: RangeSize | None = None
     stored_bytes: int = 0  # of keys and values: estimated if there is an estimate, or else seen
     byte_median: int | None = None  # only of a whole range
+    byte_cut: Bound | None = None  # likewise
 
     @property
     def tells_size(self) -> bool:
@@ -71,11 +76,15 @@ class Sample(NamedTuple):
 
 
 class Count(NamedTuple):
-    """All of a range: its size, the bytes of its keys and values, and the hash that halves them."""
+    """All of a range: its size, the bytes of its keys and values, and the hash that halves them.
+
+    `byte_cut` halves them among the keys of one hash, if the range allows that and needs it.
+    """
 
     found: RangeSize
     stored_bytes: int
     byte_median: int | None
+    byte_cut: Bound | None = None
 
 
 class Walk(NamedTuple):
@@ -99,6 +108,7 @@ class CountedRange:
     end: bytes
     local: Index | None = None
     shares: int = 1
+    may_be_cut_at_keys: bool = False
 
     @property
     def key_range(self) -> KeyRange:
@@ -186,7 +196,9 @@ class _Sampling:
         for at in range(0, len(self._found), SAMPLE_SLICE_ENTRIES):
             counting.add(self._found[at : at + SAMPLE_SLICE_ENTRIES])
         count = counting.result()
-        return Sample(count.found, True, None, count.stored_bytes, count.byte_median)
+        return Sample(
+            count.found, True, None, count.stored_bytes, count.byte_median, count.byte_cut
+        )
 
 
 class Counting:
@@ -199,8 +211,12 @@ class Counting:
         # Some of the places where the hash changes: the bytes before, and the two hashes.
         self._borders: list[tuple[int, int, int]] = []
         self._last_hash: int | None = None
+        self._key_cuts = ByteCuts()
+        self._last_key = b""
 
     def add(self, entries: Entries) -> None:
+        if self._counted.may_be_cut_at_keys:
+            self._offer_key_cuts(entries)
         self._found = self._found.plus(self._counted.figures(entries))
         before, first, last = self._stored_bytes, hash_of(entries[0][0]), hash_of(entries[-1][0])
         self._stored_bytes += _stored_bytes(entries)
@@ -216,9 +232,20 @@ class Counting:
             size = self._stored_bytes - _stored_bytes(entries[at:])
             self._borders.append((size, _hash_of_entry(entries[at - 1]), last))
 
+    def _offer_key_cuts(self, entries: Entries) -> None:
+        """Offer the place before a slice, and the one in its middle."""
+        if self._last_key:
+            self._key_cuts.offer(self._stored_bytes, self._last_key, entries[0][0])
+        if middle := len(entries) // 2:
+            before = self._stored_bytes + _stored_bytes(entries[:middle])
+            self._key_cuts.offer(before, entries[middle - 1][0], entries[middle][0])
+        self._last_key = entries[-1][0]
+
     def result(self) -> Count:
         size = self._stored_bytes
-        return Count(self._found, size, halving_hash(self._borders, size))
+        border = _halving_border(self._borders, size)
+        key_cut = self._key_cuts.cut(size, border[0] if border else 0)
+        return Count(self._found, size, halving_hash(self._borders, size), key_cut)
 
 
 class LocalCounting:
@@ -236,17 +263,22 @@ class LocalCounting:
         return {each: RangeSize(count, self._sizes[each]) for each, count in self._entries.items()}
 
 
-def halving_hash(borders: Sequence[tuple[float, int, int]], total: float) -> int | None:
+def halving_hash(borders: Sequence[Border], total: float) -> int | None:
     """Return the hash at which a split gives the most even halves, or None if there is no border.
 
-    Each border has the weight before it, and the hashes on its two sides. The cut lies right beside
-    the heavier side, so two splits leave a huge item collection alone in its partition.
+    The cut lies right beside the heavier side, so two splits leave a huge item collection alone in
+    its partition.
     """
-    middle = bisect_left(borders, total / 2, key=lambda border: border[0])
-    if not (nearest := borders[max(middle - 1, 0) : middle + 1]):
+    if (border := _halving_border(borders, total)) is None:
         return None
-    before, left, right = min(nearest, key=lambda border: abs(2 * border[0] - total))
+    before, left, right = border
     return left + 1 if 2 * before > total else right
+
+
+def _halving_border(borders: Sequence[Border], total: float) -> Border | None:
+    middle = bisect_left(borders, total / 2, key=lambda border: border[0])
+    nearest = borders[max(middle - 1, 0) : middle + 1]
+    return min(nearest, key=lambda border: abs(2 * border[0] - total), default=None)
 
 
 def carried_on(walk: Walk | None, sample: Sample) -> RangeSize:

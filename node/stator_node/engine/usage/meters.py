@@ -12,7 +12,7 @@ from typing import Final
 
 from stator_core.engine.throttling.allowance import DIRECTIONS, OF_ACCOUNT, Allowance
 from stator_core.engine.throttling.bucket import Bucket
-from stator_core.engine.throttling.budget import Budget
+from stator_core.engine.throttling.budget import Budget, PartOf
 from stator_core.engine.throttling.meter import ACCOUNT, BucketName, Meter, Watcher
 from stator_core.engine.throttling.sharing import Holdings
 from stator_core.exposition import Family
@@ -38,6 +38,7 @@ class Meters:
         self._by_descriptor: dict[int, Meter] = {}
         self._told: dict[int, Counter[Series]] = {}
         self._returned: dict[tuple[str, str], Point] = {}
+        self.part_of: PartOf | None = None  # A storage node sets it before the first request.
         # Asked whenever a table's descriptor changes.
         self.watcher_of: Callable[[Table], Watcher | None] = lambda _: None
 
@@ -108,7 +109,8 @@ class Meters:
     def _meet(self, table: Table) -> Meter:
         meter = self._meters.get(table.identifier)
         if meter is None:
-            meter = Meter(table, self._bucket, self._accounts, self._now, enforces=self.enforces)
+            shared = self._bucket, self._accounts, self._now
+            meter = Meter(table, *shared, enforces=self.enforces, part_of=self.part_of)
             self._meters[table.identifier] = meter
             meter.watcher = self.watcher_of(table)
         elif meter.table != table or len(self._descriptors[table.identifier]) >= DESCRIPTORS_MAX:

@@ -27,7 +27,7 @@ from stator_core.requests.members.return_values import NONE
 from stator_core.requests.ranges import query, scan
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.statements import Execute
-from stator_node.engine.routing.router import holder_of
+from stator_node.engine.routing.page_calls import holder_of
 from stator_node.features.cache.counters import Counters, Lookups
 from stator_node.features.cache.freshness import Freshness, Hashes, hashes_of
 from stator_node.interfaces import Caller, Clock
@@ -140,7 +140,7 @@ class Reads:
         request = query.parse(body) if operation == "Query" else scan.parse(body)
         table = self._serving(request.table_name)
         bound = request.bind(table)
-        identifier = holder_of(table, bound)
+        identifier = holder_of(bound)
         if operation == "Query":
             group = bound.partition_key()[:PREFIX_BYTES]
             hashes = hashes_of(group)

@@ -12,7 +12,11 @@ from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.errors import DynamoDBError
 from stator_core.features.cache.contents import Contents
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.partition_call import TOTAL_SECONDS_MAX, PartitionCalls
+from stator_node.engine.cluster_client.partition_call import (
+    TOTAL_SECONDS_MAX,
+    KeySpan,
+    PartitionCalls,
+)
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.statements import StatementOperations
 from stator_node.features.cache.counters import Counters
@@ -100,5 +104,7 @@ class LeaderCalls(PartitionCalls):
         eventual: bool = False,
         is_write: bool = False,
         seconds: float = TOTAL_SECONDS_MAX,
+        span: KeySpan | None = None,
     ) -> Pending[bytes]:
-        return super().send(identifier, places, operation, body, is_write=is_write, seconds=seconds)
+        asked = identifier, places, operation, body
+        return super().send(*asked, is_write=is_write, seconds=seconds, span=span)

@@ -151,7 +151,8 @@ class Subscribers:
         assert hosted.state is not None
         descriptor = hosted.state.descriptor
         hashes, identifier = descriptor.range, descriptor.table_identifier
-        grant = Grant(partition_id, next(self._numbers), identifier, hashes.start, hashes.end)
+        bounds = hashes.start, hashes.end, hashes.start_rest, hashes.end_rest
+        grant = Grant(partition_id, next(self._numbers), identifier, *bounds)
         subscriber.granted[partition_id] = Granted(grant, hosted, term, descriptor.range_epoch, now)
         of_partition = self._of_partition.setdefault(partition_id, [])
         of_partition.append(subscriber)

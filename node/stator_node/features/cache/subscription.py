@@ -168,7 +168,7 @@ class Subscription:
     def _renew(self) -> None:
         now = self._clock.monotonic()
         self._refused_until = {key: at for key, at in self._refused_until.items() if at > now}
-        due = (self._view.partition_of(it.identifier, it.start) for it in self.held.due(now))
+        due = (self._view.map_of(it.identifier).partition_at(it.low) for it in self.held.due(now))
         self._ask_for(filter(None, due))
 
     def _ask_for(self, partitions: Iterable[PartitionDescriptor]) -> None:

@@ -12,10 +12,15 @@ from stator_core.engine.partitions.descriptor import Generation
 from stator_core.engine.partitions.state import FeedCursor, PartitionState
 from stator_core.errors import ServiceUnavailable
 from stator_core.model.feeds.index_entries import IndexEntry
-from stator_core.model.keys.key_format import hash_of, identifier_of
+from stator_core.model.keys.key_format import identifier_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.partition_call import NO_LEADER, PartitionCalls, Scattered
+from stator_node.engine.cluster_client.partition_call import (
+    NO_LEADER,
+    PartitionCalls,
+    Scattered,
+    span_of,
+)
 from stator_node.engine.cluster_client.view import SUPPORTED_LEVEL
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -44,13 +49,13 @@ class ClusterCalls(Calls):
     def partition_of(self, key: bytes) -> tuple[int, Generation | None]:
         """After a split, a view may know one half by the parent's id in its older generation."""
         identifier = identifier_of(key)
-        partition = self._calls.view.partition_of(identifier, hash_of(key))
+        partition = self._calls.view.map_of(identifier).partition_of_key(key)
         return identifier, None if partition is None else partition.generation
 
     async def send(self, table: Table, keys: Sequence[bytes], verb: Verb, body: Members) -> Members:
         code = OperationCode.CHECK_REPAIR if verb in REPAIRS else OperationCode.CHECK_READ
-        where = identifier_of(keys[0]), [hash_of(min(keys)), hash_of(max(keys))]
-        sent = self._calls.send(*where, code, orjson.dumps([verb, body]), seconds=self._seconds)
+        asked = identifier_of(keys[0]), (), code, orjson.dumps([verb, body])
+        sent = self._calls.send(*asked, seconds=self._seconds, span=span_of(keys))
         try:
             return dict(orjson.loads(await wait(sent)))
         except Scattered:

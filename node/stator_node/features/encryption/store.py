@@ -25,7 +25,7 @@ from stator_node.features.encryption.owners import Owners
 from stator_node.features.encryption.scratch import EphemeralCipher
 from stator_node.features.encryption.stored_items import StoredItems, stored_items
 from stator_node.features.encryption.unused_key_sets import unused
-from stator_node.features.encryption.walk import walk
+from stator_node.features.encryption.walk import stored_ranges_of_hash, walk
 from stator_node.interfaces import (
     FAMILIES,
     TAKE_BYTES,
@@ -210,7 +210,7 @@ class EncryptedStore:
             return True  # A write must not fail for the block that it would replace.
 
     def delete_range(self, family: Family, start: bytes, end: bytes) -> None:
-        """Whole hashes, as all callers delete, go without their table's key."""
+        """It reads no entry, and works without the table's key."""
         end = min(end, ENCRYPTED)
         if start >= end:
             return
@@ -219,13 +219,14 @@ class EncryptedStore:
             low = min(successor(start[:at]), end)
         if 0 < (at := anchor_end(family, end)) < len(end):
             high = max(end[:at], low)
-        edges = [*self.cursor(family, start, low), *self.cursor(family, high, end)]
-        if edges:
-            self.write([(family, key, None) for key, _ in edges], sync=False)
-        if low < high:
-            if family in self.plain:
-                self._store.delete_range(family, low, high)
-            self._store.delete_range(family, ENCRYPTED + low, ENCRYPTED + high)
+        stored = [(ENCRYPTED + low, ENCRYPTED + high)] if low < high else []
+        for first, behind in ((start, low), (high, end)):
+            if first < behind:
+                stored += stored_ranges_of_hash(self._store, self.entries, family, first, behind)
+        if family in self.plain:
+            self._store.delete_range(family, start, end)
+        for first, behind in stored:
+            self._store.delete_range(family, first, behind)
 
     def next_moved(self) -> Iterator[Walk]:
         """What `move` will read."""

@@ -9,20 +9,29 @@ one after the other. Invariant: a walk reads from one cursor, so it shows one mo
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from itertools import chain
 from typing import Final
 
 from stator_core.model.keys.key_format import successor
 from stator_node.engine.commit.sliced_walk import one_by_one
+from stator_node.features.encryption.data_keys import token_end
 from stator_node.features.encryption.entries import Entries, Entry
-from stator_node.features.encryption.key_layout import ENCRYPTED, WITHOUT_ANCHORS, anchor_end
+from stator_node.features.encryption.key_layout import (
+    ENCRYPTED,
+    WITHOUT_ANCHORS,
+    anchor_end,
+    partition_key_end,
+)
 from stator_node.interfaces import (
     TAKE_BYTES,
     Cursor,
     Family,
     SeekingCursor,
     SeekingStore,
+    StorageDamaged,
     StorageFailed,
+    StorageLocked,
 )
 from stator_node.memory import WalkCursor
 
@@ -62,6 +71,42 @@ def stored_range(
     if 0 < (at := anchor_end(family, end)) < len(end):
         high = successor(end[:at])
     return ENCRYPTED + low, ENCRYPTED + high, None
+
+
+def stored_ranges_of_hash(
+    store: SeekingStore, entries: Entries, family: Family, start: bytes, end: bytes
+) -> list[tuple[bytes, bytes]]:
+    """The ranges of stored keys that hold exactly the plain keys [start, end) of one anchor.
+
+    No token can be read while its table's key is away. The only token of a hash is then taken for
+    that of the bound, which it is unless two partition keys collide. Of several, none is known.
+    """
+    at, plains = anchor_end(family, start), dict[bytes, bytes]()
+    tokens = _tokens(store, family, ENCRYPTED + start[:at])
+    try:
+        for bound in (start, end):  # These need no read, which a damaged block would fail.
+            if (collection := entries.collection(family, bound)) is not None:
+                plains[collection[1]] = collection[0]
+        for token in tokens:
+            if token not in plains and (beginnings := entries.beginnings(family, token)):
+                plains[token] = beginnings[0]
+    except StorageLocked:
+        cut = start if len(start) > at else end
+        if len(tokens) == 1 and (key_end := partition_key_end(family, cut, at)):
+            plains[tokens[0]] = cut[:key_end]
+    found = [(_bound(start, it, token), _bound(end, it, token)) for token, it in plains.items()]
+    return [(low, high) for low, high in found if low < high]
+
+
+def _tokens(store: SeekingStore, family: Family, group: bytes) -> list[bytes]:
+    """How the stored keys of a group's collections begin, as far as no damaged block is met."""
+    tokens: list[bytes] = []
+    start, end = group, successor(group)
+    with suppress(StorageDamaged):
+        while start < end and (found := store.cursor(family, start, end).take(1)):
+            tokens.append(found[0][0][: token_end(found[0][0], len(group))])
+            start = successor(tokens[-1])
+    return tokens
 
 
 def _bound(bound: bytes, plain: bytes, stored: bytes) -> bytes:

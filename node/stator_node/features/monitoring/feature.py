@@ -36,6 +36,7 @@ class Monitoring(Feature):
     operations = (*METRICS, *ALARMS, *INSIGHTS, "StatorListHotKeys", "StatorDescribePool")
     collector: Collector  # of the present control role, as is the next
     alarms: Alarms
+    hot_keys: HotKeys
 
     def control(self, role: ControlRole) -> None:
         from stator_core.features.monitoring.cloudwatch.levels import Levels
@@ -70,10 +71,13 @@ class Monitoring(Feature):
 
     def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
         from stator_node.engine.usage import delivery
+        from stator_node.features.monitoring.insights import unsplittable
         from stator_node.features.monitoring.pool_overview import PoolOverview
 
         self.control(role)
         self.collector.fetches.append(partial(delivery.fetch, data.view))
+        found = data.supervisor.unsplittable_keys
+        self.hot_keys.unsplittable = partial(unsplittable.listed, found, data.partition_calls)
         overview = PoolOverview(data.view, data.supervisor, role.clock)
         role.operations["StatorDescribePool"] = overview.describe
 
@@ -96,7 +100,7 @@ class Monitoring(Feature):
         from stator_node.features.monitoring.insights import key_counters
         from stator_node.features.monitoring.insights.hot_keys import HotKeys
 
-        hot = HotKeys(role.catalog, role.clock, self.collector.gather)
+        self.hot_keys = hot = HotKeys(role.catalog, role.clock, self.collector.gather)
         role.operations |= hot.operations()
         role.deferred.add(partial(self._add_insights, role, hot), INSIGHTS)
         role.sinks.add(key_counters.TOPIC, hot.take)

@@ -127,7 +127,7 @@ class PoolOverview:
         by_table.pop("", None)
         tables = []
         for name, own in sorted(by_table.items()):
-            own.sort(key=lambda each: (each.name, each.newest.descriptor.range.start))
+            own.sort(key=lambda each: (each.name, each.newest.descriptor.range.low))
             tables.append({"TableName": name, **_sums(own)})
             if len(own) > SLICE or len(tables) % SLICE == 0:
                 await running_scheduler().next_slice(WorkClass.PAGES)
@@ -176,7 +176,7 @@ class PoolOverview:
     def _is_merged_away(self, partition: Partition) -> bool:
         """A silent node's last report may have one that is no more."""
         known = partition.newest.descriptor
-        holder = self._view.partition_of(known.table_identifier, known.range.start)
+        holder = self._view.map_of(known.table_identifier).partition_at(known.range.low)
         return not partition.heard and bool(holder and holder.partition_id != known.partition_id)
 
 

@@ -19,6 +19,7 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.problems import Cause, PartProblem
 
 StatusRow = dict[str, Any]
+Place = tuple[int, int]  # a hash, and the number of a cut among its keys or 0
 
 REPLICATION = 3  # DynamoDB's: one replica in each of three zones
 LAG_ENTRIES_MAX = Configuration().caught_up_entries
@@ -147,17 +148,18 @@ def _unmet(node_id: str) -> StatusRow:
 
 
 def _uncovered(partitions: list[StatusRow], tables: Iterable[str]) -> list[str]:
-    """The tables that have hashes which no partition is seen to hold."""
-    ranges: dict[str, list[tuple[int, int]]] = {}
+    """The tables that have keys which no partition is seen to hold."""
+    ranges: dict[str, list[tuple[Place, Place]]] = {}
     for line in partitions:
-        start, end = line["range"]
-        ranges.setdefault(line["table"], []).append((int(start, 16), int(end, 16)))
-    return [name for name in tables if _covered(ranges.get(name, [])) < HASH_SPACE]
+        (start, end), (first_cut, last_cut) = line["range"], line.get("cuts", (0, 0))
+        low, high = (int(start, 16), first_cut), (int(end, 16) - bool(last_cut), last_cut)
+        ranges.setdefault(line["table"], []).append((low, high))
+    return [name for name in tables if _covered(ranges.get(name, [])) < (HASH_SPACE, 0)]
 
 
-def _covered(ranges: list[tuple[int, int]]) -> int:
-    """Up to which hash these ranges follow each other without a gap."""
-    place = 0
+def _covered(ranges: list[tuple[Place, Place]]) -> Place:
+    """Up to where these ranges follow each other without a gap."""
+    place = 0, 0
     for start, end in sorted(ranges):
         if start > place:
             break

@@ -188,8 +188,36 @@ def test_what_is_written_is_read_back(cuts: list[int], joint: bool) -> None:
 
 
 def test_a_descriptor_from_the_future_is_refused_by_name() -> None:
-    with pytest.raises(DescriptorRefused, match="version 2, this code reads up to 1"):
-        from_json(to_json(MUSIC) | {"version": 2})
+    with pytest.raises(DescriptorRefused, match="version 3, this code reads up to 2"):
+        from_json(to_json(MUSIC) | {"version": 3})
+
+
+def test_only_a_range_that_is_cut_at_a_key_is_stored_in_version_2_and_its_key_is_never_shown():
+    left, right = split(MUSIC, 5, 8, b"secret")
+    middle, last = split(right, 5, 9, b"secret2")
+
+    assert to_json(middle)["range"] == [
+        "00000000000000005736563726574",
+        "0000000000000000573656372657432",
+    ]
+    assert [to_json(each)["version"] for each in (MUSIC, left, middle, last)] == [1, 2, 2, 2]
+    assert [from_json(to_json(each)) for each in (left, middle, last)] == [left, middle, last]
+    assert "secret" not in repr(middle)
+    assert to_json(merge(left, merge(middle, last)))["version"] == 1
+
+
+def test_the_parts_of_one_hash_are_ordered_and_none_has_all_of_it():
+    left, right = split(MUSIC, 5, 8, b"b")
+    middle, last = split(right, 5, 9, b"c")
+    ranges = [each.range for each in (left, middle, last)]
+
+    assert sorted([*ranges[1:], ranges[0]]) == ranges
+    assert [[place in each for each in ranges].count(True) for place in (4, 5, 6)] == [1, 0, 1]
+    assert not left.range.overlaps(middle.range) and middle.range.overlaps(right.range)
+    with pytest.raises(ChangeRefused):
+        merge(left, last)
+    with pytest.raises(ChangeRefused):
+        split(middle, 5, 10, b"c")
 
 
 @pytest.mark.parametrize(

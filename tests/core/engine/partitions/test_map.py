@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+import itertools
 import random
 from dataclasses import replace
 
@@ -203,3 +205,21 @@ def test_a_partition_without_a_leader_is_believed_where_nobody_contradicts() -> 
     assert maps[3].partition_of(5) == left
     electing, _ = from_reports([PartitionReport("n2", right, is_leader=False, term=1)])
     assert electing[3].partition_of(200) == right
+
+
+def test_the_parts_of_one_hash_are_found_by_their_keys_in_whatever_order_they_are_learned():
+    left, right = split(MUSIC, 5, 8, b"b")
+    middle, last = split(right, 5, 9, b"d")
+    for order in itertools.permutations((MUSIC, left, right, middle, last)):
+        known = functools.reduce(PartitionMap.updated, order, EMPTY)
+        assert known.partitions == (left, middle, last) == known.partitions_of(5, 6)
+
+    bounds = [(5, each) for each in (b"", b"b", b"c", b"d")]
+    assert [*map(known.partition_at, bounds)] == [left, middle, middle, last]
+    assert [known.partition_at(it, is_below=True) for it in bounds] == [left, left, middle, middle]
+    assert [*map(known.partition_of, (4, 5, 6))] == [left, left, last]
+    with_gap = EMPTY.updated(left).updated(last)
+    assert with_gap.gaps() == (middle.range,)
+    assert (
+        with_gap.partition_at((5, b"b")) is with_gap.partition_at((5, b"d"), is_below=True) is None
+    )

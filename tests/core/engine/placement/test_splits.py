@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 
 from stator_core.engine.placement.ledger import ONE_AT_A_TIME
+from stator_core.engine.placement.planner import decide
 from stator_core.engine.placement.types import (
     Action,
     AddLearner,
@@ -320,3 +321,78 @@ def test_new_nodes_get_their_share_of_the_busy_partitions() -> None:
 
     busy = Counter(node for each in groups[-4:] for node in each.descriptor.node_ids)
     assert busy == dict.fromkeys(SIX, 2)
+
+
+# ---------------------------------------------------------------------- one key of a global index
+
+CUT = (5, b"OPEN\0\1m")
+HOT = {"hot_hash": 5, "traffic_cut": CUT}
+
+
+def cuts(world):
+    return [(it.at_hash, it.at_rest) for it in planned(world) if isinstance(it, SplitPartition)]
+
+
+def named(world):
+    decision = decide(world.specification(), world.observation(), world.now)
+    return [(each.hot_hash, each.heat) for each in decision.unsplittable]
+
+
+@pytest.mark.parametrize("is_cut_at_keys, expected", [(True, CUT), (False, (2**63, b""))])
+def test_only_an_index_is_cut_at_the_key_that_halves_its_bytes(is_cut_at_keys, expected):
+    world, group = one_partition(is_cut_at_keys=is_cut_at_keys)
+    group.size_bytes, group.lopsided = 10 * GIB, {"byte_cut": CUT}
+
+    assert cuts(world) == [expected]
+
+
+@pytest.mark.parametrize(
+    "writes, share, expected",
+    [(899, 1.0, []), (900, 1.0, [CUT]), (999, 0.4, []), (1_000, 0.4, [(2**63, b"")])],
+)
+def test_a_hot_key_of_an_index_is_cut_just_below_its_ceiling(writes, share, expected):
+    world, group = one_partition(is_cut_at_keys=True)
+    group.write_units, group.hot_key_share, group.lopsided = writes, share, HOT
+
+    assert (cuts(world), named(world)) == (expected, [])
+
+
+@pytest.mark.parametrize("is_cut_at_keys, lopsided", [(True, {"hot_hash": 5}), (False, HOT)])
+def test_a_hot_key_that_no_cut_divides_is_named_and_not_split(is_cut_at_keys, lopsided):
+    world, group = one_partition(is_cut_at_keys=is_cut_at_keys)
+    group.write_units, group.hot_key_share, group.lopsided = 2_000, 0.75, lopsided
+    assert (cuts(world), named(world)) == ([], [(5, 1.5)])
+
+    group.write_units = 900
+    assert named(world) == []
+
+
+@pytest.mark.parametrize(
+    "kind, size, expected",
+    [
+        ({}, 10 * GIB, [(None, 0)]),
+        ({}, 10 * GIB - 1, []),
+        ({"is_cut_at_keys": True}, 10 * GIB, []),
+        ({"is_in_memory": True}, 10 * GIB, []),
+    ],
+)
+def test_a_tables_collection_that_outgrows_its_partition_is_named(kind, size, expected):
+    world, group = one_partition(**kind)
+    group.size_bytes, group.lopsided = size, {"has_one_hash": True}
+
+    assert named(world) == expected
+
+
+def test_the_parts_of_one_key_are_spread_though_the_indexs_other_partitions_are_even():
+    world = World({f"{zone}{number}": zone for zone in "abc" for number in (1, 2, 3)})
+    others = [f"a{number} b{number} c{number}" for number in (2, 3) * 3]
+    world.table("a1 b1 c1", *others, is_cut_at_keys=True, partitions_for_units=4)
+    for group in world.groups.values():
+        group.range_since = world.now
+    for child_id, rest in enumerate((b"e", b"d", b"c"), 100):
+        world.run((SplitPartition(1, 1, world.groups[1].descriptor.epochs, 5, child_id, rest),))
+    settle(world)
+
+    parts = [each for each in world.groups.values() if each.descriptor.range.is_cut_at_keys]
+    assert max(Counter(it for each in parts for it in each.descriptor.node_ids).values()) == 2
+    assert len({leader_node(each) for each in parts}) == 4

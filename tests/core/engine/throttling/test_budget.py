@@ -31,6 +31,13 @@ def test_one_partition_key_gets_its_ceiling_whatever_its_sort_keys() -> None:
     assert admitted(budget_of(20_000, is_write=False), keys, 1, 3) == 3 * 3_000
 
 
+def test_a_key_of_an_index_gets_its_ceiling_in_each_of_its_parts() -> None:
+    budget = budget_of(20_000)
+    budget.part_of = lambda key: key[-1:]
+
+    assert admitted(budget, lambda number: HOT + b"%d" % (number % 2), 1, 3) == 2 * 3 * 1_000
+
+
 def test_the_same_traffic_over_many_keys_passes_whole() -> None:
     assert admitted(budget_of(20_000), lambda number: b"%12d" % (number % 6), 1, 2) == 10_000
 

@@ -37,6 +37,10 @@ class Noted:
         self.places: list[int] = []
         self.guard = KeyGuard(lambda: self.held, self.places.append)
 
+    def clip(self, read: Any, start: int, end: int) -> Any:
+        self.guard.clip(read, (start, b""), (end, b""))
+        return read
+
 
 def scan_of(table: Table = TABLE) -> Any:
     return scan.parse({"TableName": "Music"}).bind(table)
@@ -76,21 +80,21 @@ def test_the_range_is_that_of_the_moment() -> None:
 def test_a_walk_is_clipped_to_what_is_held(held: tuple[int, int]) -> None:
     start, end = held
 
-    clipped = Noted(start, end).guard.clip(scan_of(), start, end)
+    clipped = Noted(start, end).clip(scan_of(), start, end)
 
     assert clipped.ranges == [(place_key(1, start), place_key(1, end))]
 
 
 def test_a_walk_ends_where_the_asker_knows_of_another_partition() -> None:
     """This replica has not heard of the split yet; the other half is asked elsewhere."""
-    clipped = Noted(0, HASH_SPACE).guard.clip(scan_of(), 0, HALF)
+    clipped = Noted(0, HASH_SPACE).clip(scan_of(), 0, HALF)
 
     assert clipped.ranges == [(place_key(1, 0), place_key(1, HALF))]
 
 
 def test_a_walk_begins_where_the_asker_has_come_to_though_more_is_held_by_now() -> None:
     """This partition has taken over the one that the asker knows, and has walked the rest of."""
-    clipped = Noted(0, HASH_SPACE).guard.clip(scan_of(), HALF, HASH_SPACE)
+    clipped = Noted(0, HASH_SPACE).clip(scan_of(), HALF, HASH_SPACE)
 
     assert clipped.ranges == [(place_key(1, HALF), place_key(1, HASH_SPACE))]
 
@@ -98,14 +102,14 @@ def test_a_walk_begins_where_the_asker_has_come_to_though_more_is_held_by_now() 
 def test_a_walk_over_more_than_is_held_is_refused() -> None:
     for held in ((0, HALF), (HALF, HASH_SPACE)):
         with pytest.raises(OutsideRange):
-            Noted(*held).guard.clip(scan_of(), 0, HASH_SPACE)
+            Noted(*held).clip(scan_of(), 0, HASH_SPACE)
 
 
 def test_a_walk_that_begins_behind_what_is_held_finds_nothing() -> None:
     read = scan_of()
     read.ranges = [(place_key(1, HALF), place_key(2, 0))]
 
-    assert Noted(0, HALF).guard.clip(read, 0, HALF).ranges == []
+    assert Noted(0, HALF).clip(read, 0, HALF).ranges == []
 
 
 class HalfOfANode:

@@ -4,10 +4,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from stator_core.engine.partitions.descriptor import range_between
 from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats.transaction_format import lock_write
 from stator_node.engine.commit.open_records import ItemsLocked, LockCheck
-from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
+from stator_node.engine.operations.key_guard import IndexGuard, KeyGuard, OutsideRange
 from support.engine.held_commit import lock_on
 
 
@@ -16,14 +17,23 @@ def key(place):
 
 
 def read(start, end):
-    return SimpleNamespace(ranges=[(place_key(3, start), place_key(3, end))], index=None)
+    return reading(place_key(3, start), place_key(3, end))
+
+
+def reading(start, end, reverse=False):
+    return SimpleNamespace(ranges=[(start, end)], index=None, reverse=reverse, goes_on=False)
+
+
+def clipped(guard, read, start, end):
+    guard.clip(read, (start, b""), (end, b""))
+    return read
 
 
 CHECKS = {
     "one": lambda guard, place: guard.check(key(place)),
     "several": lambda guard, place: guard.check_all([key(15), key(place)]),
     "query": lambda guard, place: guard.check_query(read(place, place + 1)),
-    "scan": lambda guard, place: guard.clip(read(0, 99), place, place + 1),
+    "scan": lambda guard, place: clipped(guard, read(0, 99), place, place + 1),
 }
 
 
@@ -52,8 +62,8 @@ def test_a_locked_item_does_not_pass(guard, kind):
 
 
 def test_a_scan_reads_no_more_than_its_part(guard):
-    assert guard.clip(read(0, 99), 12, 14).ranges == read(12, 14).ranges
-    assert guard.clip(read(0, 12), 12, 14).ranges == []
+    assert clipped(guard, read(0, 99), 12, 14).ranges == read(12, 14).ranges
+    assert clipped(guard, read(0, 12), 12, 14).ranges == []
 
 
 def test_a_read_of_a_local_index_minds_its_whole_collection_and_every_key_counts_as_traffic():
@@ -65,3 +75,23 @@ def test_a_read_of_a_local_index_minds_its_whole_collection_and_every_key_counts
     guard.check_all([key(11), key(12)])
     assert checked == [(key(15), key(15) + b"z"), (place_key(3, 15), place_key(3, 16))]
     assert noted == [15, 15, 11, 12]
+
+
+def test_a_part_of_an_index_passes_only_its_own_keys_of_a_hash():
+    noted = []
+    guard = IndexGuard(lambda: range_between((5, b"c"), (5, b"m")), noted.append)
+    b, c, k, m, n = (place_key(3, 5) + each for each in (b"b", b"c", b"k", b"m", b"n"))
+
+    guard.check(c)
+    guard.check_query(reading(k, m))
+    guard.check_query(reading(k, m, reverse=True))
+    for outside in (b, m, key(4), key(6)):
+        with pytest.raises(OutsideRange):
+            guard.check(outside)
+    for wider in (reading(b, k), reading(k, n)):
+        with pytest.raises(OutsideRange):
+            guard.check_query(wider)
+    with pytest.raises(OutsideRange):
+        guard.clip(reading(b, n), (5, b"c"), (5, b"n"))
+
+    assert noted == [c, k, m]

@@ -16,9 +16,9 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.log_format import REPLICA_MAX
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.hosted_replica import HostedReplica
-from stator_node.engine.routing import router
 from stator_node.engine.storage.log_store import read_replica, stored_partitions
 from stator_node.engine.transport.frame_format import Status
+from stator_node.pending import Tasks, wait
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 
@@ -131,18 +131,21 @@ def test_a_scan_by_an_old_map_sees_every_item_once(monkeypatch) -> None:
             await put(cluster, range(ITEMS))
             await split(cluster)
             await cluster.until(lambda: len(partitions_known(cluster)) == 2)
-            asked: list[int] = []
-            honest = router.partition_holding
+            asked, send = [], cluster.partition_calls.send
 
-            async def first_then_merged(view: Any, holder: int, place: int) -> Any:
-                found = await honest(view, holder, place)
-                if asked and len(asked) == 1:
-                    await merge(cluster)
-                    await merged(cluster)
-                asked.append(place)
-                return found
+            async def after_merge(*given: Any, **more: Any) -> bytes:
+                await merge(cluster)
+                await merged(cluster)
+                return await wait(send(*given, **more))
 
-            monkeypatch.setattr(router, "partition_holding", first_then_merged)
+            def first_then_merged(*given: Any, span: Any) -> Any:
+                asked.append(span.low[0])
+                if len(asked) == 2:
+                    return Tasks().start(after_merge(*given, span=span))
+                return send(*given, span=span)
+
+            sending = lambda *given, eventual, span: first_then_merged(*given, span=span)
+            monkeypatch.setattr(cluster.partition_calls, "send", sending)
             assert await numbers_of(cluster) == list(range(ITEMS))
             assert asked == [0, MIDDLE]
 

@@ -8,8 +8,8 @@ import orjson
 import pytest
 
 from stator_core.limits import PAGE_BYTES_MAX
-from stator_node.engine.operations.items import END_PLACE, PAGE_BYTES
-from stator_node.engine.routing.pages import ScanOverPartitions
+from stator_core.model.expressions.translated import END_PLACE, PAGE_BYTES
+from stator_node.engine.routing.pages import JoinedPage
 
 BODY = {"TableName": "Music"}
 
@@ -26,7 +26,7 @@ def page(*keys: str, scanned: int | None = None, **members: Any) -> bytes:
 
 
 def test_pages_follow_each_other_in_order() -> None:
-    pages = ScanOverPartitions(BODY, None)
+    pages = JoinedPage(BODY, None)
 
     pages.take(page("a", "b"))
     pages.take(page("c", scanned=5))
@@ -40,40 +40,42 @@ def test_pages_follow_each_other_in_order() -> None:
 
 
 def test_limit_counts_what_was_scanned_in_all_partitions() -> None:
-    pages = ScanOverPartitions({**BODY, "Limit": 7}, 7)
-    assert orjson.loads(pages.next_body(0, 1))["Limit"] == 7
+    pages = JoinedPage({**BODY, "Limit": 7}, 7)
+    assert orjson.loads(pages.next_body((0, b""), (1, b"")))["Limit"] == 7
 
     pages.take(page("a", scanned=5))
 
-    assert orjson.loads(pages.next_body(0, 1))["Limit"] == 2
+    assert orjson.loads(pages.next_body((0, b""), (1, b"")))["Limit"] == 2
 
 
 def test_the_rest_of_the_page_is_what_the_next_partition_may_fill() -> None:
-    pages = ScanOverPartitions(BODY, None)
+    pages = JoinedPage(BODY, None)
     first = page("a" * 1000)
 
     pages.take(first)
-    assert orjson.loads(pages.next_body(0, 1))[PAGE_BYTES] == PAGE_BYTES_MAX - len(first)
+    assert orjson.loads(pages.next_body((0, b""), (1, b"")))[PAGE_BYTES] == PAGE_BYTES_MAX - len(
+        first
+    )
 
     pages.take(page("b" * PAGE_BYTES_MAX))
-    assert orjson.loads(pages.next_body(0, 1))[PAGE_BYTES] == 1
+    assert orjson.loads(pages.next_body((0, b""), (1, b"")))[PAGE_BYTES] == 1
 
 
 def test_a_partition_is_told_how_far_it_is_asked() -> None:
-    body = orjson.loads(ScanOverPartitions(BODY, None).next_body(0, 1 << 64))
+    body = orjson.loads(JoinedPage(BODY, None).next_body((0, b""), (1 << 64, b"")))
 
     assert int(body[END_PLACE], 16) == 1 << 64
 
 
 def test_what_a_client_sends_under_these_names_is_not_heard() -> None:
     sent = {**BODY, END_PLACE: "0", PAGE_BYTES: -1}
-    body = orjson.loads(ScanOverPartitions(sent, None).next_body(0, 16))
+    body = orjson.loads(JoinedPage(sent, None).next_body((0, b""), (16, b"")))
 
     assert (int(body[END_PLACE], 16), body[PAGE_BYTES]) == (16, PAGE_BYTES_MAX)
 
 
 def test_a_page_that_ended_early_ends_all_and_says_where() -> None:
-    pages = ScanOverPartitions(BODY, None)
+    pages = JoinedPage(BODY, None)
 
     pages.take(page("a"))
     pages.take(page("b", LastEvaluatedKey={"pk": {"S": "b"}}))
@@ -83,7 +85,7 @@ def test_a_page_that_ended_early_ends_all_and_says_where() -> None:
 
 
 def test_a_count_has_no_items() -> None:
-    pages = ScanOverPartitions({**BODY, "Select": "COUNT"}, None)
+    pages = JoinedPage({**BODY, "Select": "COUNT"}, None)
 
     for count in (2, 3):
         pages.take(orjson.dumps({"Count": count, "ScannedCount": count}))
@@ -92,7 +94,7 @@ def test_a_count_has_no_items() -> None:
 
 
 def test_capacity_is_added_up() -> None:
-    pages = ScanOverPartitions(BODY, None)
+    pages = JoinedPage(BODY, None)
 
     for units in (0.5, 1.5):
         consumed = {"TableName": "Music", "CapacityUnits": units}
@@ -108,7 +110,7 @@ def test_items_and_keys_that_look_like_the_end_of_a_page_stay_whole(text, ends_e
     key = {text: {"S": text}, "Items": {"S": text}}
     item = {**key, "a": {"SS": [text, "Z"]}, "LastEvaluatedKey": {"L": [{"L": []}]}}
     last = {"LastEvaluatedKey": key} if ends_early else {}
-    pages = ScanOverPartitions(BODY, None)
+    pages = JoinedPage(BODY, None)
 
     for items, more in (([], {}), ([item], {}), ([], {}), ([item, item], last)):
         counts = {"Count": len(items), "ScannedCount": 2}

@@ -10,7 +10,6 @@ from stator_core.errors import (
     UnknownOperationException,
     ValidationException,
 )
-from stator_node.engine.routing.router import places_of
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 
@@ -91,22 +90,3 @@ def test_a_scan_and_batches_over_two_partitions_see_every_item_once() -> None:
             assert found["UnprocessedKeys"] == {}
 
     virtual_hosts.run(run())
-
-
-@pytest.mark.parametrize(
-    "ranges, places",
-    [
-        ([], (0, 0)),
-        ([(b"\0\0\0\7", b"\0\0\0\10")], (0, 1 << 64)),
-        (
-            [(b"\0\0\0\7" + b"\1" * 8, b"\0\0\0\7" + b"\2" * 8)],
-            (0x0101010101010101, 0x0202020202020202),
-        ),
-        ([(b"\0\0\0\7" + b"\1" * 8 + b"key", b"\0\0\0\10")], (0x0101010101010101, 1 << 64)),
-        ([(b"\0\0\0\7", b"\0\0\0\7" + b"\2" * 8 + b"k")], (0, 0x0202020202020203)),
-    ],
-)
-def test_the_hashes_of_a_walk_follow_from_its_keys(
-    ranges: list[tuple[bytes, bytes]], places: tuple[int, int]
-) -> None:
-    assert places_of(ranges) == places

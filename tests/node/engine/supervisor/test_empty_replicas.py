@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from stator_core.engine.partitions.descriptor import HashRange
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.supervisor.empty_replicas import UNKNOWN_SECONDS, EmptyReplicas
 from support import virtual_time
@@ -19,7 +20,7 @@ class Actions:
 
 def destroyed(partition_id, replica_id, times=(0,), led_to=HASH_SPACE):
     descriptor = SimpleNamespace(partition_id=1, replica={3: "member"}.get, next_replica_id=5)
-    descriptor.range = SimpleNamespace(start=0, end=led_to)
+    descriptor.range = HashRange(0, led_to)
     leader = SimpleNamespace(descriptor=descriptor, said={"absorbed": [2]})
     empty = {"partition_id": partition_id, "replica_id": replica_id}
     nodes = [

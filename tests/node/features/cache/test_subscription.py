@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from stator_core.engine.partitions.changes import split_body
+from stator_core.engine.partitions.map import PartitionMap
 from stator_core.errors import DynamoDBError
 from stator_core.features.cache import messages
 from stator_core.features.cache.contents import Contents, Fill
@@ -234,6 +235,7 @@ async def running_beside():
     """A leader that has granted a lease, under which an item is kept, and holds a request."""
     leader = ScriptedLeader()
     leader.partition_of, leader.links.request = lambda *_: MUSIC.descriptor, lambda *_: None
+    leader.map_of = lambda _: PartitionMap(3).updated(MUSIC.descriptor)
     leader.answer(RENEWAL)
     leader.keep()
     leader.running = asyncio.create_task(leader.subscription.run())

@@ -12,7 +12,7 @@ import orjson
 
 from simulation.product.client import Failed
 from simulation.product.deployment import CACHE_PORT
-from simulation.product.items import EXPIRY, HOT, TWINS
+from simulation.product.items import EXPIRY, HOT, SOME_INDEX_KEYS, TWINS
 from simulation.promise import PromiseBroken
 from support.vectors import search
 
@@ -62,6 +62,38 @@ async def indexes_are_equal(run, copy, items):
         expected = [_projected(copy, index, keys, it) for it in items if it.keys() >= set(keys)]
         if wrong := difference(expected, await copy.scan(IndexName=name, Limit=37)):
             raise NotYet(f"an index differs from its table: {name} of {copy}: {wrong}")
+        if keys == ["constant", "rank"]:
+            await _queries_are_equal(run, copy, name, expected)
+
+
+async def _queries_are_equal(run, copy, name, expected):
+    """An index of one partition key may lie in many partitions, which no Query may show."""
+    directions = []
+    for is_forward in (True, False):
+        body = {
+            "IndexName": name,
+            "KeyConditionExpression": "#key = :key",
+            "ExpressionAttributeNames": {"#key": "constant"},
+            "ExpressionAttributeValues": {":key": SOME_INDEX_KEYS["constant"]},
+            "ScanIndexForward": is_forward,
+        }
+        found = []
+        while True:
+            page = await copy.call("Query", Limit=13, **body)
+            found += page["Items"]
+            if "LastEvaluatedKey" not in page:
+                break
+            body["ExclusiveStartKey"] = page["LastEvaluatedKey"]
+        if wrong := difference(expected, found):
+            raise NotYet(f"an index differs from its table: a Query of {name} of {copy}: {wrong}")
+        directions.append(found)
+    ranks = [int(each["rank"]["N"]) for each in directions[0]]
+    if ranks != sorted(ranks) or directions[0] != directions[1][::-1]:
+        raise NotYet(f"an index is out of order: {name} of {copy}: {ranks}")
+    states = [it.state for each in copy.region.processes("node") for it in each.replicas]
+    run.counts["index cut at keys"] += any(
+        it and it.descriptor.range.is_cut_at_keys for it in states
+    )
 
 
 async def vector_indexes_are_equal(run, copy, items):

@@ -23,6 +23,26 @@ async def split(scene):
     await scene.client.command(pool, "split", subject=str(partition["partition_id"]))
 
 
+def _is_of_index(partition):
+    return "/by-" in partition["table"]
+
+
+@operation("pool", "index of one key", causes=("split", "election"), weight=4)
+async def split_index(scene):
+    """Split an index's largest partition, which is cut among the keys of one hash if need be."""
+    pool = scene.pool()
+    for _ in range(scene.chance.randint(1, 3)):
+        await asyncio.sleep(1.5)  # It must have been counted.
+        partition = await _partition(scene, pool, _is_of_index)
+        await scene.client.command(pool, "split", subject=partition["table"])
+
+
+@operation("pool", "index of one key", causes=("merge",), weight=2)
+async def merge_index(scene):
+    partition = await _partition(scene, pool := scene.pool(), lambda it: it.get("cuts", [0, 0])[1])
+    await scene.client.command(pool, "merge", subject=str(partition["partition_id"]))
+
+
 def _without_stream(pool):
     """Return the ids of the partitions that may be merged. A stream's shards never merge."""
     replicas = [it for each in pool.processes("node") for it in each.replicas if it.state]

@@ -15,7 +15,8 @@ from stator_core.services import SCALING
 from support.vectors import vector_index
 
 VIEWS = ("KEYS_ONLY", "NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES")
-INDEXES = (("group",), ("group", "rank"), ("constant", "rank"), ("rank", "name"))
+OF_ONE_KEY = ("constant", "rank")
+INDEXES = (("group",), ("group", "rank"), OF_ONE_KEY, ("rank", "name"))
 PROJECTIONS = (
     {"ProjectionType": "ALL"},
     {"ProjectionType": "KEYS_ONLY"},
@@ -56,6 +57,9 @@ def definition(scene, table, *, may_have_local_index=True):
     if "index" in scene.run.plan.features:
         body["GlobalSecondaryIndexes"] = [_index(scene, keys := scene.one_of(INDEXES))]
         names += keys
+    if "index of one key" in scene.run.plan.features and OF_ONE_KEY[0] not in names:
+        body.setdefault("GlobalSecondaryIndexes", []).append(_index(scene, OF_ONE_KEY))
+        names += OF_ONE_KEY
     if table.schema.collections and may_have_local_index and scene.maybe(0.4):
         body["LocalSecondaryIndexes"] = [_index(scene, ("pk", "rank"))]
         names.append("rank")

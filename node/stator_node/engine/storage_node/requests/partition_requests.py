@@ -28,6 +28,7 @@ from typing import Final
 import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
+from stator_core.engine.partitions.descriptor import HashRange
 from stator_core.engine.throttling import refusals
 from stator_core.engine.throttling.allowance import Limit
 from stator_core.engine.transactions.evaluation import ONGOING
@@ -60,7 +61,7 @@ from stator_node.engine.disk_reads.store_reads import disk_reads_of
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.feeds.read_positions import ReadPositions
 from stator_node.engine.operations.items import Answer
-from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
+from stator_node.engine.operations.key_guard import IndexGuard, KeyGuard, OutsideRange
 from stator_node.engine.replicas.host import Keys
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.registration import check_free
@@ -446,7 +447,7 @@ class PartitionRequests:
             host.meters,
         )
         executor.on_large_read = partial(self._loads.note_large_read, hosted.partition_id)
-        guard = KeyGuard(_range_of(hosted), partial(self._loads.note, hosted.partition_id))
+        guard = _guard_of(hosted, self._loads)
         operations: dict[int, OfBytes] = {}
         for kinds in self._registered:
             operations.update(kinds.of(hosted, executor, guard))
@@ -461,13 +462,19 @@ def _may_lack_answered_writes(hosted: HostedReplica) -> bool:
     return hosted.log.applied < raft.last_index and hosted.node_of(raft.leader) is not None
 
 
-def _range_of(hosted: HostedReplica) -> Callable[[], tuple[int, int]]:
-    def held() -> tuple[int, int]:
+def _guard_of(hosted: HostedReplica, loads: PartitionLoads) -> KeyGuard:
+    def held() -> HashRange:
         assert hosted.state is not None
-        hashes = hosted.state.descriptor.range
-        return hashes.start, hashes.end
+        return hosted.state.descriptor.range
 
-    return held
+    def hashes() -> tuple[int, int]:
+        assert hosted.state is not None
+        range_ = hosted.state.descriptor.range
+        return range_.start, range_.end
+
+    if hosted.state is not None and hosted.state.is_of_index:
+        return IndexGuard(held, partial(loads.note_key, hosted.partition_id))
+    return KeyGuard(hashes, partial(loads.note, hosted.partition_id))
 
 
 def redirect(hosted: HostedReplica) -> bytes:

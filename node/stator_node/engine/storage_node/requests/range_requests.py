@@ -13,6 +13,7 @@ import orjson
 from stator_core.engine.partitions import changes as partition_changes
 from stator_core.engine.partitions import merge as partition_merge
 from stator_core.engine.partitions import state as partition_state
+from stator_core.engine.partitions.descriptor import KEY_CUTS_FORMAT_LEVEL
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.tables import table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -42,9 +43,14 @@ def handlers(host: ReplicaHost) -> dict[int, Handler]:
 
 def _split(host: ReplicaHost, request: Request) -> None:
     members = orjson.loads(request.body)
-    body = partition_changes.split_body(int(members["at_hash"], 16), members["child_id"])
+    at_hash, at_rest = partition_changes.cut_of(members)
+    body = partition_changes.split_body(at_hash, members["child_id"], at_rest)
     hosted = open_to_change(host, request, members)
     assert hosted.state is not None
+    if at_rest and not hosted.state.may_be_cut_at_keys:
+        raise ValueError("only a global index without vectors is cut among the keys of one hash")
+    if at_rest and host.links.format_level < KEY_CUTS_FORMAT_LEVEL:
+        raise ValueError("a cut among the keys of one hash needs a finalized upgrade")
     if members["child_id"] in hosted.state.absorbed:
         # Its tombstones would keep the child from being created, and its range would be lost.
         raise ValueError(f"partition {members['child_id']} has been merged, and cannot return")

@@ -100,15 +100,20 @@ def _back(visit: Visit, notice: str) -> web.Response:
     return visit.done(url("tables", visit.table, "metrics", **kept), notice)
 
 
-async def _hot_keys(api: Api, table: str, index: str, minutes: int) -> Json | None:
-    """None: contributor insights are off."""
+async def _hot_keys(api: Api, table: str, index: str, minutes: int) -> Json:
+    """`rankings` is None while contributor insights are off."""
     answer = await api("StatorListHotKeys", TableName=table, Minutes=minutes)
+    unsplittable = [
+        each | {"text": key_text(each["Key"]) if "Key" in each else "an unknown key"}
+        for each in answer.get("Unsplittable", ())
+    ]
+    rankings = None
     for insight in answer["Insights"]:
         if insight.get("IndexName", "") == index:
-            for each in (it for ranking in insight["Rankings"] for it in ranking["Keys"]):
+            rankings = insight["Rankings"]
+            for each in (it for ranking in rankings for it in ranking["Keys"]):
                 each["text"] = key_text(each["Key"])
-            return {"rankings": insight["Rankings"], "minutes": minutes}
-    return None
+    return {"rankings": rankings, "minutes": minutes, "unsplittable": unsplittable}
 
 
 async def _alarms(api: Api, table: str) -> Json:

@@ -16,6 +16,7 @@ from stator_core.exposition import Family, Labels
 from stator_core.features.monitoring.insights import hot_keys, key_counter
 from stator_core.features.monitoring.insights.history import History
 from stator_core.features.monitoring.insights.key_counter import Subject, subjects_of
+from stator_core.model.tables.table import Table
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import ApiOperation, Caller, Clock
 from stator_node.pending import Pending, Tasks
@@ -24,6 +25,8 @@ from stator_node.scheduler import running_scheduler
 METRICS_SECONDS: Final = 5.0
 ANSWER_BYTES_MAX: Final = 4 << 20  # the table or index that passes it is the last
 SHARE_HELP: Final = "the part that the hottest partition key had of the last five minutes"
+
+ListUnsplittable = Callable[[list[Table]], Awaitable[list[dict[str, Any]]]]
 
 
 class HotKeys:
@@ -34,6 +37,7 @@ class HotKeys:
     ) -> None:
         self.history = History()
         self.gather = gather
+        self.unsplittable: ListUnsplittable | None = None  # set in a cluster
         self._catalog = catalog
         self._clock = clock
         self._tasks = Tasks()
@@ -86,4 +90,8 @@ class HotKeys:
             room -= len(written)
             await running_scheduler().next_slice(WorkClass.PAGES)
         left_out = len(subjects) - len(listed)
-        return orjson.dumps({"Minutes": request.minutes, "Insights": listed, "LeftOut": left_out})
+        answer = {"Minutes": request.minutes, "Insights": listed, "LeftOut": left_out}
+        tables = list(self._catalog.selected(request.table_name))
+        if self.unsplittable is not None and (keys := await self.unsplittable(tables)):
+            answer["Unsplittable"] = keys
+        return orjson.dumps(answer)
