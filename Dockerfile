@@ -21,19 +21,13 @@ COPY pyproject.toml /
 RUN python3 -c 'import tomllib; project = tomllib.load(open("/pyproject.toml", "rb"))["project"]; print(*project["dependencies"], *project["optional-dependencies"]["operator"], *project["optional-dependencies"]["migrate"], sep="\n")' > /dependencies.txt
 
 # The dependencies have a layer of their own, which a change of the source leaves as it is.
+# requirements.lock fixes their versions, so that two builds of one commit have the same.
 FROM ${BUILD_BASE} AS dependencies
 RUN python3 -m venv --without-pip /opt/stator
 COPY --from=listing /dependencies.txt /
-# Left out: Kubernetes' generated classes, since the operator sends and reads plain JSON; NumPy's
-# tests; zstandard's build for PyPy; and what only compilers and type checkers read.
-RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-compile -r /dependencies.txt \
-    && cd /opt/stator/lib/python3*/site-packages \
-    && rm -r kubernetes/client/api/*_api.py kubernetes/client/models/v[0-9]*.py \
-        kubernetes/aio/client/api/*_api.py kubernetes/aio/client/models/v[0-9]*.py \
-    && rm -f zstandard/_cffi.*.so \
-    && find numpy -type d -name tests -prune -exec rm -r {} + \
-    && find . -type f \( -name '*.pyi' -o -name '*.pyx' -o -name '*.pxd' -o -name '*.[ach]' \) -delete \
-    && python3 -m compileall -q .
+COPY requirements.lock /
+RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir \
+    --constraint /requirements.lock --requirement /dependencies.txt
 
 FROM dependencies AS build
 ARG COMPILED=1
@@ -45,12 +39,11 @@ COPY compiling compiling
 COPY core core
 COPY node node
 COPY operator operator
-RUN HATCH_BUILD_HOOKS_ENABLE=$COMPILED \
+# The lock also fixes the versions of hatchling and mypyc. pip reads the second variable from 25.3 on.
+RUN HATCH_BUILD_HOOKS_ENABLE=$COMPILED PIP_CONSTRAINT=/requirements.lock PIP_BUILD_CONSTRAINT=/requirements.lock \
     python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-deps --root /project . \
     && mkdir -p /volumes/home \
     && mkdir -m 1777 /volumes/data /volumes/home/dynamodblocal /volumes/home/dynamodblocal/data
-# Beside the bytecode, the compiled methods of dataclasses: a container cannot write them later.
-RUN PYTHONPATH=$(echo /project/opt/stator/lib/python3*/site-packages) /opt/stator/bin/python3 -c 'import pkgutil, stator_core; from stator_node import dataclass_code; dataclass_code.keep(); [__import__(each.name) for each in pkgutil.walk_packages(stator_core.__path__, "stator_core.")]; import stator_node.cli.commands, stator_node.processes.local, stator_node.processes.local_zones, stator_node.processes.storage; dataclass_code.save()'
 
 # This stage has what people's setups expect inside amazon/dynamodb-local: `java`, `curl`, a
 # /bin/sh that understands `==`, and the user dynamodblocal (1000), who owns their mounted folders.

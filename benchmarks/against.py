@@ -3,7 +3,7 @@
     python benchmarks/against.py COMMIT [--of COMMIT | --compiled] [--case NAME ...]
                                  [--request NAME ...] [--seconds 12] [--starts 1] [--python PROGRAM]
 
-The cost is the processor time of all of a server's processes. The two servers take turns of a few
+The cost is the CPU time of all of a server's processes. The two servers take turns of a few
 hundred requests, on the same core, so that whatever else the machine does falls on both. The ratio
 is the median over the pairs of turns, with its 95 % interval. A median hides work that is rare, or
 that is done after the answer, so the last column compares all the time that the servers used.

@@ -1,6 +1,6 @@
 """`make bench-fixture`: what a test waits for the pytest fixture, beside starting a server itself.
 
-`make bench-start` (`--starts`) compares the processor time of a start with that of a release
+`make bench-start` (`--starts`) compares the CPU time of a start with that of a release
 instead.
 """
 

@@ -2,7 +2,7 @@
 
     .venv/bin/python benchmarks/frames.py
 
-Both ends run in this process, so the processor time is that of both together. One side sends a
+Both ends run in this process, so the CPU time is that of both together. One side sends a
 batch of 1 KB messages in one turn of the event loop and waits for one answer, as a leader does with
 its log entries. gRPC gets bytes without protobuf, its best case. Takes about ten seconds; prints
 one line each, and their ratio. docs/design/network.md quotes it.
@@ -22,7 +22,6 @@ from stator_node.clock import SystemClock
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Links
 from stator_node.engine.transport.server import FrameServer, Request
-from stator_node.pending import wait
 
 MESSAGE = bytes(1024)
 BATCHES = (1, 32)
@@ -85,7 +84,7 @@ async def frames() -> list[Cost]:
     async def send(batch: int) -> None:
         for _ in range(batch - 1):
             links.send_raft("b", 7, MESSAGE)
-        answer = await wait(links.request("b", 7, 1, 0, MESSAGE, 5.0))
+        answer = await links.request("b", 7, 1, 0, MESSAGE, 5.0)
         assert answer.body == ANSWER
 
     costs = [await measure(send, batch) for batch in BATCHES]
@@ -132,12 +131,12 @@ async def main() -> None:
         for name, cost in (("frames", own), ("grpc.aio", other)):
             print(
                 f"batch {batch:>2}  {name:<9}{cost.messages_per_second:>9,.0f} messages/s"
-                f"{cost.processor_microseconds:>8.1f} us of processor time each"
+                f"{cost.processor_microseconds:>8.1f} us of CPU time each"
             )
         print(
             f"batch {batch:>2}  ratio {own.messages_per_second / other.messages_per_second:10.1f}"
             f" times the messages{other.processor_microseconds / own.processor_microseconds:6.1f}"
-            " times less processor time"
+            " times less CPU time"
         )
 
 

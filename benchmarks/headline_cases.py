@@ -129,7 +129,7 @@ def _follower_beside_leader(zones: Zones, turns: list[Turn]) -> Line:
     leader = storage_pid(zones.data, zones.wait("a leader", zones.leader_zone))
     place = processes_of(zones.server).index(leader)
     pairs = [((sum(used[1:]) - used[place]) / 2, used[place]) for _, used in turns]
-    case = "three zones, processor time of a put in one partition: a follower beside its leader"
+    case = "three zones, CPU time of a put in one partition: a follower beside its leader"
     return of_pairs(case, "at most 0.5", pairs, "{:,.0f} µs")
 
 

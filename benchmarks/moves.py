@@ -3,9 +3,9 @@
     python benchmarks/moves.py [--megabytes 500 5000] [--keys plain|encrypted] [--folder DIR]
 
 Three zones get one table, as table files. Each item is 1 KB that does not compress, under a
-partition key of its own. Then a node loses its folder, for processor time and memory. Up to 500 MB
+partition key of its own. Then a node loses its folder, for CPU time and memory. Up to 500 MB
 another does so beside clients, for their latency. Both count from the first new replica until all
-vote. Processor time and memory are those of all processes. `stator verify` then compares replicas.
+vote. CPU time and memory are those of all processes. `stator verify` then compares replicas.
 """
 
 from __future__ import annotations

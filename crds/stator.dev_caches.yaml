@@ -104,7 +104,7 @@ spec:
                   message: must be between 1Mi and 1Ti
               resources:
                 type: object
-                description: What a pod has beside `memory`. Without it, as a gateway.
+                description: 'What a pod has on top of `memory`. Default: a gateway''s.'
                 properties:
                   requests:
                     type: object
@@ -112,7 +112,7 @@ spec:
                     properties:
                       cpu:
                         type: string
-                        description: Processor time, in cores.
+                        description: CPU time, in cores.
                         minLength: 1
                         maxLength: 20
                         default: 500m
@@ -135,7 +135,7 @@ spec:
                     properties:
                       cpu:
                         type: string
-                        description: Processor time, in cores.
+                        description: CPU time, in cores.
                         minLength: 1
                         maxLength: 20
                         x-kubernetes-validations:
@@ -239,7 +239,7 @@ spec:
                       maxLength: 253
                     zone:
                       type: string
-                      description: Its zone, where Kubernetes tells pods of it.
+                      description: Its zone, where Kubernetes gives it to pods.
                       maxLength: 63
                     address:
                       type: string

@@ -207,7 +207,7 @@ spec:
                             message: the key of an index cannot be changed
                         projection:
                           type: object
-                          description: What an entry of the index holds beside the keys.
+                          description: What an entry of the index holds besides the keys.
                           properties:
                             projectionType:
                               type: string
@@ -298,7 +298,7 @@ spec:
                             message: the key of an index cannot be changed
                         projection:
                           type: object
-                          description: What an entry of the index holds beside the keys.
+                          description: What an entry of the index holds besides the keys.
                           properties:
                             projectionType:
                               type: string
@@ -423,7 +423,7 @@ spec:
                             message: a searchSchema has at most one HASH attribute
                         projection:
                           type: object
-                          description: What an entry of the index holds beside the keys.
+                          description: What an entry of the index holds besides the keys.
                           properties:
                             projectionType:
                               type: string

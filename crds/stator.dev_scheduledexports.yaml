@@ -109,7 +109,7 @@ spec:
                 pattern: ^[A-Za-z0-9][-A-Za-z0-9_.]*[A-Za-z0-9]$
               s3Prefix:
                 type: string
-                description: The folder in that bucket, such as exports/orders. It may not lie in the
+                description: The directory in that bucket, such as exports/orders. It may not lie in the
                   archive.
                 minLength: 3
                 maxLength: 948
@@ -172,8 +172,8 @@ spec:
                     pattern: ^[A-Za-z0-9][-A-Za-z0-9_.]*[A-Za-z0-9]$
                   s3Prefix:
                     type: string
-                    description: The folder in that bucket, such as exports/orders. It may not lie in
-                      the archive.
+                    description: The directory in that bucket, such as exports/orders. It may not lie
+                      in the archive.
                     minLength: 3
                     maxLength: 948
                     pattern: ^[-A-Za-z0-9_=][-A-Za-z0-9_=.]*(/[-A-Za-z0-9_=][-A-Za-z0-9_=.]*)*/?$

@@ -143,8 +143,8 @@ spec:
                   targetCpuPercent:
                     type: integer
                     format: int64
-                    description: What a pod is to take of the processor that it requests, or of one core
-                      if that is less. Over 100, pods are expected to get more than they request.
+                    description: What a pod is to take of the CPU that it requests, or of one core if
+                      that is less. Over 100, pods are expected to get more than they request.
                     minimum: 10
                     maximum: 10000
                     default: 70
@@ -197,13 +197,13 @@ spec:
                     type: integer
                     format: int64
                     description: How many replicas a pod sends at a time, and how many it receives. Without
-                      it, 4. A change starts the supervisors anew.
+                      it, 4. A change restarts the supervisors.
                     minimum: 1
                     maximum: 64
                   bytesPerSecond:
                     type: string
                     description: How fast a pod copies, in all its moves together, such as 100Mi. Without
-                      it, as fast as it can, but 16Mi a second while clients wait for a processor. A change
+                      it, as fast as it can, but 16Mi a second while clients wait for a CPU. A change
                       restarts the storage pods one by one.
                     minLength: 1
                     maxLength: 20
@@ -255,7 +255,7 @@ spec:
                     properties:
                       cpu:
                         type: string
-                        description: Processor time, in cores.
+                        description: CPU time, in cores.
                         minLength: 1
                         maxLength: 20
                         default: 500m
@@ -278,7 +278,7 @@ spec:
                     properties:
                       cpu:
                         type: string
-                        description: Processor time, in cores.
+                        description: CPU time, in cores.
                         minLength: 1
                         maxLength: 20
                         x-kubernetes-validations:
@@ -1346,8 +1346,8 @@ spec:
                 - name
               caBundle:
                 type: object
-                description: Certificate authorities in PEM that pods trust beside the image's, such as
-                  that of the object store. Pods read them when they start.
+                description: Certificate authorities in PEM that pods trust besides the image's, such
+                  as that of the object store. Pods read them when they start.
                 properties:
                   configMapName:
                     type: string
@@ -1419,8 +1419,8 @@ spec:
                       targetCpuPercent:
                         type: integer
                         format: int64
-                        description: What a pod is to take of the processor that it requests, or of one
-                          core if that is less. Over 100, pods are expected to get more than they request.
+                        description: What a pod is to take of the CPU that it requests, or of one core
+                          if that is less. Over 100, pods are expected to get more than they request.
                         minimum: 10
                         maximum: 10000
                         default: 70
@@ -1441,7 +1441,7 @@ spec:
                         properties:
                           cpu:
                             type: string
-                            description: Processor time, in cores.
+                            description: CPU time, in cores.
                             minLength: 1
                             maxLength: 20
                             default: 500m
@@ -1464,7 +1464,7 @@ spec:
                         properties:
                           cpu:
                             type: string
-                            description: Processor time, in cores.
+                            description: CPU time, in cores.
                             minLength: 1
                             maxLength: 20
                             x-kubernetes-validations:
@@ -2680,8 +2680,8 @@ spec:
                 - tlsSecretName
               telemetry:
                 type: object
-                description: Where the pods push metrics and traces. A change starts the pods anew, one
-                  by one.
+                description: Where the pods push metrics and traces. A change restarts the pods, one by
+                  one.
                 properties:
                   otlpEndpoint:
                     type: string
@@ -2702,8 +2702,8 @@ spec:
                 maximum: 3600
               audit:
                 type: object
-                description: Gateways put management acts on record, by default on their standard output.
-                  A change starts them anew, one by one.
+                description: Gateways audit management events, by default on their standard output. A
+                  change restarts them, one by one.
                 properties:
                   table:
                     type: string
@@ -2744,7 +2744,7 @@ spec:
               functions:
                 type: array
                 description: Functions that mappings of Lambda's API and alarms' actions may call. Trigger
-                  objects need none. A change starts the supervisors anew.
+                  objects need none. A change restarts the supervisors.
                 items:
                   type: object
                   description: A function.
@@ -2791,8 +2791,7 @@ spec:
                 x-kubernetes-list-type: set
               kinesis:
                 type: object
-                description: The Kinesis that tables' destinations send to. A change starts the supervisors
-                  anew.
+                description: The Kinesis that tables' destinations send to. A change restarts the supervisors.
                 properties:
                   endpoint:
                     type: string

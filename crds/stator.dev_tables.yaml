@@ -158,8 +158,8 @@ spec:
                       targetCpuPercent:
                         type: integer
                         format: int64
-                        description: What a pod is to take of the processor that it requests, or of one
-                          core if that is less. Over 100, pods are expected to get more than they request.
+                        description: What a pod is to take of the CPU that it requests, or of one core
+                          if that is less. Over 100, pods are expected to get more than they request.
                         minimum: 10
                         maximum: 10000
                         default: 70
@@ -212,13 +212,13 @@ spec:
                         type: integer
                         format: int64
                         description: How many replicas a pod sends at a time, and how many it receives.
-                          Without it, 4. A change starts the supervisors anew.
+                          Without it, 4. A change restarts the supervisors.
                         minimum: 1
                         maximum: 64
                       bytesPerSecond:
                         type: string
                         description: How fast a pod copies, in all its moves together, such as 100Mi.
-                          Without it, as fast as it can, but 16Mi a second while clients wait for a processor.
+                          Without it, as fast as it can, but 16Mi a second while clients wait for a CPU.
                           A change restarts the storage pods one by one.
                         minLength: 1
                         maxLength: 20
@@ -270,7 +270,7 @@ spec:
                         properties:
                           cpu:
                             type: string
-                            description: Processor time, in cores.
+                            description: CPU time, in cores.
                             minLength: 1
                             maxLength: 20
                             default: 500m
@@ -293,7 +293,7 @@ spec:
                         properties:
                           cpu:
                             type: string
-                            description: Processor time, in cores.
+                            description: CPU time, in cores.
                             minLength: 1
                             maxLength: 20
                             x-kubernetes-validations:
@@ -1362,7 +1362,7 @@ spec:
                     - name
                   caBundle:
                     type: object
-                    description: Certificate authorities in PEM that pods trust beside the image's, such
+                    description: Certificate authorities in PEM that pods trust besides the image's, such
                       as that of the object store. Pods read them when they start.
                     properties:
                       configMapName:
@@ -1435,8 +1435,8 @@ spec:
                           targetCpuPercent:
                             type: integer
                             format: int64
-                            description: What a pod is to take of the processor that it requests, or of
-                              one core if that is less. Over 100, pods are expected to get more than they
+                            description: What a pod is to take of the CPU that it requests, or of one
+                              core if that is less. Over 100, pods are expected to get more than they
                               request.
                             minimum: 10
                             maximum: 10000
@@ -1458,7 +1458,7 @@ spec:
                             properties:
                               cpu:
                                 type: string
-                                description: Processor time, in cores.
+                                description: CPU time, in cores.
                                 minLength: 1
                                 maxLength: 20
                                 default: 500m
@@ -1481,7 +1481,7 @@ spec:
                             properties:
                               cpu:
                                 type: string
-                                description: Processor time, in cores.
+                                description: CPU time, in cores.
                                 minLength: 1
                                 maxLength: 20
                                 x-kubernetes-validations:
@@ -2700,8 +2700,8 @@ spec:
                     - tlsSecretName
                   telemetry:
                     type: object
-                    description: Where the pods push metrics and traces. A change starts the pods anew,
-                      one by one.
+                    description: Where the pods push metrics and traces. A change restarts the pods, one
+                      by one.
                     properties:
                       otlpEndpoint:
                         type: string
@@ -2723,8 +2723,8 @@ spec:
                     maximum: 3600
                   audit:
                     type: object
-                    description: Gateways put management acts on record, by default on their standard
-                      output. A change starts them anew, one by one.
+                    description: Gateways audit management events, by default on their standard output.
+                      A change restarts them, one by one.
                     properties:
                       table:
                         type: string
@@ -2765,7 +2765,7 @@ spec:
                   functions:
                     type: array
                     description: Functions that mappings of Lambda's API and alarms' actions may call.
-                      Trigger objects need none. A change starts the supervisors anew.
+                      Trigger objects need none. A change restarts the supervisors.
                     items:
                       type: object
                       description: A function.
@@ -2814,8 +2814,8 @@ spec:
                     x-kubernetes-list-type: set
                   kinesis:
                     type: object
-                    description: The Kinesis that tables' destinations send to. A change starts the supervisors
-                      anew.
+                    description: The Kinesis that tables' destinations send to. A change restarts the
+                      supervisors.
                     properties:
                       endpoint:
                         type: string
@@ -2977,7 +2977,7 @@ spec:
                         message: the key of an index cannot be changed
                     projection:
                       type: object
-                      description: What an entry of the index holds beside the keys.
+                      description: What an entry of the index holds besides the keys.
                       properties:
                         projectionType:
                           type: string
@@ -3068,7 +3068,7 @@ spec:
                         message: the key of an index cannot be changed
                     projection:
                       type: object
-                      description: What an entry of the index holds beside the keys.
+                      description: What an entry of the index holds besides the keys.
                       properties:
                         projectionType:
                           type: string
@@ -3435,7 +3435,7 @@ spec:
                         message: a searchSchema has at most one HASH attribute
                     projection:
                       type: object
-                      description: What an entry of the index holds beside the keys.
+                      description: What an entry of the index holds besides the keys.
                       properties:
                         projectionType:
                           type: string

@@ -146,7 +146,7 @@ spec:
                 - url
               onFailure:
                 type: object
-                description: The queue or topic that is told of dead letters. Its host is NAME.NAMESPACE.svc,
+                description: The queue or topic for notices of dead letters. Its host is NAME.NAMESPACE.svc,
                   a Service of this namespace, unless the StoragePool's allowedTargets allow the URL.
                 properties:
                   url:

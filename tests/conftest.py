@@ -21,7 +21,6 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from stator_node import dataclass_code
 from support import blackbox, json_guard
 
 # Examples are the same on every run, so that a failure is the change's own. To look for new ones:
@@ -89,11 +88,9 @@ def pytest_collection_modifyitems(items: list[pytest.Item]):
 def pytest_collection():
     """Modules and collected tests stay to the end, so the garbage collector need not walk them."""
     gc.disable()
-    dataclass_code.keep()
     try:
         return (yield)
     finally:
-        dataclass_code.save()
         gc.freeze()
         gc.enable()
 

@@ -213,7 +213,7 @@ def test_no_file_is_too_long() -> None:
 
 
 def test_no_folder_has_too_many_files() -> None:
-    files = Counter(path.rpartition("/")[0] for path in tracked())
+    files = Counter(path.rpartition("/")[0] for path in tracked() if "/py.typed" not in path)
 
     assert {folder: count for folder, count in files.items() if count > FOLDER_FILES_MAX} == {}
 
@@ -382,6 +382,7 @@ def test_every_core_and_node_module_with_logic_has_a_test_file_of_its_name() -> 
         re.sub(r"/stator_\w+", "", path, count=1)
         for path in python_files("core", "node")
         if not path.endswith(("__init__.py", "__main__.py", "/feature.py"))
+        and not re.search(r"features/\w+/wiring", path)  # It is a part of its feature.py.
         and re.sub(r"(\w+)/\w+/(.*/)?(.+)", r"tests/\1/\2test_\3", path) not in tracked()
         and has_logic(tree_of(path))
     }

@@ -43,6 +43,20 @@ jobs:
         if: always()
         run: sudo chown -R "$USER" "$STATOR_CACHE"
 
+  # The job above has the runner's own Python. These are the oldest and the newest that the README promises.
+  pythons:
+    strategy:
+      matrix:
+        python: ["3.11", "3.14"]
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: ${{ matrix.python }}
+      - run: make test
+
   # With the runner's own Docker, kind, kubectl and Helm, and the published images.
   kind:
     runs-on: ubuntu-latest

@@ -4,7 +4,7 @@
 //
 // Uses etcd's own Go client over gRPC, the cheapest that etcd offers: its JSON gateway would be
 // measured otherwise. Started by clusters.py, which gives it one core. Prints one JSON object: the
-// seconds, every latency in nanoseconds, the errors, and the processor time it took itself.
+// seconds, every latency in nanoseconds, the errors, and the CPU time it took itself.
 package main
 
 import (

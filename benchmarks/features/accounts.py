@@ -3,7 +3,7 @@
     PYTHONPATH=benchmarks python -m features.accounts [USERS ...]
 
 Makes users with a key each, and a gateway fetches after every change. Supervisor and gateway are
-in this process, and the store is in memory: the figures are processor time, without HTTP and syncs.
+in this process, and the store is in memory: the figures are CPU time, without HTTP and syncs.
 """
 
 from __future__ import annotations

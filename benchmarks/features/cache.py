@@ -107,7 +107,7 @@ def hits(server: Server, ports: Ports, valkey: int, seconds: float) -> list[str]
             ratios = f"{turn.cost / turns[0].cost:.2f}", f"{turn.cost / turns[-1].cost:.1f}"
             rows.append([name, read, f"{turn.rate:,.0f}", f"{turn.cost:,.1f}", *ratios])
     return [
-        f"Three zones, {CLIENTS} clients, signatures verified. Processor time is that of the",
+        f"Three zones, {CLIENTS} clients, signatures verified. CPU time is that of the",
         "gateway and all storage processes. The aims for a hit are 0.33 and 0.10 of an eventual",
         "read's. Valkey sends the bytes of DAX's answer, and checks nobody.",
         *table(HIT_COLUMNS, rows),

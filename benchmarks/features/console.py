@@ -141,7 +141,7 @@ def costs(server: Server, own: BrowserContext, other: BrowserContext, rounds: in
         for name, its in reads.items()
     ]
     return [
-        "The server's processor time while the pages of a stream and of metrics are open:",
+        "The server's CPU time while the pages of a stream and of metrics are open:",
         f"at rest, and for a GetItem of {CLIENTS} clients in {rounds} rounds. Pages of another",
         "server load the machine as much, and ask this one nothing.",
         *table(("open pages", "% of a core at rest", "µs, least", "middle", "most"), rows),

@@ -79,7 +79,7 @@ def main() -> None:
         memory = [memory_row(parent, at_once, calls, each // share) for each in MEMORY_ITEMS]
         with OpenSearch(parent, "-Xms1g -Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1") as index:
             existing = existing_row(parent, index, EXISTING // share)
-    rates_of = "puts a second, streamed", "with an index", "ratio", "ratio of processor time"
+    rates_of = "puts a second, streamed", "with an index", "ratio", "ratio of CPU time"
     lines = [
         "The bulk API is a process on the same cores that answers at once. Milliseconds are from",
         f"a write's answer to its request, at {triggers.WRITES_A_SECOND} writes a second",

@@ -3,7 +3,7 @@
     PYTHONPATH=benchmarks python -m features.triggers [--quick]
 
 The function is `HANDLER`, in child processes of the server. They compete for the cores with the
-server and the clients, so the processor time of each is given beside the rates.
+server and the clients, so the CPU time of each is given beside the rates.
 """
 
 from __future__ import annotations

@@ -119,7 +119,7 @@ class Load:
     requests: list[bytes]
     warm_up: float = WARM_UP_SECONDS
     settle: Callable[[], object] = lambda: None  # waits for the work that a turn leaves behind
-    others: Sequence[Server] = ()  # whose processor time is shown too
+    others: Sequence[Server] = ()  # whose CPU time is shown too
 
     def __call__(self, clients: int, seconds: float) -> Turn:
         processes = [pid for each in (self.server, *self.others) for pid in processes_of(each)]

@@ -1,4 +1,4 @@
-"""The processor time that a server's processes were given, and a server of another tree."""
+"""The CPU time that a server's processes were given, and a server of another tree."""
 
 from __future__ import annotations
 

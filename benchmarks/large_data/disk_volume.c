@@ -65,7 +65,7 @@ static void wait_for_volume(void) {
 }
 
 /* Asks without reading, for a read would bring the pages in. Before Linux 6.5 that takes a mapping,
- * which costs more processor time than the read. */
+ * which costs more CPU time than the read. */
 static int is_cached(int file, off_t start, size_t count) {
     size_t page = (size_t)getpagesize(), before = (size_t)start % page, size = before + count;
     uint64_t range[2] = {(uint64_t)start, count}, pages[5]; /* the first: those that are cached */

@@ -34,7 +34,7 @@ RESTORES = {
     "region": "a new replica in another Region",
 }
 OVERLOAD = {
-    "greatest rate, a second": ("greatest_rate",),
+    "maximum throughput, a second": ("greatest_rate",),
     "sent a second": ("sent",),
     "served a second": ("served",),
     "answers: p50; p99 ms": ("answer_p50", "answer_p99"),
@@ -114,7 +114,7 @@ def ycsb_table(workloads: Figures) -> str:
         ]
         for name, it in workloads.items()
     ]
-    columns = "workload", "a second", "processor µs", "at half that rate: p50 ms", "p99 ms"
+    columns = "workload", "a second", "CPU µs", "at half that rate: p50 ms", "p99 ms"
     return text_table(columns, rows)
 
 
@@ -124,7 +124,7 @@ def overload_table(servers: Figures) -> str:
         for name, keys in OVERLOAD.items()
     ]
     shares = (f"{each['served'] / each['greatest_rate']:.2f}" for each in servers.values())
-    rows.insert(3, ["served, of the greatest rate", *shares])
+    rows.insert(3, ["served, of the maximum throughput", *shares])
     return text_table(("", *servers), rows)
 
 
@@ -140,7 +140,7 @@ def copies_table(figures: Figures) -> str:
         ]
         for name, it in cases.items()
     ]
-    return text_table(("", "seconds", "MB for a second of processor", "memory MB"), rows)
+    return text_table(("", "seconds", "MB for a second of CPU time", "memory MB"), rows)
 
 
 def fixture_table(cases: Figures) -> str:

@@ -58,7 +58,7 @@ definitions:
 
 deletionProtection:
   # Refuse to delete tables that say `deletionProtectionEnabled`, pools that have tables, the
-  # namespaces of both, and the definitions.
+  # namespaces of both, and the CRDs.
   enabled: true
 
 pool:
@@ -84,7 +84,7 @@ pool:
     # Whether requests over a table's units are throttled. Unless it is said here, a new pool does,
     # and one that is there keeps its setting. `helm template` cannot tell, and leaves it off.
     # enforceCapacity: true
-    # Storage pods follow load and data, and gateways their processor time, within these bounds.
+    # Storage pods follow load and data, and gateways their CPU time, within these bounds.
     # autoScaling: {minPodsPerZone: 1, maxPodsPerZone: 10}
     # gateway:
     #   autoScaling: {minReplicas: 2, maxReplicas: 20}
@@ -160,6 +160,8 @@ podMonitor:
 prometheusRule:
   enabled: false
   labels: {}
+  # Where the playbook is served. Each alert links to its section there.
+  runbookUrl: docs/production/playbook.md
 
 dashboards:
   # ConfigMaps, which Grafana's sidecar finds by their label.

@@ -7,7 +7,7 @@ import logging
 import os
 import sys
 
-from stator_node import build, dataclass_code
+from stator_node import build
 from stator_node.printing import LOG_FORMAT, escape_what_cannot_be_printed
 
 # Imports make many objects and no garbage. Collecting among them would be a tenth of a start.
@@ -21,7 +21,6 @@ def main() -> None:
     logging.basicConfig(level=logging.INFO, format=LOG_FORMAT)
     escape_what_cannot_be_printed()
     build.refuse_if_stale()
-    dataclass_code.keep()
     gc.disable()
     from stator_node.cli import commands
 

@@ -29,6 +29,7 @@ import grpc.aio
 
 from stator_core import errors
 from stator_core.errors import DynamoDBError
+from stator_core.json_types import Members
 from stator_core.limits import BATCH_GET_ANSWER_BYTES_MAX, REQUEST_BYTES_MAX
 from stator_core.model.sizes import JSON_BYTES_PER_BYTE_MAX
 from stator_node.api.access_keys import AccessKey
@@ -60,7 +61,6 @@ OUTCOME_UNKNOWN = (
 )
 SELECT = re.compile(r"\s*select\b", re.IGNORECASE)
 
-Members = dict[str, Any]
 Metadata = tuple[tuple[str, str], ...]
 
 
@@ -335,7 +335,7 @@ class Client:
         if seconds <= 0:
             raise TimeoutError("no time left to ask")  # gRPC would ask all the same.
         if self._key is not None:
-            # Signed anew each time: a signature has a date.
+            # Signed again each time: a signature has a date.
             metadata += grpc_signature.sign(self._key, operation.method, request, time.time())
         try:
             answer: bytes = await self._calls[operation.name](

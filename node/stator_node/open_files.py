@@ -94,6 +94,6 @@ def _limit() -> int:
 @cache
 def _warn_once(limit: int) -> None:
     logger.warning(
-        "connections are turned away while the limit of %d open files is near; see `ulimit -Hn`",
+        "connections are refused while the limit of %d open files is near; see `ulimit -Hn`",
         limit,
     )

@@ -1,9 +1,9 @@
-"""A lightweight future for the hot path: one result, and those who listen for it.
+"""A lightweight future for the hot path.
 
-An asyncio.Future defers every callback by one turn of the loop and costs microseconds; a write here
-is answered straight from the completion of its sync. Made by `item_executor.py` and `router.py`,
-listened to by the servers. Invariants: resolved once; listeners are called in the order in which
-they came, and one that comes late is called at once.
+An asyncio.Future runs its callbacks in the next loop iteration, and costs microseconds. A Pending
+calls its listeners at once, so a write is answered straight from the completion of its sync.
+Coroutines can await it. Invariants: it is resolved once, and listeners are called in the order in
+which they were added. A listener that is added afterwards is called at once.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
+from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any, Final, Generic, TypeVar
 
@@ -25,7 +25,7 @@ BUGS: Final = ArithmeticError, AssertionError, AttributeError, LookupError, Runt
 
 
 class Pending(Generic[T]):
-    """Holds the value or the error of work under way, and tells its listeners."""
+    """The future value or error of some work."""
 
     __slots__ = ("_listeners", "done", "error", "value")
 
@@ -40,7 +40,7 @@ class Pending(Generic[T]):
         return bool(self._listeners)
 
     def resolve(self, value: T) -> None:
-        """Give the result. Must not have been given before."""
+        """Set the value and call the listeners. It must not be done yet."""
         assert not self.done
         self.done = True
         self.value = value
@@ -48,7 +48,7 @@ class Pending(Generic[T]):
             listener(self)
 
     def fail(self, error: BaseException) -> None:
-        """Give the error instead of a result."""
+        """Set the error and call the listeners. It must not be done yet."""
         assert not self.done
         self.done = True
         self.error = error
@@ -63,15 +63,23 @@ class Pending(Generic[T]):
             self._listeners += (listener,)
 
     def result(self) -> T:
-        """The value; raises the error. Only when `done`."""
+        """Return the value, or raise the error. It must be done."""
         assert self.done
         if self.error is not None:
             raise self.error
         return self.value  # type: ignore[return-value]  # resolve() set it; T may itself be None.
 
+    def __await__(self) -> Generator[Any, None, T]:
+        """Wait for the result. Cancelling the waiting task does not cancel the work."""
+        if not self.done:
+            future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+            self.listen(partial(_wake, future))
+            yield from future.__await__()
+        return self.result()
+
 
 def as_pending(answer: T | Pending[T]) -> Pending[T]:
-    """An answer as a Pending, also one that is there already."""
+    """Return `answer` if it is a Pending, or else a Pending that is resolved with it."""
     if isinstance(answer, Pending):
         return answer
     done: Pending[T] = Pending()
@@ -80,33 +88,33 @@ def as_pending(answer: T | Pending[T]) -> Pending[T]:
 
 
 def failed(error: BaseException) -> Pending[Any]:
-    """A Pending that has failed already."""
+    """Return a Pending that has failed with `error`."""
     done: Pending[Any] = Pending()
     done.fail(error)
     return done
 
 
 def begun(work: Callable[[], T | Pending[T]]) -> Pending[T]:
-    """The answer of `work` as a Pending, also if it raises."""
+    """Call `work`, and return its result or its exception as a Pending."""
     try:
         return as_pending(work())
-    except Exception as error:  # noqa: BLE001  # Who listens answers it.
+    except Exception as error:  # noqa: BLE001  # The listener reports it.
         return failed(error)
 
 
 def pass_on(to: Pending[T], done: Pending[T]) -> None:
-    """Have one end as the other has."""
+    """Give `to` the value or the error of `done`."""
     to.fail(done.error) if done.error else to.resolve(done.result())
 
 
 def then(pending: Pending[T], make: Callable[[T], U]) -> Pending[U]:
-    """What `make` makes of the value. Fails as either of them does."""
+    """Return a Pending of `make(value)`. It fails if `pending` fails or `make` raises."""
     made: Pending[U] = Pending()
 
     def settle(done: Pending[T]) -> None:
         try:
             value = make(done.result())
-        except Exception as error:  # noqa: BLE001  # Who listens answers it.
+        except Exception as error:  # noqa: BLE001  # The listener reports it.
             made.fail(error)
         else:
             made.resolve(value)
@@ -116,7 +124,7 @@ def then(pending: Pending[T], make: Callable[[T], U]) -> Pending[U]:
 
 
 def after(pending: Pending[T], go_on: Callable[[], U | Pending[U]]) -> Pending[U]:
-    """The answer of `go_on`, which is called once `pending` is resolved. Fails as either does."""
+    """Call `go_on` once `pending` is resolved, and return its result. It fails if either does."""
     made: Pending[U] = Pending()
 
     end = partial(pass_on, made)
@@ -137,7 +145,7 @@ def after_others(work: Callable[..., T | Pending[T]], *arguments: object) -> Pen
 
 
 def all_ended(several: Sequence[Pending[Any]]) -> Pending[None]:
-    """Resolved when each of at least one has its value or its error."""
+    """Return a Pending that is resolved when all of these are done. There must be at least one."""
     ended: Pending[None] = Pending()
     left = len(several)
 
@@ -159,7 +167,7 @@ class Tasks:
         self._running: dict[asyncio.Task[None], None] = {}  # in the order of their starts
 
     def start(self, work: Coroutine[Any, Any, T]) -> Pending[T]:
-        """The result of a coroutine. One that is cancelled has none."""
+        """Run a coroutine as a task. If the task is cancelled, the result is never done."""
         result: Pending[T] = Pending()
         task = asyncio.get_running_loop().create_task(_run(work, result))
         self._running[task] = None
@@ -178,7 +186,7 @@ class Tasks:
 async def _run(work: Coroutine[Any, Any, T], result: Pending[T]) -> None:
     try:
         value = await work
-    except Exception as error:  # Who listens answers it.
+    except Exception as error:  # The listener reports it.
         if isinstance(error, BUGS) and not result.has_listeners:
             logger.exception("a background task failed unexpectedly")
         result.fail(error)
@@ -191,19 +199,10 @@ async def _for_ever() -> None:
 
 
 def when_cancelled(stop: Callable[[], object]) -> asyncio.Task[None]:
-    """A task that only waits. Cancelling it calls `stop`, also before it has begun."""
+    """Return a task that does nothing until it is cancelled, and then calls `stop`."""
     task = asyncio.get_running_loop().create_task(_for_ever())
     task.add_done_callback(lambda _: stop())
     return task
-
-
-async def wait(pending: Pending[T]) -> T:
-    """Await a Pending from a coroutine. Cancelling the waiter does not cancel the work."""
-    if not pending.done:
-        future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        pending.listen(partial(_wake, future))
-        await future
-    return pending.result()
 
 
 def _wake(future: asyncio.Future[None], _: Pending[Any]) -> None:
@@ -213,7 +212,7 @@ def _wake(future: asyncio.Future[None], _: Pending[Any]) -> None:
 
 async def answer_to(asked: bytes | Pending[bytes]) -> bytes:
     """Await the answer of an operation, which may be there already."""
-    return await wait(asked) if isinstance(asked, Pending) else asked
+    return await asked if isinstance(asked, Pending) else asked
 
 
 async def side_by_side(works: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
@@ -248,7 +247,7 @@ async def wait_until_set(event: asyncio.Event, seconds: float) -> bool:
 
 
 async def rest(news: asyncio.Event, seconds: float) -> None:
-    """Wait so long, unless woken since the last rest."""
+    """Wait for `news` to be set, for at most `seconds`, and then clear it."""
     await wait_until_set(news, seconds)
     news.clear()
 

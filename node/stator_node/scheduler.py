@@ -42,7 +42,7 @@ class Scheduler:
         }
         self._is_active = False  # whether `_decide` will be called
         self._rest: asyncio.TimerHandle | None = None  # until a class that waits has credit again
-        # While these are served and those are long, the processors are left to other processes.
+        # While these are served and those are long, the CPUs are left to other processes.
         self.clients: Clients | None = None
         self.waits: ProcessorWaits | None = None
         self.cpu_time: Callable[[], float] = float  # the loop's thread's, in a server process
@@ -88,7 +88,7 @@ class Scheduler:
         await self.next_slice(work_class)
 
     def is_scarce_for(self, clients: Clients) -> bool:
-        """Whether these are served, and the loop has lately had to wait for a processor."""
+        """Whether these are served, and the loop has lately had to wait for a CPU."""
         if self.waits is None:
             return False
         clients.look(self._loop.time())
@@ -125,7 +125,7 @@ class Scheduler:
         slices = self._schedule.slices(now, now - turn_began_at, waiting, is_scarce=is_scarce)
         if not slices:
             if is_scarce and (seconds := self._schedule.seconds_to_rest(waiting)) > 0:
-                # Timing empty turns would use the processor that others wait for.
+                # Timing empty turns would use the CPU that others wait for.
                 self._is_active = False
                 self._rest = self._loop.call_later(max(seconds, REST_SECONDS_MIN), self._activate)
             else:

@@ -2,7 +2,7 @@
 
 In: the cluster, as the pod's ServiceAccount or KUBECONFIG leads to it. Out: server-side
 applies, and a wait until the API server serves them. Run by the chart before everything else, at
-install and at upgrade, since Helm itself never changes a definition. May be run at any time by
+install and at upgrade, since Helm itself never changes a CRD. May be run at any time by
 anybody: it changes nothing where nothing differs, and no object.
 
 Exit codes: 0 done; 1 not done, with the reason.
@@ -27,11 +27,11 @@ LOOKS_MAX = 300
 
 
 class NotServed(Exception):
-    """The API server has a definition and does not serve it; the text says why."""
+    """The API server has a CRD and does not serve it; the text says why."""
 
 
 async def apply_crds(api: KubernetesApi) -> None:
-    """Apply all definitions, and wait until they are served. Raises ApiError, NotServed."""
+    """Apply all CRDs, and wait until they are served. Raises ApiError, NotServed."""
     for resource in RESOURCES:
         body = resource.definition()
         name = body["metadata"]["name"]
@@ -47,7 +47,7 @@ async def apply_crds(api: KubernetesApi) -> None:
 
 
 def why_not_served(found: Object | None) -> str | None:
-    """Why the API server does not serve a definition; None: it does."""
+    """Why the API server does not serve a CRD; None: it does."""
     if found is None:
         return "somebody has deleted it"
     listed = found.get("status", {}).get("conditions") or ()  # null in one that was just made
@@ -73,7 +73,7 @@ def main() -> int:
     try:
         asyncio.run(_run())
     except (ApiError, NoCluster, NotServed) as error:
-        print(f"stator: the definitions were not applied: {error}", file=sys.stderr)
+        print(f"stator: the CRDs were not applied: {error}", file=sys.stderr)
         return 1
     return 0
 

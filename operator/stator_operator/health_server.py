@@ -47,7 +47,7 @@ class HealthServer:
     async def _alive(self, _: web.Request) -> web.Response:
         dead = self._freshness.dead()
         if dead:
-            text = f"the watch tells nothing of what lists show: {', '.join(dead)}\n"
+            text = f"the watch has missed changes that lists show: {', '.join(dead)}\n"
             return web.Response(status=503, text=text)
         return web.Response(text="alive\n")
 

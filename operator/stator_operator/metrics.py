@@ -82,15 +82,15 @@ class Metrics:
         yield _family("histogram", "reconcile_seconds", "what looking once takes", durations)
         yield _counter("reconcile_failures_total", "how often that failed", self._failures)
         yield _counter("api_writes_total", "writes to the Kubernetes API", self._writes)
-        yield _counter("watch_events_total", "what the watches have told", self._watch_events)
+        yield _counter("watch_events_total", "events from the watches", self._watch_events)
         yield _gauge(
             "watch_event_age_seconds",
-            "how long a watch has told nothing",
+            "how long a watch has been silent",
             by("kind", self.watch_ages),
         )
         yield _gauge(
             "watch_is_behind",
-            "1 while a list shows what a watch has not told",
+            "1 while a list shows a change that a watch has missed",
             by("kind", self.watches_behind),
         )
         yield _gauge(

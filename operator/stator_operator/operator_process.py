@@ -1,6 +1,6 @@
 """The operator's process: wiring, start, stop. No logic here.
 
-Called by `__main__.py`. The order: the port that says how it is; the API, with the definitions of
+Called by `__main__.py`. The order: the port that says how it is; the API, with the CRDs of
 what is served; the Lease; then watches, resync and workers, until a signal comes or the Lease is
 lost. Exit codes: 0 told to end; 1 it could not begin, or could not go on; 3 the Lease was lost:
 then it ends at once, whatever it was doing, since another may have begun.
@@ -250,8 +250,8 @@ async def _say_what_is_gone(parts: _Parts) -> None:
             await parts.resync.once(kind)
         except NotFound:
             logger.error(
-                "the definition of %s is gone, and all such objects with it; volumes are left:"
-                " install the definitions again (crds/), then the objects",
+                "the CRD of %s is gone, and all such objects with it; volumes are left:"
+                " install the CRDs again (crds/), then the objects",
                 kind,
             )
         except ApiError as error:
@@ -259,7 +259,7 @@ async def _say_what_is_gone(parts: _Parts) -> None:
 
 
 async def _definitions(parts: _Parts) -> None:
-    """Wait until the API server has the definitions of what is served."""
+    """Wait until the API server has the CRDs of what is served."""
     said = ""
     while True:
         try:
@@ -267,7 +267,7 @@ async def _definitions(parts: _Parts) -> None:
             if not missing:
                 await _do_without_what_is_not_installed(parts)
                 return
-            doing = f"no definition of {', '.join(missing)} is installed (crds/): waiting"
+            doing = f"no CRD of {', '.join(missing)} is installed (crds/): waiting"
         except ApiError as error:
             doing = f"the Kubernetes API does not answer: {error}"
         if doing != said:
@@ -277,7 +277,7 @@ async def _definitions(parts: _Parts) -> None:
 
 
 async def _do_without_what_is_not_installed(parts: _Parts) -> None:
-    """Whoever installs definitions or roles by hand may have older ones: tables must not wait.
+    """Whoever installs CRDs or roles by hand may have older ones: tables must not wait.
 
     The resync finds such objects once it can. Raises ApiError.
     """

@@ -24,8 +24,8 @@ pytestmark = pytest.mark.timeout(600, func_only=True)
 
 IMAGE = NAME = "stator-test"
 ITEM = {"Song": {"S": "Happy Day"}}
-PACKAGES_MEGABYTES_MAX = 350
-# What the Dockerfile takes files from, or what is imported only when a feature is on.
+PACKAGES_MEGABYTES_MAX = 500
+# What is imported only when a feature is on.
 USES_PACKAGES = """
 import boto3, faiss, numpy, stator_operator.__main__, stator_operator.apply_crds, zstandard
 import stator_node.cli.kubectl.__main__

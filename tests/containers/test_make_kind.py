@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import json
+import os
 import shutil
+import subprocess
+import sys
 import time
 from pathlib import Path
 
@@ -12,7 +15,7 @@ import pytest
 
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.objects.stateful_set import FRAMES_PORT
-from support.blackbox import boto3_client, surely, wait_for
+from support.blackbox import ROOT, boto3_client, surely, wait_for
 from testbed.addons import network_policies
 from testbed.kubectl import Kubectl
 from testbed.stand_in_images import NODE
@@ -103,6 +106,26 @@ def test_it_makes_a_pool_in_three_zones_with_a_table_and_says_how_to_reach_it(la
     assert len({pods[f"default-zone-{zone}-0"]["spec"]["nodeName"] for zone in "123"}) == 3
     laptop.put("Nina")
     assert laptop.customers() == {"Nina"}
+
+
+def test_the_packaged_chart_serves_a_table_from_outside_the_clone(laptop, tmp_path):
+    """`make kind` has loaded the image. Its operator makes way for the package's."""
+    path = f"{laptop.engine.environment['PATH']}:{os.environ['PATH']}"
+    releasing = [sys.executable, "-m", "releasing", tmp_path, "--no-compiled"]
+    subprocess.run(releasing, cwd=ROOT, env=os.environ | {"PATH": path}, check=True)
+    (chart,), table = tmp_path.glob("*.tgz"), tmp_path / "table.yaml"
+    example = (ROOT / "examples/manifests/table.yaml").read_text()
+    table.write_text(example.replace("Customers", "Guests").replace("customers", "guests"))
+    there = f"cd '{tmp_path}';"
+
+    laptop.shell(f"{there} helm get values stator -o yaml > values.yaml; helm uninstall stator")
+    laptop.shell(f"{there} helm install stator {chart.name} --skip-crds --values values.yaml")
+    laptop.shell(f"{there} kubectl apply -f table.yaml")
+    laptop.shell("kubectl wait --for=condition=Ready table/guests --timeout=5m")
+
+    with laptop.client() as client:
+        surely(client.put_item, TableName="Guests", Item={"customerId": {"S": "Ella"}})
+    assert laptop.customers(table="Guests") == {"Ella"}
 
 
 def test_network_policies_are_enforced(laptop):

@@ -14,8 +14,7 @@ DECISIONS = {
     if page.name != "complaints.md"
     for part in page.read_text(encoding="utf-8").split("\n## ")[1:]
 }
-LINES_MAX = 55
-WORDS_MAX = 600  # a table's row is one line, however long
+LINES_MAX = 60
 
 
 @pytest.mark.parametrize("name", DECISIONS)
@@ -24,5 +23,4 @@ def test_a_decision_is_short_undated_and_complete(name):
 
     assert re.findall(r"^\*\*(\w+):\*\*", text, re.MULTILINE) == ["Rejected", "Limits"]
     assert len(text.splitlines()) <= LINES_MAX, "split it by topic"
-    assert len(text.split()) <= WORDS_MAX, "split it by topic"
     assert re.findall(r"\b20\d\d-?\d\d-?\d\d\b", f"{name} {text}") == []

@@ -13,7 +13,7 @@ PACKAGES = ("core/stator_core", "node/stator_node", "operator/stator_operator")
 
 def test_every_python_file_that_a_page_names_exists():
     """A name may leave out folders at its beginning."""
-    folders = (*PACKAGES, "tests", "benchmarks", "examples")
+    folders = (*PACKAGES, "tests", "benchmarks", "examples", "compiling", "releasing")
     files = [f"/{name_of(file)}" for folder in folders for file in (ROOT / folder).rglob("*.py")]
     named = [
         (name_of(page), name)

@@ -91,7 +91,8 @@ def test_each_ratio_is_the_quotient_of_its_figures_and_within_its_spread() -> No
 
 
 def test_the_page_says_how_to_run_every_benchmark_that_it_lacks() -> None:
-    targets = set(re.findall(r"^bench-([a-z-]+)(?<!quick):", text_of("Makefile"), re.MULTILINE))
+    rules = text_of("benchmarks/benchmarks.mk")
+    targets = set(re.findall(r"^bench-([a-z-]+)(?<!quick):", rules, re.MULTILINE))
     named = set(re.findall(r"`make bench-([a-z-]+)", text_of(PAGE)))
 
-    assert named == targets - {"smoke", "pages", "overload", "fixture"}
+    assert named == targets - {"all", "list", "smoke", "pages", "overload", "fixture"}

@@ -60,7 +60,7 @@ def test_idle_connections_at_both_servers_leave_room_for_new_logs(server):
         assert put(connection, 0) == 200
         crowd(server, idle)
         assert [put(connection, number) for number in range(PUTS)] == [200] * PUTS
-    assert server.written.count("connections are turned away") == 1
+    assert server.written.count("connections are refused") == 1
     assert "storage failed" not in server.written
 
 

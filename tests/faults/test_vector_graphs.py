@@ -77,7 +77,7 @@ def test_a_death_while_the_graph_is_saved_and_damage_to_it_cost_only_a_build(tmp
         saved.write_bytes(damaged := saved.read_bytes()[:-1] + b"x")
         assert_finds_each_by_its_vector(server := blackbox.Stator(tmp_path).start())
         blackbox.wait_for(lambda: saved.read_bytes() != damaged or None, "a new graph")
-        assert f"the saved graph vectors/{saved.name} is built anew: the checksum" in server.written
+        assert f"the saved graph vectors/{saved.name} is rebuilt: the checksum" in server.written
         assert server.stop() == 0
         verified = subprocess.run(
             [blackbox.STATOR, "verify", tmp_path / "data"], capture_output=True

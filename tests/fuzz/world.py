@@ -37,7 +37,7 @@ from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.interfaces import Caller, Family
 from stator_node.memory import ManualClock, MemoryItemStore
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.access.access_policies import deny, document
 
 ACCOUNT = "000000000000"
@@ -140,7 +140,7 @@ class World:
         try:
             answer = self.router.execute(operation, body, CALLER)
             if isinstance(answer, Pending):
-                answer = await wait(answer)
+                answer = await answer
         except InternalServerError:
             raise
         except DynamoDBError as error:
@@ -246,7 +246,7 @@ async def _prepare() -> MemoryItemStore:
         body = {"TableName": "Music", "Item": copy.deepcopy(content)}
         answer = router.execute("PutItem", body, CALLER)
         assert isinstance(answer, Pending)
-        await wait(answer)
+        await answer
     executor.commit.close()
     return store
 

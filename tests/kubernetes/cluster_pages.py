@@ -14,7 +14,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-from docs.pages import ROOT, blocks, installed_namespace
+from docs.pages import ROOT, Block, blocks, installed_namespace
 from gateways import AnyCluster
 from pools import Pool
 from support.blackbox import wait_for
@@ -104,6 +104,17 @@ def run_page(
     """
     found = [block for block in blocks(page) if block.in_cluster and only in (None, block.reason)]
     assert found, f"{page} has no such block"
+    return run_blocks(found, folder, kubectl, programs, environment, namespace)
+
+
+def run_blocks(
+    found: list[Block],
+    folder: Path,
+    kubectl: Kubectl,
+    programs: dict[str, Path] | None = None,
+    environment: dict[str, str] | None = None,
+    namespace: str = NAMESPACE,
+) -> str:
     script = "\n".join(["set -eu", *(f"{block.text}echo '{MARK}'" for block in found)])
     given = _environment(folder, kubectl, programs or {}) | (environment or {})
     said = _run(script.replace(NAMESPACE, namespace), folder, given)

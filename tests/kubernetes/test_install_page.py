@@ -1,4 +1,4 @@
-"""docs/production/install.md: what it says in a cluster works as printed."""
+"""The commands of the install page and of the playbook work in a cluster as printed."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cluster_pages import NAMESPACE, OWN, run_page, wait_until_namespace_is_free
-from docs.pages import ROOT
+from cluster_pages import NAMESPACE, OWN, run_blocks, wait_until_namespace_is_free
+from docs.pages import ROOT, Block, blocks
 from support.blackbox import wait_for
 from testbed.chart import CHART, Helm
 from testbed.cluster import Cluster
@@ -18,6 +18,7 @@ from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl
 
 PAGE = ROOT / "docs" / "production" / "install.md"
+PLAYBOOK = PAGE.with_name("playbook.md")
 VERSION = yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"]
 IMAGE = f"localhost/stator:{VERSION}"
 
@@ -51,9 +52,16 @@ def test_the_page_installs_a_pool_and_makes_a_table(
 ) -> None:
     (tmp_path / "charts").symlink_to(ROOT / "charts")
 
-    said = run_page(PAGE, tmp_path, kubectl, {"helm": helm})
+    # The page's last block restarts the gateway. Many runbooks share a command.
+    *installing, switching_to_tls = (each for each in blocks(PAGE) if each.in_cluster)
+    lines = {line: None for each in blocks(PLAYBOOK) for line in each.text.splitlines(True)}
+    runbooks = [Block("sh", line, None) for line in lines]
+
+    said = run_blocks([*installing, *runbooks, switching_to_tls], tmp_path, kubectl, {"helm": helm})
 
     assert "default-zone-1-0" in said, "`kubectl stator status` shows the pods"
+    for pod in ("stator-operator-", "default-supervisor", "default-gateway-", "default-zone-1-0"):
+        assert f"[pod/{pod}" in said, "the playbook's selectors find each kind of pod's log"
     assert (tmp_path / "ca.crt").read_text().startswith("-----BEGIN CERTIFICATE-----")
     # As the page says: what the operator has to do with goes before it.
     kubectl("delete", "tables", "--all", OWN)

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from stator_node.pending import Pending, doubling_pauses, side_by_side, wait, wait_until_set
+from stator_node.pending import Pending, doubling_pauses, side_by_side, wait_until_set
 from support.virtual_time import run
 
 
@@ -50,7 +50,7 @@ def test_a_result_is_given_once() -> None:
 def test_a_waiter_that_gives_up_leaves_the_work_alone() -> None:
     async def story() -> None:
         pending: Pending[int] = Pending()
-        waiting = asyncio.ensure_future(wait(pending))
+        waiting = asyncio.ensure_future(pending)
         await asyncio.sleep(0)
         waiting.cancel()
         await asyncio.sleep(0)

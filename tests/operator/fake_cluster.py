@@ -19,6 +19,7 @@ from aiohttp import web
 
 from fake_api import Asked, FakeApi, Object, refusal
 from samples.sample_pool import BODY, SETTINGS
+from stator_core.json_types import Members
 from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.errors import ApiError
 from stator_operator.kubernetes.events import EventPoster
@@ -29,7 +30,7 @@ from stator_operator.pools.apply import Writer
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import Observer
 from stator_operator.pools.reconcile import PoolReconcile
-from stator_operator.pools.supervisor_client import Members, SupervisorAddress, SupervisorAway
+from stator_operator.pools.supervisor_client import SupervisorAddress, SupervisorAway
 from stator_operator.resources.custom_resource import API_VERSION
 
 KEY = Key("StoragePool", "music", "default")

@@ -19,6 +19,7 @@ from fake_api import FakeApi, Object
 from fake_cluster import pool_body
 from samples.sample_backups import ARCHIVE
 from samples.sample_table import table_body
+from stator_core.json_types import Members
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.features.backups.jobs.service import BackupService
@@ -31,7 +32,7 @@ from stator_node.features.operator_api.requests import OperatorRequests
 from stator_node.features.operator_api.table_specs import TableSpecs
 from stator_node.features.operator_api.tables import OperatorTables
 from stator_node.features.operator_api.triggers import OperatorTriggers
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from stator_operator import naming
 from stator_operator.backups.outcome import succeeded
 from stator_operator.backups.reconcile import BackupReconcile
@@ -45,7 +46,6 @@ from stator_operator.pools.apply import Writer
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import Observer
 from stator_operator.pools.supervisor_client import (
-    Members,
     SupervisorAddress,
     SupervisorAway,
     SupervisorRefused,
@@ -217,7 +217,7 @@ class Kept:
 
         async def answered() -> Any:
             answer = self.supervisor.operations[operation](body, CALLER)
-            content = await wait(answer) if isinstance(answer, Pending) else answer
+            content = await answer if isinstance(answer, Pending) else answer
             return orjson.loads(content) if content else None
 
         return asyncio.ensure_future(answered())

@@ -94,7 +94,7 @@ def test_it_waits_for_the_definitions_and_ends_in_the_middle_of_it(tmp_path: Pat
             FakeApi(answers, known=("Pod", "Lease")) as server,
             process(tmp_path, address(server)) as running,
         ):
-            await running.until_it_says("no definition of")
+            await running.until_it_says("no CRD of")
             assert "StoragePool" in running.said
             assert "is installed (crds/): waiting" in running.said
             running.child.send_signal(signal.SIGTERM)
@@ -116,8 +116,8 @@ def test_it_ends_and_says_so_when_the_definitions_go(tmp_path: Path) -> None:
                 )
                 server.cut_watches()
                 assert await running.ended() == 1
-                assert "the definition of StoragePool is gone" in running.said
-                assert "install the definitions again (crds/)" in running.said
+                assert "the CRD of StoragePool is gone" in running.said
+                assert "install the CRDs again (crds/)" in running.said
                 (lease,) = server.of("Lease")
                 assert lease["spec"]["holderIdentity"] == ""
 

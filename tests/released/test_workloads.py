@@ -168,7 +168,7 @@ def test_a_vector_index_finds_its_items_with_the_graph_that_was_saved(opened):
 
     # A graph that is built anew replaces the file.
     assert saved_graphs(opened.deployment) == opened.graphs
-    assert "built anew" not in opened.server.written
+    assert "rebuilt" not in opened.server.written
 
 
 def test_a_bulk_put_goes_on_and_counts_each_record_once(opened):

@@ -38,7 +38,6 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.transport.frame_format import Status
-from stator_node.pending import wait
 
 FIRST_CHILD_ID = 100_000  # beyond what a supervisor gives away
 PARTITIONS_MAX = 6
@@ -360,7 +359,7 @@ class Commands:
 
     async def _ask(self, node_id: str, partition_id: int, code: OperationCode, body: bytes) -> bool:
         links = self.cluster.console.view.links
-        answer = await wait(links.request(node_id, partition_id, code, 0, body, ASK_SECONDS_MAX))
+        answer = await links.request(node_id, partition_id, code, 0, body, ASK_SECONDS_MAX)
         if answer.status is not Status.RESULT:
             self.cluster.world.record("console", answer.status.name, code.name, answer.body[:200])
         return answer.status is Status.RESULT

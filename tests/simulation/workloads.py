@@ -37,7 +37,7 @@ from stator_core.model.tables.table import (
     Table,
 )
 from stator_node.interfaces import Caller
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 
 CALLER = Caller("AKIASIMULATED", "000000000000", "eu-central-1")
 HASH = KeyAttribute("pk", "S")
@@ -280,7 +280,7 @@ async def execute(
 ) -> bytes:
     """One operation through a gateway. Raises DynamoDBError."""
     answer = gateway.router.execute(operation, body, caller)
-    return await wait(answer) if isinstance(answer, Pending) else answer
+    return await answer if isinstance(answer, Pending) else answer
 
 
 async def execute_until_done(gateway: Gateway, operation: str, body: dict[str, Any]) -> Any:

@@ -17,7 +17,6 @@ from pathlib import Path
 
 import stator_node
 from stator_node import __main__ as command
-from stator_node import dataclass_code
 
 # NumPy starts threads, which a fork loses. The rest is no part of a server, or of very few.
 NOT_IMPORTED = ("vectors", "testing", "kubectl", "memory", "client")
@@ -76,9 +75,7 @@ def become(words, folder, environment, log, errors):
 
 if __name__ == "__main__":
     gc.disable()
-    dataclass_code.keep()
     import_below(stator_node)
-    dataclass_code.save()
     assert len(os.listdir("/proc/self/task")) == 1, "an import has started a thread"
     gc.freeze()
     gc.enable()

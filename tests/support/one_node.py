@@ -31,7 +31,7 @@ from stator_node.features.backups.jobs.item_sinks import LocalSink
 from stator_node.features.backups.jobs.service import BackupService
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.backups.memory_store import MemoryStore
 from support.storage.slow_disk import LoopSyncs, SlowDisk
 from support.table_bodies import attributes, create_body, keys
@@ -97,7 +97,7 @@ class Node:
     async def call(self, operation: str, **body: Any) -> dict[str, Any]:
         """Execute an operation and wait for its answer."""
         answer = self.send(operation, body)
-        text = answer if isinstance(answer, bytes) else await wait(answer)
+        text = answer if isinstance(answer, bytes) else await answer
         return orjson.loads(text) if text else {}
 
     async def create(self, body: dict[str, Any]) -> Table:

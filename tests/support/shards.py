@@ -7,19 +7,31 @@ Rewriting all `assert` statements would take a fifteenth of a first run. So a fa
 local variables, and is then run again with rewriting. It stays a failure whatever that run says.
 """
 
+import json
 import subprocess
 import sys
 import tempfile
+import time
 import zlib
+from collections import Counter
 from contextlib import ExitStack
+from pathlib import Path
 
 TESTS_FAILED, NO_TESTS = 1, 5  # pytest's exit codes
+OUTCOMES = "failed", "error", "passed", "skipped"
 FIRST = ["--assert=plain", "--showlocals"]
 AGAIN = ["--last-failed", "--last-failed-no-failures=none", "--maxfail=3", "-rfEp"]
 
 
 def pytest_addoption(parser):
     parser.addoption("--shard", metavar="K/N", help="collect only part K of N of the test files")
+    parser.addoption("--counts", type=Path, help="write the numbers of outcomes to this file")
+
+
+def pytest_terminal_summary(terminalreporter, config):
+    if (path := config.getoption("--counts")) is not None:
+        found = terminalreporter.stats
+        path.write_text(json.dumps({each: len(found.get(each, ())) for each in OUTCOMES}))
 
 
 def pytest_ignore_collect(collection_path, config):
@@ -33,17 +45,19 @@ def pytest_ignore_collect(collection_path, config):
 def run(count, arguments):
     """Return the exit code. The first shard shows its progress, and the others print after it."""
     pytest = [sys.executable, "-m", "pytest", "-p", "support.shards", *arguments]
+    began, totals = time.monotonic(), Counter()
     with ExitStack() as stack:
         caches = stack.enter_context(tempfile.TemporaryDirectory())  # for `--last-failed`
         commands = [
             [*pytest, f"--shard={number}/{count}", "-o", f"cache_dir={caches}/{number}"]
             for number in range(count)
         ]
+        firsts = [[*it, *FIRST, f"--counts={caches}/{at}.json"] for at, it in enumerate(commands)]
         others = []
-        for command in commands[1:]:
+        for command in firsts[1:]:
             output = stack.enter_context(tempfile.TemporaryFile())
-            others.append((subprocess.Popen(command + FIRST, stdout=output, stderr=output), output))
-        codes = [subprocess.call(commands[0] + FIRST)]
+            others.append((subprocess.Popen(command, stdout=output, stderr=output), output))
+        codes = [subprocess.call(firsts[0])]
         for process, output in others:
             codes.append(process.wait())
             output.seek(0)
@@ -52,6 +66,10 @@ def run(count, arguments):
             if code == TESTS_FAILED:
                 print("The failures again, with the values in their assertions:", flush=True)
                 subprocess.call(command + AGAIN)
+        for path in Path(caches).glob("*.json"):
+            totals.update(json.loads(path.read_text()))
+    counts = ", ".join(f"{totals[each]:,} {each}" for each in OUTCOMES if totals[each])
+    print(f"In all: {counts or 'no tests'} in {time.monotonic() - began:.0f} s")
     if failed := [code for code in codes if code not in (0, NO_TESTS)]:
         print(f"{len(failed)} of {count} shards FAILED: see above")
         return 1

@@ -48,7 +48,7 @@ from stator_node.features.backups.jobs.workers import NodeWorkers
 from stator_node.features.global_tables.node_requests import ReplicationRequests
 from stator_node.interfaces import Caller
 from stator_node.memory import MemoryItemStore
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from stator_node.processes.features import Features
 from stator_node.processes.storage import storage_role
 from support.backups.memory_store import MemoryStore
@@ -265,7 +265,7 @@ class SmallCluster:
     async def execute(self, operation: str, **body: Any) -> Any:
         """An operation's answer, decoded."""
         answer = self.router.execute(operation, body, CALLER)
-        content = await wait(answer) if isinstance(answer, Pending) else answer
+        content = await answer if isinstance(answer, Pending) else answer
         return orjson.loads(content) if content else None
 
     async def create_table(self, name: str = "Music", **members: Any) -> None:
@@ -327,7 +327,7 @@ class SmallCluster:
     ) -> Answer:
         """One request to one pod."""
         data = body if isinstance(body, bytes) else orjson.dumps(body)
-        return await wait(self.links.request(node_id, partition_id, operation, 0, data, 5.0))
+        return await self.links.request(node_id, partition_id, operation, 0, data, 5.0)
 
 
 class QuietCluster(SmallCluster):

@@ -16,7 +16,7 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 
 from stator_node.interfaces import Caller, TraceParent
 from stator_node.memory import ManualClock
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from stator_node.telemetry.sampling import Sampler
 from stator_node.telemetry.spans import Tracer
 from stator_node.telemetry.traced_executor import TracedExecutor
@@ -97,7 +97,7 @@ class MemoryTracer(Tracer):
         """The answer to a request of that trace; None: it is not traced."""
         caller = replace(CALLER, trace=trace_id and TraceParent(trace_id, CLIENT_SPAN))
         answer = TracedExecutor(executor, self).execute(operation, body, caller)
-        return orjson.loads(await wait(as_pending(answer)) or b"{}")
+        return orjson.loads(await as_pending(answer) or b"{}")
 
 
 class SpanCollector(http.server.ThreadingHTTPServer):

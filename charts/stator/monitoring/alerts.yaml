@@ -1,4 +1,4 @@
-# Each alert has a page of what to do: docs/production/playbook.md, under its name.
+# The chart replaces the path in each runbook_url with its value prometheusRule.runbookUrl.
 groups:
   - name: stator
     rules:
@@ -8,7 +8,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: No operator of Stator works.
+          runbook_url: docs/production/playbook.md#statoroperatoraway
+          summary: No Stator operator is running.
           description: >-
             Nobody holds the Lease. Items are read and written all the same; nothing is repaired,
             scaled, renewed or changed until an operator works again.
@@ -18,6 +19,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statoroperatorfails
           summary: The operator cannot work on objects of kind {{ $labels.kind }}.
           description: Its log says why, with the name of each object.
       - alert: StatorOperatorWatchBehind
@@ -26,8 +28,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The operator's watch of {{ $labels.kind }} does not tell what has changed.
-          description: It should have ended itself by its liveness probe; end its pod.
+          runbook_url: docs/production/playbook.md#statoroperatorwatchbehind
+          summary: The operator's watch of {{ $labels.kind }} is missing changes.
+          description: Its liveness probe should have restarted it. Delete its pod.
       - alert: StatorPoolNotReady
         expr: >-
           max by (namespace, name)
@@ -36,15 +39,17 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorpoolnotready
           summary: Storage pods of pool {{ $labels.namespace }}/{{ $labels.name }} do not serve.
           description: >-
-            With one zone away everything is served; with two, no write is taken.
+            With one zone down, everything is served; with two, no write is taken.
       - alert: StatorCheckUndecided
         expr: max by (namespace, pod) (stator_problem{cause="CheckUndecided"}) == 1
         for: 1m
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorcheckundecided
           summary: A check of a table's indexes cannot go on at pod {{ $labels.namespace }}/{{ $labels.pod }}.
           description: A wrong index entry would go unnoticed. `kubectl stator check --status` names the table and the reason.
       - alert: StatorCheckOverdue
@@ -53,6 +58,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorcheckoverdue
           summary: A check of a table's indexes is overdue at pod {{ $labels.namespace }}/{{ $labels.pod }}.
           description: A wrong index entry would go unnoticed. `kubectl stator check --status` names the table and its progress.
       - alert: StatorClockWrong
@@ -61,14 +67,16 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorclockwrong
           summary: The clock of pod {{ $labels.namespace }}/{{ $labels.pod }} is wrong.
-          description: It disagrees with most of the pool. A storage pod leads nothing meanwhile. Mend its machine's time service.
+          description: It disagrees with most of the pool. A storage pod leads nothing meanwhile. Fix its machine's time service.
       - alert: StatorCollectionTooLarge
         expr: max by (namespace, pod) (stator_problem{cause="CollectionTooLarge"}) == 1
         for: 10m
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorcollectiontoolarge
           summary: One partition key in namespace {{ $labels.namespace }} has outgrown a partition.
           description: Its items stay on three pods, and may fill their volumes. `kubectl stator status` names the table, and `kubectl stator hot` the key.
       - alert: StatorKeyTooHot
@@ -77,6 +85,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorkeytoohot
           summary: One partition key in namespace {{ $labels.namespace }} takes most of a storage pod's CPU.
           description: No split spreads it, so its requests will slow down. `kubectl stator status` names the table, and `kubectl stator hot` the key.
       - alert: StatorDiskHanging
@@ -85,14 +94,16 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statordiskhanging
           summary: The disk of pod {{ $labels.namespace }}/{{ $labels.pod }} hangs.
-          description: Others lead its partitions, which have two good copies. Mend or replace its volume.
+          description: Others lead its partitions, which have two good copies. Fix or replace its volume.
       - alert: StatorDiskSlow
         expr: max by (namespace, pod) (stator_problem{cause="DiskSlow"}) == 1
         for: 30s
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statordiskslow
           summary: The disk of pod {{ $labels.namespace }}/{{ $labels.pod }} is much slower than its peers'.
           description: Other pods lead its partitions. Check the volume's IOPS and throughput limits, or replace it.
       - alert: StatorDiskFull
@@ -101,6 +112,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statordiskfull
           summary: The disk of pod {{ $labels.namespace }}/{{ $labels.pod }} is full.
           description: Writes that add data are refused. Make the volumes larger, or delete items or a table.
       - alert: StatorFileDamaged
@@ -108,6 +120,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorfiledamaged
           summary: A file of pod {{ $labels.namespace }}/{{ or $labels.ended_pod $labels.pod }} is damaged.
           description: The pool rebuilds the replica or replaces the volume when that is safe. `kubectl stator status` names the file.
       - alert: StatorLinkCut
@@ -116,7 +129,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Links of pod {{ $labels.namespace }}/{{ $labels.pod }} are cut.
+          runbook_url: docs/production/playbook.md#statorlinkcut
+          summary: Pod {{ $labels.namespace }}/{{ $labels.pod }} is in a partial network partition.
           description: It does not reach some pods that others reach. `kubectl stator status` names both ends.
       - alert: StatorMessageTooLarge
         expr: max by (namespace, pod) (stator_problem{cause="MessageTooLarge"}) == 1
@@ -124,6 +138,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statormessagetoolarge
           summary: Pod {{ $labels.namespace }}/{{ $labels.pod }} cannot send a large item to another pod.
           description: The other pod runs an older release. `kubectl stator status` names it and the partition. Finish the upgrade.
       - alert: StatorObjectStoreFailing
@@ -132,6 +147,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorobjectstorefailing
           summary: The object store fails pod {{ $labels.namespace }}/{{ $labels.pod }}.
           description: Items are served, but what is written now may not be restorable. `kubectl stator status` says whether the store refuses or is silent.
       - alert: StatorSupervisorResigned
@@ -139,8 +155,9 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorsupervisorresigned
           summary: The supervisor pod {{ $labels.namespace }}/{{ $labels.pod }} has resigned.
-          description: It led in vain, and has left the lead to another. `kubectl stator status` says why.
+          description: It could not do its work, and has left the lead to another. `kubectl stator status` says why.
       - alert: StatorReplicasLacking
         expr: >-
           max by (namespace, name)
@@ -149,13 +166,15 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorreplicaslacking
           summary: Partitions of pool {{ $labels.namespace }}/{{ $labels.name }} lack a replica.
-          description: The next loss may stop their writes. Replicas are usually made anew in minutes.
+          description: The next loss may stop their writes. Replicas are usually rebuilt in minutes.
       - alert: StatorRepairSlow
         expr: max by (namespace, stator_dev_pool) (stator_under_replicated_seconds) > 1800
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorrepairslow
           summary: Data in namespace {{ $labels.namespace }} has had fewer than three copies for over half an hour.
           description: The next loss may stop its writes. `kubectl stator status` shows each move's rate and time left, or what the repair waits for.
       - alert: StatorSupervisorSilent
@@ -166,10 +185,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Nobody knows how the partitions of pool {{ $labels.namespace }}/{{ $labels.name }} are.
+          runbook_url: docs/production/playbook.md#statorsupervisorsilent
+          summary: The state of the partitions of pool {{ $labels.namespace }}/{{ $labels.name }} is unknown.
           description: >-
             No supervisor answers the operator. Items are served; tables are not changed,
-            replicas are not moved or made anew, pods are not restarted for a new template.
+            replicas are not moved or rebuilt, pods are not restarted for a new template.
       - alert: StatorNoStandby
         expr: >-
           max by (namespace, name)
@@ -180,6 +200,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statornostandby
           summary: Pool {{ $labels.namespace }}/{{ $labels.name }} has no second supervisor.
           description: If the leader's machine is lost, tables and users cannot be changed for minutes.
       - alert: StatorNotAccepted
@@ -188,7 +209,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} wants what cannot be."
+          runbook_url: docs/production/playbook.md#statornotaccepted
+          summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has a spec that cannot be carried out."
           description: Its condition Accepted says what to change.
       - alert: StatorCertificateEnds
         expr: >-
@@ -198,8 +220,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The certificate of pool {{ $labels.namespace }}/{{ $labels.name }} ends within a week.
-          description: It should have been renewed. When it ends, pods refuse each other's new connections.
+          runbook_url: docs/production/playbook.md#statorcertificateends
+          summary: The certificate of pool {{ $labels.namespace }}/{{ $labels.name }} expires within a week.
+          description: It should have been renewed. When it expires, pods refuse each other's new connections.
       - alert: StatorRequestsFail
         expr: >-
           sum by (namespace) (rate(stator_gateway_requests_total{error=~"InternalServerError|ServiceUnavailable"}[5m]))
@@ -208,6 +231,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorrequestsfail
           summary: More than one request in a hundred fails in namespace {{ $labels.namespace }}.
           description: Clients are answered 500 or 503. Usually a partition has no leader, or a disk is full.
       - alert: StatorRequestsDenied
@@ -218,6 +242,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorrequestsdenied
           summary: More than one request in ten is denied in namespace {{ $labels.namespace }}.
           description: A key or session has ended, a policy has changed, or a client's clock is wrong.
       - alert: StatorAccountStale
@@ -228,6 +253,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statoraccountstale
           summary: Gateways in namespace {{ $labels.namespace }} do not hear of changes to keys and policies.
           description: A disabled key still works there. After an hour they serve only administrators.
       - alert: StatorVolumeNearlyFull
@@ -239,6 +265,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorvolumenearlyfull
           summary: Volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is nearly full.
           description: >-
             A full volume takes no writes. Make spec.volume.size of its pool larger, or give the pool
@@ -251,6 +278,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorarchivefails
           summary: Changes of pool {{ $labels.namespace }}/{{ $labels.name }} do not reach its object store.
           description: Items are served, but what is written now cannot be restored. The condition Archiving says why.
       - alert: StatorKeyAway
@@ -261,6 +289,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorkeyaway
           summary: An encryption key of pool {{ $labels.namespace }}/{{ $labels.name }} cannot be used.
           description: Its tables are inaccessible, and nothing is lost. The condition KeysAvailable says which key, and why.
       - alert: StatorBackupFails
@@ -271,6 +300,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorbackupfails
           summary: The last backup of schedule {{ $labels.namespace }}/{{ $labels.name }} has failed or is overdue.
           description: Its condition Succeeded says why. Older backups are kept.
       - alert: StatorExportFails
@@ -281,6 +311,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorexportfails
           summary: The exports of schedule {{ $labels.namespace }}/{{ $labels.name }} fail, are overdue or cannot begin.
           description: Its condition {{ $labels.type }} says why. They catch up as far as recovery reaches back.
       - alert: StatorRehearsalFails
@@ -291,6 +322,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorrehearsalfails
           summary: Rehearsal {{ $labels.namespace }}/{{ $labels.name }} has failed or is overdue.
           description: A real restore may fail too. Its condition Succeeded says why.
       - alert: StatorRegionUnreachable
@@ -299,6 +331,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorregionunreachable
           summary: Namespace {{ $labels.namespace }} has no link to Region {{ $labels.region }}.
           description: Items are served here, and changes are kept for that Region.
       - alert: StatorReplicationLags
@@ -307,6 +340,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorreplicationlags
           summary: Region {{ $labels.receiving_region }} is over a minute behind table {{ $labels.namespace }}/{{ $labels.table }}.
           description: Its clients read old items, and what it lacks would be lost with this Region.
       - alert: StatorReplicationBacklog
@@ -315,6 +349,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorreplicationbacklog
           summary: Over 100,000 changes of table {{ $labels.namespace }}/{{ $labels.table }} wait for Region {{ $labels.receiving_region }}.
           description: They take room on the volumes until it has them.
       - alert: StatorRegionClocksDiffer
@@ -323,6 +358,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorregionclocksdiffer
           summary: The clock of Region {{ $labels.region }} differs from that of namespace {{ $labels.namespace }}.
           description: Of two concurrent writes, the earlier may win.
       - alert: StatorGlobalTableFails
@@ -333,6 +369,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorglobaltablefails
           summary: GlobalTable {{ $labels.namespace }}/{{ $labels.name }} does not replicate to all its Regions.
           description: Its condition Replicating says which Region, and what to change.
       - alert: StatorStrongTableHasNoLeader
@@ -341,6 +378,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorstrongtablehasnoleader
           summary: Strong table {{ $labels.namespace }}/{{ $labels.table }} has no leader that this Region reaches.
           description: Writes and strongly consistent reads fail here until it reaches a second Region.
       - alert: StatorStrongTableLogGrows
@@ -349,6 +387,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorstrongtableloggrows
           summary: Strong table {{ $labels.namespace }}/{{ $labels.table }} keeps over 100,000 log entries that a Region lacks.
           description: They take room on the volumes until all three Regions have them.
       - alert: StatorTriggerLags
@@ -357,6 +396,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statortriggerlags
           summary: A trigger of function {{ $labels.function }} in namespace {{ $labels.namespace }} is over ten minutes behind.
           description: Writes go on. What it has not delivered after 24 hours is missed.
       - alert: StatorTriggerFails
@@ -365,6 +405,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statortriggerfails
           summary: Calls of function {{ $labels.function }} in namespace {{ $labels.namespace }} keep failing.
           description: The trigger's last error says why.
       - alert: StatorTriggerHasDeadLetters
@@ -372,6 +413,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statortriggerhasdeadletters
           summary: A trigger of function {{ $labels.function }} in namespace {{ $labels.namespace }} has given records up.
           description: They are kept for 14 days, and can be sent again.
       - alert: StatorTriggerLosesRecords
@@ -381,6 +423,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statortriggerlosesrecords
           summary: Function {{ $labels.function }} in namespace {{ $labels.namespace }} will never get some changes.
           description: They have left the stream undelivered, or the table of dead letters was full.
       - alert: StatorKinesisSkipsRecords
@@ -388,6 +431,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statorkinesisskipsrecords
           summary: Kinesis stream {{ $labels.function }} will never get some changes of namespace {{ $labels.namespace }}.
           description: Their records had over 1 MiB.
       - alert: StatorTriggerNotAccepted
@@ -398,6 +442,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statortriggernotaccepted
           summary: Trigger {{ $labels.namespace }}/{{ $labels.name }} does not work as its spec says.
           description: Its condition Accepted says what to change.
       # Two pools of a namespace may have tables of one name. The PodMonitor adds stator_dev_pool.
@@ -410,6 +455,7 @@ groups:
         labels:
           severity: info
         annotations:
+          runbook_url: docs/production/playbook.md#statortablenearitsunits
           summary: Table {{ $labels.namespace }}/{{ $labels.table }}{{ with $labels.index }}, index {{ . }},{{ end }} uses {{ $value | humanizePercentage }} of its {{ $labels.direction }} units.
           description: Where capacity is enforced, it is throttled once its saved units are spent.
       - alert: StatorTableThrottled
@@ -420,6 +466,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statortablethrottled
           summary: Table {{ $labels.namespace }}/{{ $labels.table }}{{ with $labels.index }}, index {{ . }},{{ end }} has {{ $labels.direction }}s throttled by {{ $labels.limit }}.
           description: SDKs repeat these requests a few times, and then applications see the error.
       - alert: StatorTableWouldBeThrottled
@@ -430,6 +477,7 @@ groups:
         labels:
           severity: info
         annotations:
+          runbook_url: docs/production/playbook.md#statortablewouldbethrottled
           summary: Table {{ $labels.namespace }}/{{ $labels.table }}{{ with $labels.index }}, index {{ . }},{{ end }} would have {{ $labels.direction }}s throttled by {{ $labels.limit }}.
           description: All are served, because its pool does not enforce capacity.
       - alert: StatorKeyIsHot
@@ -442,6 +490,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorkeyishot
           summary: One key of table {{ $labels.namespace }}/{{ $labels.table }}{{ with $labels.index }}, index {{ . }},{{ end }} has {{ $value | humanizePercentage }} of its throttling.
           description: More units will not help. `kubectl stator hot` names the key.
       - alert: StatorTableRequestsFail
@@ -453,6 +502,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          runbook_url: docs/production/playbook.md#statortablerequestsfail
           summary: "{{ $value | humanizePercentage }} of the requests for table {{ $labels.namespace }}/{{ $labels.table }} fail."
           description: Clients are answered 500 or 503. Usually one of its partitions has no leader.
       - alert: StatorTableSlow
@@ -463,14 +513,16 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statortableslow
           summary: One {{ $labels.operation }} in a hundred on table {{ $labels.namespace }}/{{ $labels.table }} takes over 250 ms.
-          description: Usually a disk is slow, or a pod lacks processor time.
+          description: Usually a disk is slow, or a pod lacks CPU time.
       - alert: StatorGatewaysOverloaded
         expr: sum by (namespace, stator_dev_pool) (rate(stator_gateway_shed_requests_total[5m])) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorgatewaysoverloaded
           summary: Gateways in namespace {{ $labels.namespace }} refuse requests that would wait too long.
           description: A table gets more requests than they can take. Its clients get ThrottlingException.
       - alert: StatorScalingAtMaximum
@@ -479,6 +531,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorscalingatmaximum
           summary: Table {{ $labels.namespace }}/{{ $labels.table }}{{ with $labels.index }}, index {{ . }},{{ end }} needs more {{ $labels.direction }} units than auto scaling may give.
           description: Raise the maximum, or find what has made the traffic grow.
       - alert: StatorScalingFails
@@ -491,6 +544,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statorscalingfails
           summary: Auto scaling cannot change the {{ $labels.direction }} units of table {{ $labels.namespace }}/{{ $labels.table }}{{ with $labels.index }}, index {{ . }}{{ end }}.
           description: Its scaling activities say why.
       - alert: StatorTableCostDoubled
@@ -502,6 +556,7 @@ groups:
         labels:
           severity: info
         annotations:
+          runbook_url: docs/production/playbook.md#statortablecostdoubled
           summary: On AWS, table {{ $labels.namespace }}/{{ $labels.table }} would cost ${{ $value | humanize }} a month, over twice as much as a week ago.
           description: Its traffic or its size has grown that much.
       # The alarms of auto scaling are in ALARM whenever a table is idle.
@@ -513,6 +568,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statoralarmfires
           summary: CloudWatch alarm {{ $labels.alarm }} in namespace {{ $labels.namespace }} is in ALARM.
           description: Its reason and its description say more.
       - alert: StatorDaxListsNearlyFull
@@ -521,6 +577,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          runbook_url: docs/production/playbook.md#statordaxlistsnearlyfull
           summary: DAX's lists of attribute names take {{ $value | humanizePercentage }} of their {{ $labels.limit }}'s limit in namespace {{ $labels.namespace }}.
           description: At the limit, writes with new attribute names are refused. The supervisor's log names the user or role.
       - alert: StatorMetricsTruncated
@@ -529,5 +586,6 @@ groups:
         labels:
           severity: info
         annotations:
+          runbook_url: docs/production/playbook.md#statormetricstruncated
           summary: Pods in namespace {{ $labels.namespace }} leave out series of {{ $labels.family }}.
           description: Dashboards and alerts miss the tables that are left out.

@@ -60,7 +60,7 @@ spec:
             - name: http
               containerPort: 8003
               protocol: TCP
-          # A file asks no gateway: while the pool is away, the console is there to say so.
+          # A file asks no gateway: while the pool is unavailable, the console is there to say so.
           startupProbe:
             httpGet: {path: /static/icon.svg, port: http}
             periodSeconds: 2

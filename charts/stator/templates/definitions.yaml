@@ -1,5 +1,5 @@
 {{- if .Values.definitions.upgrade }}
-# Helm makes the definitions of `crds/` where there are none, and never changes them again. This Job
+# Helm makes the CRDs of `crds/` where there are none, and never changes them again. This Job
 # brings them to what the image knows, before anything else of the release is made or changed.
 {{- $name := printf "%s-definitions" (include "stator.name" .) }}
 apiVersion: v1

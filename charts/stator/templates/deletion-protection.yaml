@@ -1,5 +1,5 @@
 {{- if .Values.deletionProtection.enabled }}
-# CEL in a definition does not see deletions; an admission policy does.
+# CEL in a CRD does not see deletions; an admission policy does.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -50,7 +50,7 @@ metadata:
   labels:
     {{- include "stator.labels" . | nindent 4 }}
 spec:
-  # With Fail, no namespace of the cluster could be deleted once the definition of Table is gone.
+  # With Fail, no namespace of the cluster could be deleted once the CRD of Table is gone.
   failurePolicy: Ignore
   paramKind:
     apiVersion: stator.dev/v1alpha1
@@ -87,7 +87,7 @@ spec:
     selector: {}
     parameterNotFoundAction: Allow
 ---
-# With a definition go all objects of its kind, so it goes only when somebody says so.
+# With a CRD go all objects of its kind, so it goes only when somebody says so.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

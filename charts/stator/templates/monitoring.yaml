@@ -63,7 +63,8 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  {{- .Files.Get "monitoring/alerts.yaml" | nindent 2 }}
+  {{- $playbook := "docs/production/playbook.md" }}
+  {{- .Files.Get "monitoring/alerts.yaml" | replace $playbook (default $playbook .Values.prometheusRule.runbookUrl) | nindent 2 }}
 ---
 {{- end }}
 {{- if .Values.dashboards.enabled }}

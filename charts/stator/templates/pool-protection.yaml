@@ -21,7 +21,7 @@ metadata:
     {{- include "stator.labels" $ | nindent 4 }}
 spec:
   {{- if $param }}
-  # With Fail, it would refuse every deletion once the definition of {{ $param }} is gone.
+  # With Fail, it would refuse every deletion once the CRD of {{ $param }} is gone.
   failurePolicy: Ignore
   paramKind:
     apiVersion: stator.dev/v1alpha1

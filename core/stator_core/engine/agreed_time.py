@@ -6,8 +6,8 @@ zone's machines often share their time service. The offset moves only towards th
 zones show, and never towards this machine's wall clock alone. So neither a step nor a drift of one
 zone's clocks moves anybody's time. Without such a majority, the offset stays as it is.
 
-A process that has just started does not know the time yet, and must stamp and destroy nothing. It
-learns the time from a majority, or from any node that has. Nodes of an earlier release report no
+A process that has just started does not know the time yet, and must timestamp and destroy nothing.
+It learns the time from a majority, or from any node that has. Nodes of an earlier release report no
 time. Beside them a process must assume, as they do, that its wall clock is right, but it does not
 pass that on as agreed. See docs/design/replication.md.
 """
@@ -85,7 +85,7 @@ class AgreedTime:
 
         The cause may also be a wall clock that was set back while the process was paused. The
         earlier of the two times destroys nothing. But it is a guess, so it is not passed on and
-        stamps no client's write. The first node that knows the time corrects it, as at a start.
+        timestamps no client's write. The first node that knows the time corrects it, as at a start.
         """
         checked_at, wall_then = self._checked
         if now > self.check_at and wall_then - wall > TOLERANCE_SECONDS:

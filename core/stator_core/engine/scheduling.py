@@ -2,7 +2,7 @@
 
 The loop runs in turns. After each turn, `Schedule.slices` is told how long everything else took in
 it. The classes that are behind their least share get slices. If none is, and the turn was empty,
-then no client wants the loop, and the classes take turns. But where clients wait for a processor,
+then no client wants the loop, and the classes take turns. But where clients wait for a CPU,
 an empty turn is no free time: other processes want it. See docs/design/scheduling.md.
 
 A batch of writes costs the disk and other nodes more than it costs the loop. Its own replication
@@ -40,13 +40,13 @@ LEAST_SHARES: Final = {
     WorkClass.HOUSEKEEPING: 0.05,
 }
 
-# These use empty turns even when processors are scarce, since a client waits or data lacks a copy.
+# These use empty turns even when CPUs are scarce, since a client waits or data lacks a copy.
 URGENT: Final = frozenset({WorkClass.PAGES, WorkClass.REPAIR})
 
 # The worker process's share of a core beside clients. A low priority is not enough, because worker
-# and loop use up the same limit on the pod's processor time.
+# and loop use up the same limit on the pod's CPU time.
 WORKER_SHARE: Final = 0.5
-# Its shares when processors are scarce. Priority does not help a loop that wakes while the worker
+# Its shares when CPUs are scarce. Priority does not help a loop that wakes while the worker
 # runs, or that runs on the other thread of the same core.
 SCARCE_WORKER_SHARES: Final = LEAST_SHARES | {WorkClass.REPAIR: 0.2}
 
@@ -124,7 +124,7 @@ class Schedule:
         """Return the slices to run next.
 
         `turn` is the last turn's length in seconds, and `waiting` counts each class's waiting work.
-        `is_scarce` means that clients are served and the process has to wait for a processor.
+        `is_scarce` means that clients are served and the process has to wait for a CPU.
         """
         self._add_credit(now)
         self._shortest_turn = min(self._shortest_turn, turn)
@@ -136,7 +136,7 @@ class Schedule:
         return [Slice(each, SLICE_SECONDS) for each in free[:1]]
 
     def seconds_to_rest(self, waiting: Iterable[WorkClass]) -> float:
-        """Return how long none of these classes will get a slice, while processors are scarce."""
+        """Return how long none of these classes will get a slice, while CPUs are scarce."""
         return min(
             0.0 if each in URGENT else (SLICE_SECONDS - self._credits[each]) / LEAST_SHARES[each]
             for each in waiting

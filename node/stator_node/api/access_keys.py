@@ -126,7 +126,7 @@ class AccessKeys:
             # A half-written file must not lock everybody out.
             if has_changed:
                 log.error("access keys unchanged: %s", refused)
-            # A lack of descriptors or permissions ends without a new stamp.
+            # A lack of descriptors or permissions ends without a new timestamp.
             self._reads_again = isinstance(refused.__cause__, OSError)
             return
         self._warn_about_permissions(self._path)

@@ -1,7 +1,8 @@
 """The arguments of each command: which it takes, and the settings that they make.
 
 Two functions a command, named in the table of `commands.py`. Flags that do not go together are
-refused here. Those that several commands have are in `options.py`, and a feature's in its folder.
+refused here. Those that several commands have are in `options.py`, and a feature's in its
+directory.
 """
 
 from __future__ import annotations
@@ -84,6 +85,14 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         help="with 3, run a cluster of three storage processes, each with a copy of every table "
         "(1)",
     )
+    group(parser, topics.GLOBAL_TABLES).add_argument(
+        "--region-count",
+        type=int,
+        choices=(1, 2, 3),
+        default=1,
+        help="with 2 or 3, run that many linked Regions: eu-west-1, us-east-1 and us-west-2. Each "
+        "has the directory FOLDER-REGION, and ports that are ten higher than the one before (1)",
+    )
     _add_split_operations(parser, "with --zones 3: ")
     options.add_table_delay_seconds(parser)
     options.add_ttl_round_seconds(parser)
@@ -111,11 +120,22 @@ def _add_place(parser: argparse.ArgumentParser) -> None:
     place.add_argument(
         "--in-memory",
         action="store_true",
-        help="keep no data after exit: use a temporary folder, and do not sync",
+        help="keep no data after exit: use a temporary directory, and do not sync",
     )
 
 
-def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> LocalSettings:
+def local_settings(
+    parser: argparse.ArgumentParser, parsed: argparse.Namespace
+) -> LocalSettings | list[LocalSettings]:
+    """Return the settings of one process, or with `--region-count` those of each Region."""
+    if (count := vars(parsed).pop("region_count")) == 1:
+        return _of_one_region(parser, parsed)
+    from stator_node.cli.local_regions import arguments_of_regions
+
+    return [_of_one_region(parser, each) for each in arguments_of_regions(parser, parsed, count)]
+
+
+def _of_one_region(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> LocalSettings:
     tls = options.tls_of(parser, parsed)
     if tls is not None and parsed.zones == 1:
         parser.error("--tls-certificate is for the storage processes of --zones 3")
@@ -142,8 +162,8 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
 
 
 def add_verify(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("folder", type=Path, help="the data folder")
-    said = "the data folders of other nodes, whose replicas are then compared"
+    parser.add_argument("folder", type=Path, help="the data directory")
+    said = "the data directories of other nodes, whose replicas are then compared"
     parser.add_argument("others", type=Path, nargs="*", default=(), help=said)
     _add_features(parser, "verify")
 
@@ -187,7 +207,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         type=lambda text: size_of(text, 1 << 20, "a second's bytes"),
         metavar="SIZE",
         help="limit the traffic for moving and rebuilding replicas, sent and received together, "
-        "such as 50Mi (16Mi while clients' requests wait for a processor, otherwise no "
+        "such as 50Mi (16Mi while clients' requests wait for a CPU, otherwise no "
         "limit)",
     )
     options.add_disk_reserve(parser)
@@ -325,7 +345,7 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
     actions.add_parser("finalize", help=FINALIZE_PURPOSE)
     for action in actions.choices.values():
         action.add_argument(
-            "--folder", type=Path, default=Path("data"), help="the cluster's folder (./data)"
+            "--folder", type=Path, default=Path("data"), help="the cluster's directory (./data)"
         )
         action.add_argument(
             "--output", choices=("table", "json"), default="table", help="the output format (table)"

@@ -1,9 +1,9 @@
 """`stator cluster status|drain|remove|split|merge|transfer`: one question to the supervisor.
 
 In: settings of the command line, from `commands.py`. It finds the supervisor by `cluster.json` in
-the cluster's folder and asks it by one frame (`supervisor/requests.py`). Out: tables for people, or
-JSON for programs. Returns 0, or 1 where the cluster cannot be reached or says no; the reason is on
-standard error.
+the cluster's directory and asks it by one frame (`supervisor/requests.py`). Out: tables for people,
+or JSON for programs. Returns 0, or 1 where the cluster cannot be reached or says no; the reason is
+on standard error.
 """
 
 from __future__ import annotations
@@ -31,7 +31,6 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
-from stator_node.pending import wait
 from stator_node.printing import aligned, duration, host_and_port
 from stator_node.processes import cluster_file
 from stator_node.processes.cluster_file import ClusterFileRefused
@@ -87,15 +86,13 @@ async def _ask(settings: ClusterSettings) -> Any:
             "minutes": settings.minutes,
             "top": settings.top,
         }
-        answer = await wait(
-            links.request(
-                place.name,
-                0,
-                ACTIONS[settings.action].code,
-                0,
-                orjson.dumps(members),
-                ANSWER_SECONDS_MAX,
-            )
+        answer = await links.request(
+            place.name,
+            0,
+            ACTIONS[settings.action].code,
+            0,
+            orjson.dumps(members),
+            ANSWER_SECONDS_MAX,
         )
     finally:
         links.abort()
@@ -157,7 +154,7 @@ ACTIONS = {
     "remove": Action(
         OperationCode.CLUSTER_REMOVE,
         _sentence(
-            "Node {node_id} is given up; {replicas} replicas that it held are made anew elsewhere."
+            "Node {node_id} is given up; {replicas} replicas that it held are rebuilt elsewhere."
         ),
     ),
     "split": Action(
@@ -229,7 +226,7 @@ def _nodes(status: Any, place: str) -> str:
 
 
 def _system(status: Any) -> str:
-    """Where the control store is; empty while it is in the supervisor's folder."""
+    """Where the control store is; empty while it is in the supervisor's directory."""
     if (system := status.get("system")) is None:
         return ""
     zones = {node["node_id"]: node["zone"] for node in status["nodes"]}

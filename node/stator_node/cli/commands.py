@@ -86,14 +86,14 @@ def _verify(settings: VerifySettings) -> int:
 # A command of another module is named here, so that no start imports the flags of all commands.
 COMMANDS: dict[str, Command | str] = {
     "local": Command(
-        "serve DynamoDB's API on this machine, with the data in one folder",
+        "serve DynamoDB's API on this machine, with the data in one directory",
         arguments.add_local,
         arguments.local_settings,
         run_of("stator_node.cli.local"),
     ),
     "apply": "stator_node.cli.templates.arguments:APPLY",
     "verify": Command(
-        "check the data folder of a stopped server for damage",
+        "check the data directory of a stopped server for damage",
         arguments.add_verify,
         arguments.verify_settings,
         _verify,

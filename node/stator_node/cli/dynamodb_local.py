@@ -19,7 +19,7 @@ logger = logging.getLogger(__name__)
 DATA_FOLDER: Final = "stator-data"  # within -dbPath, which may hold DynamoDB Local's own files
 # The image sets these two. Only this command line reads them, so `stator local` stays as it is.
 HOST_VARIABLE: Final = "STATOR_JAR_HOST"
-HOME_VARIABLE: Final = "STATOR_JAR_HOME"  # where DynamoDB Local's image has its current folder
+HOME_VARIABLE: Final = "STATOR_JAR_HOME"  # where DynamoDB Local's image has its current directory
 
 _WITH_VALUE: Final = ("port", "dbPath", "cors")
 _SWITCHES: Final = (
@@ -43,7 +43,7 @@ Runs `stator local` with the options of DynamoDB Local. Java's options and the f
 With -jar it shows that it is ready as DynamoDB Local does: by its banner, and status 400 at `/`.
 
   -port PORT                the HTTP port (8000); gRPC takes any free one
-  -dbPath FOLDER            keep the data in FOLDER/{DATA_FOLDER} (the current folder)
+  -dbPath FOLDER            keep the data in FOLDER/{DATA_FOLDER} (the current directory)
   -inMemory                 keep nothing after the end
   -cors LIST                the web pages that may call, with commas between them (*)
   -delayTransientStatuses   tables and indexes stay CREATING, UPDATING or DELETING for a second
@@ -169,7 +169,7 @@ def _origins(listed: str) -> Iterator[str]:
 
 
 def _folder(path: Path, home: str | None) -> tuple[Path, list[str]]:
-    """The data folder for a -dbPath, and warnings about it. `home` is None outside the image."""
+    """The data directory for a -dbPath, and warnings about it. `home` is None outside the image."""
     if home and os.getcwd() == "/":
         path = home / path  # The image stays in `/`, where `stator local` finds its `data`.
     folder, warnings = path / DATA_FOLDER, []
@@ -186,8 +186,8 @@ def _folder(path: Path, home: str | None) -> tuple[Path, list[str]]:
         folder = Path(home, DATA_FOLDER)
         warnings.append(
             f"THE DATA IS LOST WHEN THIS CONTAINER IS REMOVED: user {os.getuid()} cannot write to "
-            f"{path}, so it is kept in {folder}. To keep it in the mounted folder, run the "
-            f'container as that folder\'s owner (`user: "{path.stat().st_uid}"` in Compose)'
+            f"{path}, so it is kept in {folder}. To keep it in the mounted directory, run the "
+            f'container as that directory\'s owner (`user: "{path.stat().st_uid}"` in Compose)'
         )
     return folder, warnings
 
@@ -200,5 +200,5 @@ def _databases_in(path: Path) -> list[str]:
 
 
 def _is_closed(path: Path) -> bool:
-    """Whether it can be seen that the folder is empty of our data, and cannot be given any."""
+    """Whether it can be seen that the directory is empty of our data, and cannot be given any."""
     return os.path.isdir(path) and os.access(path, os.X_OK) and not os.access(path, os.W_OK)

@@ -8,12 +8,12 @@ from __future__ import annotations
 import ssl
 import time
 from collections.abc import Callable, Mapping
-from typing import Any
 from urllib.parse import urlsplit
 
 import orjson
 
 from stator_core.answers import error_of, object_of
+from stator_core.json_types import Json
 from stator_node.api import sigv4
 from stator_node.api.access_key_forms import AccessKey
 from stator_node.api.sigv4_signing import with_signature
@@ -23,7 +23,6 @@ ANSWER_SECONDS_MAX = 60.0
 # No Region has this name, so the endpoint's own answers, unless the environment names another.
 OWN_REGION = {"AWS_DEFAULT_REGION": "own-region"}
 
-Json = dict[str, Any]
 Call = Callable[[str, Json], Json]  # `Endpoint.call`
 
 

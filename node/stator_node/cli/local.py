@@ -18,8 +18,12 @@ from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings, SeedFile
 
 
-def run(settings: LocalSettings) -> int:
+def run(settings: LocalSettings | list[LocalSettings]) -> int:
     """Serve until told to stop. Returns the exit code."""
+    if isinstance(settings, list):
+        from stator_node.cli.local_regions import run_all
+
+        return run_all(settings, run)
     with contextlib.ExitStack() as stack:
         try:
             settings = _with_steps(settings, stack)

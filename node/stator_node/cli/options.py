@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from stator_core.features.capacity.strict.rules import EASY
+from stator_core.model.tables.arn import DEFAULT_REGION
 from stator_node.api.certificate_files import CertificateFiles
 from stator_node.api.http.cors import origins_of
 from stator_node.engine.storage.memory_budget import DEFAULT_BYTES, MIB, PROCESS_BYTES
@@ -69,7 +70,7 @@ def add_client_servers(parser: argparse.ArgumentParser) -> None:
     )
     group(parser, topics.CLIENTS).add_argument(
         "--region",
-        default="us-east-1",
+        default=DEFAULT_REGION,
         help="the Region in ARNs if a request names none (us-east-1)",
     )
     add_account(parser)

@@ -21,7 +21,7 @@ def add(parser: argparse.ArgumentParser) -> None:
         dest="seed_files",
         metavar="TABLE=FILE",
         help="fill a table that --template has just created with the items of FILE: JSON, CSV or "
-        "an export's folder; may be repeated",
+        "an export's directory; may be repeated",
     )
     group(parser, topics.DATA).add_argument(
         "--seed-option",

@@ -1,4 +1,4 @@
-"""What Stator has beside tables and items. A feature is one folder, and one line of `FEATURES`.
+"""What Stator has beside tables and items. A feature is one directory, and one line of `FEATURES`.
 
 Its `feature.py` says what it adds to the roles of a process. If it has a `flags.py`, that declares
 its flags and the settings that they make. Both are imported by name, so that the command line can
@@ -13,7 +13,7 @@ from importlib import import_module
 from importlib.machinery import PathFinder
 from typing import Final, NamedTuple
 
-# By folder, the class in its `feature.py`. Each stands after those that it builds on.
+# By directory, the class in its `feature.py`. Each stands after those that it builds on.
 FEATURES: Final = {
     "global_tables": "GlobalTables",
     "backups": "Backups",

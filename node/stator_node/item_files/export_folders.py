@@ -1,4 +1,4 @@
-"""Finds the files of items in the folder of an export that a person has chosen."""
+"""Finds the files of items in the directory of an export that a person has chosen."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from stator_node.item_files.rows import Unreadable
 
 
 def is_export(path: Path) -> bool:
-    """Whether the path can only mean an export: a folder, or one of its manifests."""
+    """Whether the path can only mean an export: a directory, or one of its manifests."""
     return path.is_dir() or path.name in (FILES, SUMMARY)
 
 
 def data_files(path: Path) -> list[Path]:
     """The files with items, as the manifest lists them, so that a missing one is noticed.
 
-    `path` is a manifest, its folder, or one of the two folders above that if they have no other
-    export. Raises Unreadable and OSError.
+    `path` is a manifest, its directory, or one of the two directories above that if they have no
+    other export. Raises Unreadable and OSError.
     """
     folder = path if path.is_dir() else path.parent
     found = [it for above in ("", "*/", "AWSDynamoDB/*/") for it in folder.glob(above + FILES)]

@@ -38,7 +38,7 @@ _JSON: Final = re.compile(r"(?>\s*(?:[/#`].*\s+){0,20})(?:\{|\[\s*+(?:[{\[\]]|\Z
 class Checked(NamedTuple):
     """`questions` has each question with its answer, if it has one.
 
-    While a question is open there are no faults, since an answer may mend them. `notes` are
+    While a question is open there are no faults, since an answer may fix them. `notes` are
     sentences on how the file was read.
     """
 

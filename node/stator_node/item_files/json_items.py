@@ -174,7 +174,7 @@ def _check_is_item(members: dict[str, Any]) -> None:
         raise WrongValue("This is an export's manifest. The items are in the files under data/")
     if isinstance(members.get("Item"), dict) and (beside := members.keys() - {"Item"}):
         other = quoted(min(beside - _BESIDE_ITEM or beside))
-        raise WrongValue(f"{other} stands beside Item. Move it into the item, or remove it")
+        raise WrongValue(f"{other} stands next to Item. Move it into the item, or remove it")
 
 
 def _values(text: str) -> Iterator[tuple[int, Any]]:

@@ -92,7 +92,7 @@ def check_encoding(text: str) -> None:
 def check_only_item(members: Iterable[str]) -> None:
     """Raises WrongRow for a member beside `Item`: its value would be lost."""
     if (other := next((name for name in members if name != "Item"), None)) is not None:
-        raise WrongRow(f"{shown(other)} stands beside Item. Move it into the item, or remove it")
+        raise WrongRow(f"{shown(other)} stands next to Item. Move it into the item, or remove it")
 
 
 def shown(text: str) -> str:

@@ -1,7 +1,8 @@
 """`cluster.json`: where the supervisor of a machine's cluster listens, and who its pods were.
 
 `local_zones.py` writes it whenever that changes. `stator cluster` finds the supervisor by it, and
-the next start learns from it whose folder was emptied. Invariant: a reader sees one whole version.
+the next start learns from it whose directory was emptied. Invariant: a reader sees one whole
+version.
 """
 
 from __future__ import annotations
@@ -41,7 +42,7 @@ class ClusterFile:
 
 
 def write(control: Path, content: ClusterFile) -> None:
-    """Put the file into the folder `control`. Raises OSError."""
+    """Put the file into the directory `control`. Raises OSError."""
     temporary = control / f"{FILE_NAME}.new"
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
     with open(descriptor, "w", encoding="utf-8") as file:
@@ -51,7 +52,7 @@ def write(control: Path, content: ClusterFile) -> None:
 
 
 def read(control: Path) -> ClusterFile:
-    """Read the file of the folder `control`. Raises ClusterFileRefused."""
+    """Read the file of the directory `control`. Raises ClusterFileRefused."""
     path = control / FILE_NAME
     try:
         members = json.loads(path.read_text(encoding="utf-8"))

@@ -2,7 +2,7 @@
 
 A storage node that can go on has the problem FILE_DAMAGED while its replica is rebuilt. One that
 cannot ends, and its last line begins with `FileDamaged: `. The operator and `stator local` read
-that line, and replace the folder when that is safe. The node itself never removes anything: it
+that line, and replace the directory when that is safe. The node itself never removes anything: it
 cannot know whether it has the only copy.
 """
 
@@ -31,8 +31,8 @@ from stator_node.engine.storage.folder import (
     without_checksum,
 )
 from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.tls_files import for_connecting
 from stator_node.interfaces import StorageDamaged, StorageFailed
-from stator_node.pending import wait
 from stator_node.problems import Problems
 from stator_node.processes import process
 from stator_node.roles.settings import NodeSettings
@@ -42,16 +42,16 @@ if TYPE_CHECKING:
 
 PREFIX: Final = f"{Cause.FILE_DAMAGED.value}: "
 OF_ENDED_NODE: Final = (
-    "The pool replaces this folder by itself once every partition has a majority without it. If it "
-    "does not, and `stator cluster status` shows such majorities, delete the folder to have it "
-    "rebuilt from peers."
+    "The pool replaces this directory by itself once every partition has a majority without it. "
+    "If it does not, and `stator cluster status` shows such majorities, delete the directory to "
+    "have it rebuilt from peers."
 )
 OF_RUNNING_NODE: Final = (
     "Each replica that meets the damage is rebuilt once its peers are a majority. If this lasts "
     "or returns while all other nodes are well, replace the volume."
 )
 OF_SUPERVISOR: Final = (
-    "The folder is a copy of what the storage nodes hold: move it away, or delete the pod."
+    "The directory is a copy of what the storage nodes hold: move it away, or delete the pod."
 )
 OF_ONE_PROCESS: Final = "Stop the server, and run `stator verify` to see which items are lost."
 QUIET_SECONDS: Final = 60.0  # Then a problem ends. Prometheus has seen it by then.
@@ -89,7 +89,7 @@ def explained(damage: BaseException, folder: Path, advice: str) -> Problem:
 
 
 def of_control_store(error: Exception, folder: DataFolder) -> str:
-    """Why a supervisor ends. A folder that is no copy yet may be the only one, so it is kept."""
+    """Why a supervisor ends. A directory that is no copy yet may be the only one, so it is kept."""
     with contextlib.suppress(FolderRefused, OSError):
         if (damage := damage_in(error)) and folder.version >= COPY_VERSION:
             return PREFIX + explained(damage, folder.path, OF_SUPERVISOR).detail
@@ -144,7 +144,6 @@ async def tell_peers(settings: NodeSettings, problem: Problem) -> None:
     from stator_node.engine.cluster_client.problem_notes import NOTE, of_ended_node
     from stator_node.engine.transport.links import Links
     from stator_node.engine.transport.seeds import Seeds
-    from stator_node.engine.transport.tls_files import for_connecting
 
     if not settings.seeds or (node_id := node_id_in(settings.folder)) is None:
         return
@@ -161,7 +160,7 @@ async def tell_peers(settings: NodeSettings, problem: Problem) -> None:
         links.connect(peer, peers[peer])
         while not links.is_up(peer):  # noqa: ASYNC110  # A link tells only those who listen.
             await asyncio.sleep(LOOK_SECONDS)
-        await wait(links.request(peer, 0, OperationCode.REPORT, 0, body, TELLING_SECONDS_MAX))
+        await links.request(peer, 0, OperationCode.REPORT, 0, body, TELLING_SECONDS_MAX)
 
     try:
         with contextlib.suppress(TimeoutError):

@@ -1,7 +1,7 @@
-"""The folder of `stator local --in-memory`: a temporary one that goes when the server does.
+"""The directory of `stator local --in-memory`: a temporary one that goes when the server does.
 
 The engine is the same as without the flag, so everything works the same. Three things remove the
-folder: the server at its end; a shell that waits for the end of a pipe, if the server is killed;
+directory: the server at its end; a shell that waits for the end of a pipe, if the server is killed;
 and the next such server of this user, if both were killed at once, as in a container.
 """
 
@@ -48,7 +48,7 @@ def temporary(folder: Path) -> Iterator[None]:
             stack.enter_context(_locked(own, fcntl.LOCK_EX))
         except OSError as error:
             raise CannotStart(
-                f"--in-memory needs a temporary folder: {error}. TMPDIR names another place"
+                f"--in-memory needs a temporary directory: {error}. TMPDIR names another place"
             ) from error
         with contextlib.suppress(OSError):  # Without a shell, the other two ways remain.
             # In a session of its own, so that it outlives a kill of the server's process group.
@@ -67,7 +67,7 @@ def temporary(folder: Path) -> Iterator[None]:
 
 
 def _remove_abandoned(parent: Path) -> None:
-    """A server locks its folder before it makes `DATA` there, so one with `DATA` and no lock is
+    """A server locks its directory before it makes `DATA` there, so one with `DATA` and no lock is
     abandoned.
     """
     for each in parent.glob(PREFIX + "[0-9a-f]" * 2 * NAME_BYTES):  # not a copy that somebody keeps

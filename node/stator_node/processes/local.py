@@ -1,4 +1,4 @@
-"""`stator local`: one process with the control and gateway roles, over the items of one folder.
+"""`stator local`: one process with the control and gateway roles, over the items of one directory.
 
 There is no storage role and no Raft. `serving.py` takes the requests, and `local/router.py`
 executes them.

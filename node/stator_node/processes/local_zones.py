@@ -2,7 +2,7 @@
 
     FOLDER/control/     the supervisor's copy of the control store; and cluster.json, by which
                         `stator cluster` finds it
-    FOLDER/node-1/ …    one data folder for each zone's process
+    FOLDER/node-1/ …    one data directory for each zone's process
 
 It starts, prints its line and stops as `local.py` does.
 """
@@ -65,7 +65,7 @@ logger = logging.getLogger(__name__)
 GATEWAY_ZONE = "zone-1"
 NEWS_SECONDS_MAX = 10.0
 LOOK_SECONDS = 0.25
-# On one machine a lost process is back in a moment or its folder is gone: no need to wait long.
+# On one machine a lost process is back in a moment or its directory is gone: no need to wait long.
 CONFIGURATION = Configuration(dead_node_seconds=60.0, settled_seconds=5.0)
 
 
@@ -105,14 +105,14 @@ async def _serve(settings: LocalSettings) -> int:
 def _check_not_of_one_process(folder: Path) -> None:
     """An empty cluster beside the tables of one process would look as if they were lost.
 
-    A folder that has a cluster as well keeps opening. Raises CannotStart.
+    A directory that has a cluster as well keeps opening. Raises CannotStart.
     """
     if not any(os.path.exists(folder / name) for name in ("FORMAT", "rocksdb")):
         return
     if not any(os.path.exists(each) for each in (folder / "control", folder_of(folder, 1))):
         raise CannotStart(
             f"{folder} holds the data of one process, which three zones cannot read; start without "
-            "--zones 3, or choose another folder (--folder, or FOLDER= for make)"
+            "--zones 3, or choose another directory (--folder, or FOLDER= for make)"
         )
     logger.warning("%s also holds tables of one process: they are served without --zones 3", folder)
 
@@ -178,7 +178,7 @@ def _cluster_id(settings: LocalSettings, control: DataFolder) -> str:
 
 
 class LostNodes:
-    """Nodes whose folders were emptied: given up, as soon as that can be put on record."""
+    """Nodes whose directories were emptied: given up, as soon as that can be put on record."""
 
     def __init__(self) -> None:
         self._names: list[str] = []
@@ -329,14 +329,14 @@ class _Zones:
 
 
 async def _copy_level(level: FormatLevel, control: DataFolder) -> None:
-    """Mark the control folder with the cluster's format level.
+    """Mark the control directory with the cluster's format level.
 
     An older release then ends at once. Otherwise it would restart its refusing nodes for ever.
     """
     try:
         await StoredLevel(control.level, control.mark_level).raise_to(level.number)
     except (OSError, FolderRefused, StorageFailed) as error:
-        logger.warning("the control folder is not marked with the format level: %s", error)
+        logger.warning("the control directory is not marked with the format level: %s", error)
 
 
 def is_dispensable(data: ClusterData, node_id: str) -> bool:

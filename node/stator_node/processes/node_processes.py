@@ -1,10 +1,10 @@
 """The storage processes of one machine: started, watched, started again.
 
-Each zone of `local_zones.py` has one `stator node` process with a folder of its own, and the view
-is told where it listens. One that ends is started again in the same folder. If it ended for a
-damaged file, the folder is set aside when that is safe, and it starts as a new node. The processes
-end with this one, because they hold the other end of a pipe.
-Invariants: a process is only ever ended by its own id; no folder is deleted.
+Each zone of `local_zones.py` has one `stator node` process with a directory of its own, and the
+view is told where it listens. One that ends is started again in the same directory. If it ended for
+a damaged file, the directory is set aside when that is safe, and it starts as a new node. The
+processes end with this one, because they hold the other end of a pipe.
+Invariants: a process is only ever ended by its own id; no directory is deleted.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ REPLACE_LOOK_SECONDS = 0.5
 
 
 def folder_of(folder: Path, number: int) -> Path:
-    """The data folder of a zone's process, counted from 1."""
+    """The data directory of a zone's process, counted from 1."""
     return folder / f"node-{number}"
 
 
@@ -73,9 +73,9 @@ class NodeProcesses:
     ) -> None:
         """`before` says who the pod of each zone was at the last start.
 
-        `joined(node_id, zone, address)` and `lost(node_id)`: its folder was emptied. A process that
-        has not ended `stop_seconds` after it was asked to is killed. `options` are further words of
-        their command lines.
+        `joined(node_id, zone, address)` and `lost(node_id)`: its directory was emptied. A process
+        that has not ended `stop_seconds` after it was asked to is killed. `options` are further
+        words of their command lines.
         """
         self.on_note: Callable[[Note], None] = lambda _: None  # why a process has ended
         self.may_replace: Callable[[str], bool] = lambda _: False  # by node id
@@ -196,7 +196,7 @@ class NodeProcesses:
         try:
             each.folder.rename(aside)
         except OSError as error:
-            logger.error("the %s folder of %s cannot be set aside: %s", why, each.zone, error)
+            logger.error("the %s directory of %s cannot be set aside: %s", why, each.zone, error)
         else:
             logger.warning(
                 "%s is rebuilt from its peers; delete %s when that is done", each.zone, aside
@@ -207,7 +207,7 @@ class NodeProcesses:
         if each.node_id is not None:
             self.on_note(of_ended_node(each.node_id, each.zone, None))
         if each.node_id is not None and each.node_id != node_id:
-            self._lost(each.node_id)  # Its folder was emptied: it is another node now.
+            self._lost(each.node_id)  # Its directory was emptied: it is another node now.
         each.node_id, each.port = node_id, port
         self._joined(node_id, each.zone, Address(host, port))
 

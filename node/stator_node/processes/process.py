@@ -17,7 +17,7 @@ from typing import Any, Final, TypeVar
 import uvloop
 
 from stator_core.exposition import Family, one
-from stator_node import dataclass_code, freed_memory, machine, maintenance, open_files
+from stator_node import freed_memory, machine, maintenance, open_files
 from stator_node.health import Health, HealthServer
 from stator_node.problems import Problems
 from stator_node.processor_waits import ProcessorWaits
@@ -98,7 +98,6 @@ def stop_at_end_of_input(stopped: asyncio.Event) -> None:
 
 def settle() -> None:
     """Call this after the start: the garbage collector then skips all that exists so far."""
-    dataclass_code.save()
     gc.collect()
     gc.freeze()
 

@@ -1,7 +1,7 @@
 """`stator node`: the storage role, over one volume.
 
-It takes the folder if that is this node's, and serves until it is told to stop. A pod that is
-fenced ends. When it is started again it waits with its folder closed, so that others can look at
+It takes the directory if that is this node's, and serves until it is told to stop. A pod that is
+fenced ends. When it is started again it waits with its directory closed, so that others can look at
 it, until the fence is down. With `--seeds` it finds its peers by name, also while there is no
 supervisor. Prints one line when it serves: `Stator node ID is ready on HOST:PORT`.
 """
@@ -134,7 +134,7 @@ async def _serve(settings: NodeSettings, on_damage: Callable[[Problem], None]) -
 async def _serve_folder(
     settings: NodeSettings, health: Health, stopped: asyncio.Event, fence: Fence
 ) -> int:
-    """Serve what is in the folder until there is a reason not to. Returns the exit code."""
+    """Serve what is in the directory until there is a reason not to. Returns the exit code."""
     with cannot_start(FolderRefused):
         folder = machine.part(DataFolder)(settings.folder, create=True, now=machine.clock().now())
     try:

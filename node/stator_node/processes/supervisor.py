@@ -69,7 +69,7 @@ async def _serve(settings: SupervisorSettings) -> int:
     features = Features(settings)
     health, health_door = await process.open_health(settings.health_port, settings.telemetry)
     with cannot_start(FolderRefused):
-        # As in a folder of `stator local --zones 3`, so that `stator cluster` finds its way.
+        # As in a directory of `stator local --zones 3`, so that `stator cluster` finds its way.
         folder = machine.part(DataFolder)(
             settings.folder / "control", create=True, now=machine.clock().now()
         )
@@ -229,7 +229,7 @@ async def _listen(settings: SupervisorSettings, server: FrameServer) -> None:
     except OSError as error:
         where = host_and_port(settings.host, settings.port)
         raise CannotStart(f"cannot listen on {where}: {error}") from error
-    # Tell `stator cluster`, which is run beside the supervisor on its folder, where it listens.
+    # Tell `stator cluster`, which is run beside the supervisor on its directory, where it listens.
     place = Place(server.hello.sender_id, settings.host, server.port)
     content = ClusterFile(settings.cluster_id, place, {}, settings.tls)
     try:

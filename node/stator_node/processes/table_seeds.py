@@ -7,7 +7,7 @@ A start may be killed between creating a table and writing its last item. So a m
 FOLDER/unfinished-seeds/ before the table is created, and removed after its last item is
 durable, also with `--no-sync`. A later start that finds the mark writes the seed again, and without
 a seed it refuses to serve. A mark is an empty file, named by its version and the digest of the
-table's name, since an encrypted folder shows no names.
+table's name, since an encrypted directory shows no names.
 """
 
 from __future__ import annotations

@@ -1,13 +1,13 @@
-"""`stator verify FOLDER`: is everything in a stopped data folder what was written there?
+"""`stator verify FOLDER`: is everything in a stopped data directory what was written there?
 
 Reads only. Seven looks, each of which names what it finds: the files (every checksum in them), the
 catalog, every item's checksum under its key, that each index holds exactly the entries that follow
 from its table, that each item which ends is known by its end, that each item collection has the
 size that is kept of it, and every stream record's checksum, and that it lies in a shard. Of a node
 it reads each replica's log (`verify_replicas.py`) and its range of the table or global index.
-The sound folders of several nodes are then compared (`verify_copies.py`).
-Called by `cli/commands.py`. Exit code 0: sound; 1: damaged, or the folder cannot be looked at.
-Invariant: the folder is left as it was found.
+The sound directories of several nodes are then compared (`verify_copies.py`).
+Called by `cli/commands.py`. Exit code 0: sound; 1: damaged, or the directory cannot be looked at.
+Invariant: the directory is left as it was found.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ class Findings:
     tables: int = 0
     items: int = 0
     entries: int = 0
-    has_replicas: bool = False  # which can be read as the folder is
+    has_replicas: bool = False  # which can be read as the directory is
 
     def add(self, text: str) -> None:
         """Note one damage, once; past FINDINGS_MAX they are only counted by the last line."""
@@ -73,7 +73,7 @@ class Findings:
 def run(
     path: Path, output: TextIO, source: KeySource | None = None, others: Sequence[Path] = ()
 ) -> int:
-    """Verify folders and write the findings for a person. Returns the exit code."""
+    """Verify directories and write the findings for a person. Returns the exit code."""
     folders = dict.fromkeys(each for given in (path, *others) for each in _data_folders(given))
     found = {each: _run_one(each, output, source) for each in folders}
     sound = {each: it for each, it in found.items() if it is not None and not it.damage}
@@ -83,7 +83,7 @@ def run(
 
 
 def _data_folders(path: Path) -> list[Path]:
-    """The folder of `stator local --zones 3`, or of a supervisor, holds them."""
+    """The directory of `stator local --zones 3`, or of a supervisor, holds them."""
     within = [*path.glob("control/FORMAT"), *sorted(path.glob("node-*/rocksdb"))]
     return [each.parent for each in (*path.glob("rocksdb"), *within)] or [path]
 
@@ -104,7 +104,7 @@ def _run_one(path: Path, output: TextIO, source: KeySource | None) -> Findings |
 
 
 def _compare(nodes: list[Path], output: TextIO, source: KeySource | None) -> bool:
-    """Whether the replicas in these sound folders are equal."""
+    """Whether the replicas in these sound directories are equal."""
     findings, stores = Findings(), {}
     try:
         with contextlib.ExitStack() as opened:
@@ -312,7 +312,7 @@ def _check_transactions(store: ItemStore, findings: Findings) -> None:
 
 
 def _is_held(shards: Shards, stamp: int) -> bool:
-    """Whether a shard holds this stamp, or did before it was trimmed."""
+    """Whether a shard holds this timestamp, or did before it was trimmed."""
     return stamp < shards[0].start or any(
         shard.start <= stamp and (shard.end is None or stamp < shard.end) for shard in shards
     )

@@ -1,4 +1,4 @@
-"""Compares the replicas of each partition, when `stator verify` has several nodes' folders.
+"""Compares the replicas of each partition, when `stator verify` has several nodes' directories.
 
 Nodes stop at different points of a log. So each replica is compared with the one that has applied
 next most, without the keys that the entries between the two have written. Reads only.
@@ -38,7 +38,7 @@ class _Replica:
 
 
 def compare(stores: Mapping[str, ItemStore], damage: Say, note: Say) -> tuple[int, int]:
-    """`stores` are sound, each under its folder's name. Returns the pairs compared, and all."""
+    """`stores` are sound, each under its directory's name. Returns the pairs compared, and all."""
     compared = pairs = 0
     for replicas in _by_partition(stores):
         for behind, ahead in pairwise(sorted(replicas, key=lambda each: each.log.applied)):

@@ -1,4 +1,4 @@
-"""What `verify.py` reads in a cluster's folders alone: replicas with their logs, and records.
+"""What `verify.py` reads in a cluster's directories alone: replicas with their logs, and records.
 
 It only reads, and gives the states of the replicas whose items can be checked. Invariant: a replica
 that is left out is named, as damaged or in a note.
@@ -34,7 +34,7 @@ def check_records(store: ItemStore, damage: Say, note: Say) -> None:
             if stored is not None:
                 log_format.without_checksum(key, stored)
                 if key == RECORD_KEY:
-                    note("this is a supervisor's folder; the items are in those of the nodes")
+                    note("this is a supervisor's directory; the items are in those of the nodes")
         except (LogDamaged, StorageFailed) as error:
             damage(f"{name}: {error}")
 

@@ -59,7 +59,7 @@ class ClusterData:
     supervisor: Supervisor
     connected: Callable[[], set[str]]
     probes_store: bool = False  # whether to test the object store even while nothing uses it
-    has_small_volume: bool = False  # whether the process's folder lacks room for scratch files
+    has_small_volume: bool = False  # whether the process's directory lacks room for scratch files
 
     @property
     def cluster_id(self) -> str:

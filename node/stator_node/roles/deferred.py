@@ -20,7 +20,7 @@ from typing import Any, Final
 
 from stator_core.errors import InternalServerError
 from stator_node.interfaces import ApiOperation, Caller
-from stator_node.pending import Pending, Tasks, as_pending, wait
+from stator_node.pending import Pending, Tasks, as_pending
 from stator_node.roles.role import Role
 
 logger = logging.getLogger(__name__)
@@ -66,7 +66,7 @@ class DeferredParts:
             await asyncio.sleep(0)
             self.require()
             self._is_deferring = False
-            return await wait(as_pending(operation(body, caller)))
+            return await as_pending(operation(body, caller))
 
         return answer if self._is_deferring else operation
 

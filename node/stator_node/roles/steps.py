@@ -19,14 +19,14 @@ from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
 from stator_core.model.values.item import Item
+from stator_node.batch_writes import FIRST_PAUSE_SECONDS, PAUSE_SECONDS_MAX, write_batch
 from stator_node.interfaces import Caller, Executor, ItemStore, StorageFailed
-from stator_node.pending import as_pending, side_by_side, wait
+from stator_node.pending import as_pending, doubling_pauses, side_by_side
 from stator_node.roles.role import CannotStart
 
 logger = logging.getLogger(__name__)
 
 BATCHES_AT_ONCE: Final = 8
-PAUSES: Final = (0.05, 0.1, 0.2, 0.5, 1.0)  # seconds; the last one is repeated
 FAILURES_MAX: Final = 10  # of one batch, while a cluster answers with errors of its own
 
 
@@ -42,16 +42,30 @@ class OwnClient:
             if self._unsynced is not None:
                 self._unsynced.sync()
         except StorageFailed as error:
-            raise CannotStart(f"cannot sync the data folder: {error}") from error
+            raise CannotStart(f"cannot sync the data directory: {error}") from error
 
     async def call(self, operation: str, members: Mapping[str, Any]) -> dict[str, Any]:
         """The answer to one request. Raises DynamoDBError."""
         await asyncio.sleep(0)  # An answer may come at once, and signals need the event loop.
         body = orjson.loads(orjson.dumps(members))  # Parsers change a body in place.
         answer = self._front.execute(operation, body, self._caller)
-        text: bytes = await wait(as_pending(answer))
+        text: bytes = await as_pending(answer)
         parsed: dict[str, Any] = orjson.loads(text)
         return parsed
+
+    async def _send_batch(self, body: dict[str, Any]) -> Any:
+        """Retry a server's error a few times. A throttled batch is returned as unprocessed."""
+        pauses = doubling_pauses(FIRST_PAUSE_SECONDS, PAUSE_SECONDS_MAX)
+        failures = 0
+        while True:
+            try:
+                return await self.call("BatchWriteItem", body)
+            except THROTTLED:
+                return {"UnprocessedItems": body["RequestItems"]}
+            except (InternalServerError, ServiceUnavailable):
+                if (failures := failures + 1) == FAILURES_MAX:
+                    raise
+            await asyncio.sleep(next(pauses))
 
     async def put_items(self, table: str, items: Iterable[Item]) -> int:
         """Writes items, which have different keys, into an ACTIVE table. Gives their number.
@@ -60,25 +74,15 @@ class OwnClient:
         """
         batches, is_throttled = _batches(items), False
 
-        async def write(writes: list[Any]) -> None:
+        async def pause(seconds: float) -> None:
             nonlocal is_throttled
-            failures = 0
-            for pause in itertools.chain(PAUSES, itertools.repeat(PAUSES[-1])):
-                try:
-                    answer = await self.call("BatchWriteItem", {"RequestItems": {table: writes}})
-                    if not (writes := answer.get("UnprocessedItems", {}).get(table)):
-                        return
-                except (InternalServerError, ServiceUnavailable):
-                    if (failures := failures + 1) == FAILURES_MAX:
-                        raise
-                    await asyncio.sleep(pause)
-                    continue
-                except THROTTLED:
-                    pass
-                if not is_throttled:
-                    is_throttled = True
-                    logger.info("%s is throttled: it is filled as fast as its units allow", table)
-                await asyncio.sleep(pause)
+            if not is_throttled:
+                is_throttled = True
+                logger.info("%s is throttled: it is filled as fast as its units allow", table)
+            await asyncio.sleep(seconds)
+
+        async def write(writes: list[Any]) -> None:
+            await write_batch(self._send_batch, table, writes, pause)
 
         async def write_some() -> int:
             count = 0

@@ -15,12 +15,12 @@ from stator_core.exposition import Family, Histogram
 from stator_node import periodic
 
 SAMPLE_SECONDS: Final = 0.1
-BUSY_SHARE_MIN: Final = 0.02  # of a processor
+BUSY_SHARE_MIN: Final = 0.02  # of a CPU
 BOUNDS: Final = (0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0)  # Timers count milliseconds.
 
 
 class LoopLag:
-    """`worked` gives the seconds of processor that the loop's thread has used."""
+    """`worked` gives the seconds of CPU time that the loop's thread has used."""
 
     def __init__(self, worked: Callable[[], float] = time.thread_time) -> None:
         self._loop = asyncio.get_running_loop()
@@ -43,5 +43,5 @@ class LoopLag:
         lag, self._is_sampling = max(0.0, self._loop.time() - due_at), False
         self._lags.add(lag)
         is_busy = self._worked() - worked_before >= BUSY_SHARE_MIN * SAMPLE_SECONDS
-        if is_busy or lag > BOUNDS[0]:  # A loop that waits for its disk uses no processor.
+        if is_busy or lag > BOUNDS[0]:  # A loop that waits for its disk uses no CPU.
             self._set_timer()

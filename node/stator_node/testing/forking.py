@@ -3,7 +3,7 @@
 In: lines of JSON from `servers.py`, by turns a server's words, and `{}` to end that server. Out:
 for each, the exit code if it has ended by itself, and the log. Invariants: this process has one
 thread and never serves, so no server inherits anything of another. When its input ends, so does the
-server, and its folder is removed.
+server, and its directory is removed.
 """
 
 from __future__ import annotations
@@ -23,7 +23,6 @@ from pathlib import Path
 from typing import Any, Final, NoReturn
 
 from stator_node import __main__ as command
-from stator_node import dataclass_code
 from stator_node.processes import process
 from stator_node.testing.servers import READY
 
@@ -47,7 +46,7 @@ class ImportNotes:
 
 
 class Child:
-    """A `stator local` in this folder, and in a process group with all that it starts."""
+    """A `stator local` in this directory, and in a process group with all that it starts."""
 
     def __init__(self, folder: Path, words: list[str], environment: dict[str, str]) -> None:
         self._log = folder / "log"
@@ -138,7 +137,6 @@ def _run(words: list[str], environment: dict[str, str], seconds: float) -> None:
 
 
 def _import(names: list[str]) -> None:
-    dataclass_code.keep()
     for name in names:
         with contextlib.suppress(ImportError):  # The server that needs it says so itself.
             importlib.import_module(name)

@@ -1,7 +1,7 @@
 """One new server after the other, at the same two ports. `forking.py` runs them.
 
-Nothing is ever emptied: a new process with a new folder has nothing of the one before it, whatever
-features there are, and no server needs a way to be wiped.
+Nothing is ever emptied: a new process with a new directory has nothing of the one before it,
+whatever features there are, and no server needs a way to be wiped.
 """
 
 from __future__ import annotations

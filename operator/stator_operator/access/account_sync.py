@@ -21,6 +21,7 @@ from weakref import WeakKeyDictionary
 from stator_core.features.access.manifests.declaring import Declared, declare
 from stator_core.features.access.manifests.manifest import KEY, KINDS, ROLE, Flaw, Manifest
 from stator_core.features.access.manifests.specs import Cluster
+from stator_core.json_types import Members
 from stator_core.times import epoch_seconds
 from stator_operator import naming
 from stator_operator.access import status
@@ -35,7 +36,7 @@ from stator_operator.kubernetes.token_issuer import TokenIssuer
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.objects.secrets import ACCESS_KEYS_KEY
 from stator_operator.pools.observe import Observer
-from stator_operator.pools.supervisor_client import Members, SupervisorAway, SupervisorRefused
+from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
 from stator_operator.teams.sharing import Sharing
 
 logger = logging.getLogger(__name__)
@@ -140,7 +141,7 @@ class AccountSync:
         try:
             bodies = await self._objects(pool.namespace, name)
         except (NotFound, RoleLacksRule) as error:
-            # The process has said at its start that definitions or roles are older than it is.
+            # The process has said at its start that CRDs or roles are older than it is.
             level = logging.WARNING if pool.has_had_objects else logging.DEBUG
             logger.log(level, "access to %s/%s stays as it is: %s", pool.namespace, name, error)
             return ROUND_SECONDS if pool.has_had_objects else IDLE_SECONDS

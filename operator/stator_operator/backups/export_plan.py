@@ -124,7 +124,7 @@ def _next_export(body: Object, facts: Object, run: str | None, times: Runs) -> E
 def _why_broken(spec: Object, chain: Object, facts: Object, end: int) -> str | None:
     start = _seconds(chain["exportedUntil"])
     if chain["tableId"] != facts["table_id"]:
-        return "the table was made anew"
+        return "the table was recreated"
     if changed := [name for name in _DESTINATION if spec.get(name) != chain.get(name)]:
         return f"spec.{changed[0]} was changed"
     if start <= facts["earliest"]:  # That is rounded down.

@@ -112,7 +112,10 @@ async def _scheduled_export(context: ReconcileContext, body: Object, now: dateti
     try:
         facts = await context.ask(pool, "GET", path, None)
     except Blocked as held:
-        if "there is no GET" not in held.message:
+        # A supervisor answers NotFound while it lacks the archive, and if it lacks this path.
+        if held.error != "NotFound" or "archive" not in await context.ask(
+            pool, "GET", "/v1/pool", None
+        ):
             raise
         text = f"StoragePool {pool} runs a release without scheduled exports: upgrade its image"
         raise Blocked("PoolTooOld", text) from None

@@ -49,7 +49,7 @@ def check_not_in_future(run: str | None, now: datetime) -> None:
     """Raise Blocked if the newest run is in the future, because no other is due until then."""
     if run is not None and epoch_seconds(run) > now.timestamp() + CLOCK_DIFFERENCE_SECONDS_MAX:
         text = f"the newest run, of {run}, is in the future"
-        raise Blocked("ClockWrong", f"{text}: set the clocks right, or make this object anew")
+        raise Blocked("ClockWrong", f"{text}: set the clocks right, or recreate this object")
 
 
 def running(cause: str) -> Condition:

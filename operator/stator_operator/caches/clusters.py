@@ -84,6 +84,6 @@ def _report(body: Object) -> Report:
 
 
 def _problem(body: Object) -> str:
-    """What a person must mend. Those who have only `aws dax` find it among its events."""
+    """What a person must fix. Those who have only `aws dax` find it among its events."""
     bad = (it for it in conditions_of(body) if it["reason"] != "PodsNotReady")
     return next((it["message"] for it in bad if EVENTS.get(it["reason"]) == "Warning"), "")

@@ -32,8 +32,8 @@ def usable_pool(cache: Cache, body: Object | None, settings: PodSettings) -> Poo
     if body is None or is_ending(body):
         raise Blocked(
             "PoolUnknown",
-            f"namespace {cache.namespace} has no StoragePool {cache.pool}: make it, or make this"
-            " Cache anew with another spec.pool",
+            f"namespace {cache.namespace} has no StoragePool {cache.pool}: make it, or recreate"
+            " this Cache with another spec.pool",
         )
     if "zones" not in body["spec"] or "clusterId" not in body.get("status", {}):
         text = with_cause(f"StoragePool {cache.pool} has no pods yet", body)

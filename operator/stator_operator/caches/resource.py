@@ -59,7 +59,7 @@ _SPEC = Structure(
             default="256Mi",
         ),
         "resources": replace(
-            resources("What a pod has beside `memory`. Without it, as a gateway.", "500m", "512Mi"),
+            resources("What a pod has on top of `memory`. Default: a gateway's.", "500m", "512Mi"),
             default=None,
         ),
         "itemTtlMillis": Integer(
@@ -85,7 +85,7 @@ _POD = Structure(
     "A node.",
     {
         "name": Text("Its pod's name, which is its NodeId.", 253),
-        "zone": Text("Its zone, where Kubernetes tells pods of it.", LABEL_VALUE_CHARACTERS_MAX),
+        "zone": Text("Its zone, where Kubernetes gives it to pods.", LABEL_VALUE_CHARACTERS_MAX),
         "address": Text("Its pod's address.", 64),
         "ready": Boolean("Whether it serves."),
         "creationTime": Text("When its pod was made.", format="date-time"),

@@ -1,8 +1,8 @@
 """Write what is generated from Python for Kubernetes: `make crds`.
 
-In: folders, `crds/` and the chart's. Out: the CustomResourceDefinitions, in both places, and for
-the chart the rules of the operator's roles and the schema of its first pool. A test compares what
-is committed with what comes out here, so nobody edits the files by hand.
+In: directories, `crds/` and the chart's. Out: the CustomResourceDefinitions, in both places, and
+for the chart the rules of the operator's roles and the schema of its first pool. A test compares
+what is committed with what comes out here, so nobody edits the files by hand.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ def rules_text() -> str:
 
 
 def write(folder: Path) -> None:
-    """Write all definitions."""
+    """Write all CRDs."""
     folder.mkdir(exist_ok=True)
     for resource in RESOURCES:
         (folder / file_name(resource)).write_text(text_of(resource), encoding="utf-8")
@@ -76,7 +76,7 @@ def write_chart(chart: Path) -> None:
 
 
 def with_pool_schema(text: str) -> str:
-    """The schema of the chart's values, with that of its first pool's spec made anew.
+    """The schema of the chart's values, with that of its first pool's spec recreated.
 
     Helm hands an object to the API server without its strict reading, which would leave out a
     member that it does not know and say nothing: so the chart's own schema refuses it.
@@ -87,7 +87,7 @@ def with_pool_schema(text: str) -> str:
 
 
 def _json_schema(openapi: Any) -> Any:
-    """A schema of a definition as plain JSON Schema, strict about names; rules are left out."""
+    """A schema of a CRD as plain JSON Schema, strict about names; rules are left out."""
     if isinstance(openapi, list):
         return [_json_schema(each) for each in openapi]
     if not isinstance(openapi, dict):

@@ -226,7 +226,7 @@ class KubernetesApi:
             await self._ask("POST", f"{KINDS['Pod'].path(namespace, name)}/eviction", {}, body)
 
     async def knows(self, kind: str) -> bool:
-        """Whether the API server has this kind, so its definition too. Raises ApiError."""
+        """Whether the API server has this kind, so its CRD too. Raises ApiError."""
         wanted = KINDS[kind]
         try:
             found = await self._ask("GET", f"/apis/{wanted.api_version}")

@@ -5,7 +5,7 @@ In: the ServiceAccount of the pod that this runs in, or else the files that KUBE
 the same configuration, so there is one source of it. With a ServiceAccount no file is written.
 
 A ServiceAccount's token and the authority of the API server's certificate are replaced on the disk
-long before they end, so they are read anew every minute, and at once when the API server takes the
+long before they end, so they are read again every minute, and at once when the API server takes the
 token no more, or shows a certificate that does not fit. What cannot be read then is kept as it was.
 """
 
@@ -110,7 +110,7 @@ class Connection:
         return self._clients[-1]
 
     def refused(self) -> None:
-        """One side knows the other no more: read all anew before the next request."""
+        """One side knows the other no more: read all again before the next request."""
         self._since = -math.inf
 
     async def close(self) -> None:

@@ -156,7 +156,7 @@ class LeaseHolder:
             return
         self._held = None
         try:
-            # Read anew: a renewal that was broken off may have been written.
+            # Read again: a renewal that was broken off may have been written.
             body = await self._api.get("Lease", self._namespace, self._name)
             if body is not None and body["spec"].get("holderIdentity") == self._identity:
                 body["spec"] |= {"holderIdentity": "", "leaseDurationSeconds": 1}

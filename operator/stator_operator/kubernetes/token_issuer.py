@@ -1,8 +1,8 @@
 """Discovers the issuer of the cluster's service account tokens, and its public keys.
 
 In: the API server, which tells every service account both. Out: a provider of a pool's account, so
-that gateways verify tokens without asking anybody. Invariant: an API server that is away takes no
-keys from a pool.
+that gateways verify tokens without asking anybody. Invariant: an API server that is unavailable
+takes no keys from a pool.
 
 Kubernetes: "Service account issuer discovery".
 """

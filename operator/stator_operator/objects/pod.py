@@ -36,7 +36,7 @@ def container(pool: Pool, name: str, arguments: list[str], ports: dict[str, int]
     # What is written beside the data: nothing that must last.
     mounts: list[Object] = [{"name": "tmp", "mountPath": "/tmp"}]
     if pool.tls.is_wanted:
-        # A folder and not a file in it: only so does a changed Secret reach a running pod.
+        # A directory and not a file in it: only so does a changed Secret reach a running pod.
         mounts.append({"name": TLS, "mountPath": TLS_PATH, "readOnly": True})
         arguments = [*arguments, *_tls_arguments(pool)]
     if pool.ca_bundle is not None:
@@ -134,7 +134,7 @@ def secret_volume(name: str, secret: str) -> Object:
 
 
 def mount_secret(spec: Object, secret: str, path: str, *, optional: bool = False) -> None:
-    """Give a pod a Secret as a folder. An `optional` one is empty until the Secret is there."""
+    """Give a pod a Secret as a directory. An `optional` one is empty until the Secret is there."""
     name = path.rpartition("/")[2]
     volume = secret_volume(name, secret)
     if optional:

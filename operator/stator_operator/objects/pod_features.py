@@ -54,7 +54,7 @@ def with_encryption(pool: Pool, spec: Object) -> Object:
         container["args"].append(f"--kms-socket={KMS_PATH}/{socket}")
         if (old_socket := encryption.get("oldKmsSocketName")) is not None:
             container["args"].append(f"--old-kms-socket={KMS_PATH}/{old_socket}")
-        # The folder and not the socket: a plugin that starts again makes a new one.
+        # The directory and not the socket: a plugin that starts again makes a new one.
         container["volumeMounts"].append({"name": "kms", "mountPath": KMS_PATH, "readOnly": True})
         spec["volumes"].append({"name": "kms", "hostPath": {"path": KMS_PATH, "type": "Directory"}})
     return spec

@@ -25,7 +25,7 @@ from stator_operator.resources.storage_pool import Pool
 FRAMES_PORT = 8_002
 DATA = "data"
 DATA_PATH = "/data"
-# Not the volume itself: some file systems begin with a folder of their own.
+# Not the volume itself: some file systems begin with a directory of their own.
 FOLDER = f"{DATA_PATH}/stator"
 VOLUMES_STAY = {"whenDeleted": "Retain", "whenScaled": "Retain"}
 POD_INFO = "pod-info"

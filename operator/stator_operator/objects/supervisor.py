@@ -1,8 +1,8 @@
 """The Deployment, Service and NetworkPolicy of a pool's supervisors.
 
 In: a `Pool`. Out: the objects. Two pods stand in different zones, and one of them leads. What they
-must remember is on the storage pods, so their folders are scratch copies. The StatefulSet is for a
-record that has not moved there yet (`planning/supervisors.py`).
+must remember is on the storage pods, so their directories are scratch copies. The StatefulSet is
+for a record that has not moved there yet (`planning/supervisors.py`).
 """
 
 from __future__ import annotations

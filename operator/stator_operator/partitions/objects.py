@@ -163,6 +163,6 @@ def _conditions(line: Object) -> tuple[Condition, ...]:
     else:
         led = Condition("Ready", True, "Led")
     if line["lacking"]:
-        text = "a replica is away, behind, or not there yet"
+        text = "a replica is unavailable, behind, or not there yet"
         return led, Condition("FullyReplicated", False, "ReplicasLacking", text)
     return led, Condition("FullyReplicated", True, "AllReplicas")

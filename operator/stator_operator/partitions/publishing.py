@@ -1,7 +1,7 @@
 """Publishes each pool's partitions as Partition objects, for people, with few writes.
 
 In: what a pool's supervisor says of its partitions, every few seconds. Out: few writes
-(`objects.py` says which). What was written is remembered, and read anew only now and
+(`objects.py` says which). What was written is remembered, and read again only now and
 then; who edits or deletes a Partition sees it put right then. Run by `each_pool.py`.
 """
 

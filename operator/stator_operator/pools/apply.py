@@ -214,8 +214,8 @@ def write_refused(error: Refused | WebhookFails) -> Waiting:
     if isinstance(error, RoleLacksRule):
         return Waiting(
             Reason.ROLE_LACKS_RULE,
-            f"the operator's role lacks a rule: {error.message}: upgrade the chart, or apply its"
-            " access/served.yaml where you make roles yourself",
+            f"the operator's role lacks a rule: {error.message}: upgrade the chart, or copy the"
+            " rules of its access/served.yaml into a role that you manage yourself",
         )
     return Waiting("ObjectRefused", f"the API server refuses a write: {error.message}")
 

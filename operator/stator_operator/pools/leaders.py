@@ -13,10 +13,10 @@ import logging
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
+from stator_core.json_types import Members
 from stator_operator.kubernetes.kinds import PoolName
 from stator_operator.pools.supervisor_client import (
     ANSWER_SECONDS_MAX,
-    Members,
     SupervisorAddress,
     SupervisorAway,
     SupervisorClient,

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from http import HTTPStatus
 
+from stator_core.json_types import Members
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.planning.actions import (
     DrainNode,
@@ -19,7 +20,6 @@ from stator_operator.pools.planning.actions import (
     Waiting,
 )
 from stator_operator.pools.supervisor_client import (
-    Members,
     SupervisorAddress,
     SupervisorAway,
     SupervisorRefused,

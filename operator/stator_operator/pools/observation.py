@@ -136,7 +136,7 @@ class ObservedNode:
     `pod`: where it last said that it runs; two nodes of one pod had two volumes. `is_heard`: it
     answers. `is_given_up`: it is not waited for any more. `replicas`: how many it holds, or
     partitions name it for. `needed`: partitions that would have no majority of good copies
-    without it. `cores`: the processor that it takes, and `disk_bytes`: the size of its file system;
+    without it. `cores`: the CPU that it takes, and `disk_bytes`: the size of its file system;
     earlier releases tell neither. `folder_bytes`: the size of its own files. `disk_id` is equal for
     nodes on one file system. Releases up to 0.2.0 tell neither of these two.
     """

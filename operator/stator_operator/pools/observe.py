@@ -11,6 +11,7 @@ import logging
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from stator_core.json_types import Members
 from stator_operator import naming
 from stator_operator.certificates.supervisor_tls import (
     IdentityRefused,
@@ -26,7 +27,6 @@ from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.pod_reading import is_being_created
 from stator_operator.pools.secrets import secret_names
 from stator_operator.pools.supervisor_client import (
-    Members,
     SupervisorAddress,
     SupervisorAway,
     SupervisorRefused,

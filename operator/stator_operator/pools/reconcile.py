@@ -61,7 +61,7 @@ class PoolReconcile:
     wall: Callable[[], datetime]
     namespaces: tuple[str, ...] | None = None  # those that are served; None: all
     # Since when each pool has been whole, by uid. Forgotten with the process: then it is waited
-    # for anew, which is slow and never wrong.
+    # for again, which is slow and never wrong.
     _whole_since: dict[str, float] = field(default_factory=dict)
     # Likewise, the load of each pool that sizes itself.
     _memories: dict[Key, Memory] = field(default_factory=dict)

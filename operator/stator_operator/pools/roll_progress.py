@@ -1,8 +1,9 @@
 """Judges a roll: which new pod is unhealthy, whether it stays so, and what is left to do. Pure.
 
-`planning/restarts.py` takes no serving storage pod while another is away. An upgrade also stops for
-a new gateway or supervisor that does not get ready, and for a new storage pod with a problem that
-the old ones do not have. Time decides only what is reported: a roll goes on once its pod is well.
+`planning/restarts.py` takes no serving storage pod while another is unavailable. An upgrade also
+stops for a new gateway or supervisor that does not get ready, and for a new storage pod with a
+problem that the old ones do not have. Time decides only what is reported: a roll goes on once its
+pod is well.
 """
 
 from __future__ import annotations

@@ -12,11 +12,11 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
 from urllib.parse import quote
 
 import aiohttp
 
+from stator_core.json_types import Members
 from stator_operator import naming
 from stator_operator.certificates.supervisor_tls import Identity, IdentityRefused, context_of
 from stator_operator.kubernetes.kinds import Object, is_ending
@@ -24,8 +24,6 @@ from stator_operator.objects.supervisor import OPERATOR_PORT
 
 ANSWER_SECONDS_MAX = 5.0
 ANSWER_BYTES_MAX = 64 << 20
-
-Members = dict[str, Any]
 
 
 class SupervisorAway(Exception):

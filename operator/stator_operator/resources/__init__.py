@@ -1,4 +1,4 @@
 """The custom resources: their schemas, and their objects read into types.
 
-Used by the planners, and by `install/`, which writes the definitions.
+Used by the planners, and by `install/`, which writes the CRDs.
 """

@@ -137,7 +137,7 @@ _DESTINATION: dict[str, Field] = {
         "^[A-Za-z0-9][-A-Za-z0-9_.]*[A-Za-z0-9]$",
     ),
     "s3Prefix": Text(
-        "The folder in that bucket, such as exports/orders. It may not lie in the archive.",
+        "The directory in that bucket, such as exports/orders. It may not lie in the archive.",
         PREFIX_BYTES_MAX,
         3,
         f"^{_PREFIX_PART}(/{_PREFIX_PART})*/?$",

@@ -101,7 +101,7 @@ _INDEX_NAME = Text(
 
 
 PROJECTION = Structure(
-    "What an entry of the index holds beside the keys.",
+    "What an entry of the index holds besides the keys.",
     {
         "projectionType": Text("How much.", values=("ALL", "KEYS_ONLY", "INCLUDE")),
         "nonKeyAttributes": ListOf(

@@ -63,13 +63,13 @@ MOVES = Structure(
     {
         "perPod": Integer(
             "How many replicas a pod sends at a time, and how many it receives. Without it, 4."
-            " A change starts the supervisors anew.",
+            " A change restarts the supervisors.",
             1,
             MOVES_PER_POD_MAX,
         ),
         "bytesPerSecond": quantity(
             "How fast a pod copies, in all its moves together, such as 100Mi. Without it, as fast"
-            " as it can, but 16Mi a second while clients wait for a processor. A change restarts"
+            " as it can, but 16Mi a second while clients wait for a CPU. A change restarts"
             " the storage pods one by one.",
             Rule(
                 "!isQuantity(self) || quantity(self).compareTo(quantity('1Mi')) >= 0"

@@ -78,7 +78,7 @@ _TARGET = _at_url(
     f"opensearch+https://HOST/INDEX, s3://BUCKET/PREFIX, {_QUEUES}",
     rf"{TARGET_PATTERN}(\?[-\w=&]*)?$",
 )
-_ON_FAILURE = _at_url("The queue or topic that is told of dead letters.", _QUEUES, QUEUE_PATTERN)
+_ON_FAILURE = _at_url("The queue or topic for notices of dead letters.", _QUEUES, QUEUE_PATTERN)
 
 _SPEC = Structure(
     "The calls that are wanted.",

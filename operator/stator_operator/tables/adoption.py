@@ -12,10 +12,10 @@ import logging
 from contextlib import suppress
 from dataclasses import dataclass
 
+from stator_core.json_types import Members
 from stator_operator import naming
 from stator_operator.kubernetes.errors import Conflict, Refused
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.pools.supervisor_client import Members
 from stator_operator.tables.change_handler import create_first
 from stator_operator.tables.change_plan import table_bodies
 from stator_operator.tables.object import owning_table
@@ -48,7 +48,7 @@ class TableAdoption:
         return ROUND_SECONDS
 
     async def adopt(self, pool: Object, entry: Members, asked_by: str = "") -> None:
-        """Only a table that is there to stay: its object would make one that goes anew, empty.
+        """Only a table that is there to stay: its object would make one that goes again, empty.
 
         `asked_by` is the namespace whose Restore has created the table.
         """

@@ -206,7 +206,7 @@ def _pool_taken(table: TableObject) -> Waiting:
 def _pool_of_another(table: TableObject) -> Waiting:
     return Waiting(
         "PoolIsOwn",
-        f"StoragePool {table.pool} is another Table's own: make the Table anew with a pool that"
+        f"StoragePool {table.pool} is another Table's own: recreate the Table with a pool that"
         " tables share, or with storage of its own",
     )
 
@@ -227,6 +227,6 @@ def _no_pool(table: TableObject) -> Waiting:
     served = " that this operator serves" if table.is_of_team else ""
     return Waiting(
         "PoolUnknown",
-        f"namespace {namespace} has no StoragePool {name}{served}: make it, or make the Table"
-        " anew with the pool that is meant",
+        f"namespace {namespace} has no StoragePool {name}{served}: make it, or recreate the"
+        " Table with the pool that is meant",
     )

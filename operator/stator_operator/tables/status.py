@@ -2,7 +2,7 @@
 
 In: what `plan.py` was given, what came of it, and the status as it is. Out: the status. Pure.
 Invariants: the same world gives the same status; statistics that move with every write are written
-anew only when they have moved by a tenth, so a busy table does not keep the API server busy.
+again only when they have moved by a tenth, so a busy table does not keep the API server busy.
 """
 
 from __future__ import annotations
@@ -126,7 +126,7 @@ def _progressing(own: SupervisorEntry | None, waiting: Waiting | None) -> Condit
         passing = waiting.reason in PASSING
         return Condition("Progressing", passing, waiting.reason, waiting.message)
     if own is None:
-        return Condition("Progressing", True, "Changing", "the supervisor is told of it")
+        return Condition("Progressing", True, "Changing", "it is sent to the supervisor")
     if own.is_settled:
         return Condition("Progressing", False, "AsWanted")
     return Condition("Progressing", True, "Changing", own.waiting or "")

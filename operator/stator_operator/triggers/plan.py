@@ -79,13 +79,13 @@ def _start(body: Object) -> Object:
     return {"StartingPosition": "AT_TIMESTAMP", "StartingPositionTimestamp": seconds}
 
 
-def refusal(pool: str, held: Blocked) -> Blocked:
-    """What it means that the supervisor has not taken the request."""
+def refusal(pool: str, held: Blocked, asked: Object) -> Blocked:
+    """Return what it means for the Trigger that the supervisor has refused this request."""
     if held.error == "NotFound":
         text = f"StoragePool {pool} runs a release without triggers: upgrade its image"
         return Blocked("PoolTooOld", text)
     for member, field in _OF_LATER_RELEASES.items():
-        if f"{member} is not known here" in held.message:
+        if held.error == "Malformed" and member in asked:
             text = f"StoragePool {pool} runs a release without {field}: upgrade its image"
             return Blocked("PoolTooOld", text)
     if held.error in _REASONS:

@@ -49,10 +49,11 @@ class TriggerReconcile(ObjectReconcile):
         except Blocked as held:
             flaw = held
         path = f"/v1/triggers/{context.namespace}/{body['metadata']['name']}"
+        asked = plan.request(body, targets)
         try:
-            said = await context.ask(pool, "PUT", path, plan.request(body, targets))
+            said = await context.ask(pool, "PUT", path, asked)
         except Blocked as held:
-            return plan.blocked(plan.refusal(pool, held), Outcome(fields={"pool": pool}))
+            return plan.blocked(plan.refusal(pool, held, asked), Outcome(fields={"pool": pool}))
         return plan.outcome(body, pool, said, flaw, self.wall())
 
     def blocked(self, held: Blocked) -> Outcome:
@@ -61,7 +62,7 @@ class TriggerReconcile(ObjectReconcile):
     async def remove_orphans(self, namespace: str, pool: str) -> float:
         """The mappings and functions whose objects are gone, or another pool's. Raises ApiError."""
         context = ReconcileContext(self.observer, namespace)
-        with suppress(Blocked):  # The supervisor is away, or of a release without triggers.
+        with suppress(Blocked):  # The supervisor is unavailable, or of a release without triggers.
             said = await context.ask(pool, "GET", "/v1/triggers", None)
             for owner in said["owners"]:
                 path, table_name = f"/v1/triggers/{owner}", said.get("tables", {}).get(owner, "")

@@ -124,7 +124,7 @@ def test_items_are_served_without_a_supervisor_by_a_new_gateway_too(pods: Pods) 
     put(client, "by the second")
     assert client.list_tables()["TableNames"] == ["Music"]
     assert client.describe_table(TableName="Music")["Table"]["TableStatus"] == "ACTIVE"
-    with pytest.raises(client.exceptions.ClientError, match="supervisor is away"):
+    with pytest.raises(client.exceptions.ClientError, match="supervisor is unavailable"):
         client.delete_table(TableName="Music")
 
     pods.start_supervisor()

@@ -82,7 +82,9 @@ def test_without_an_operator_a_client_hears_so_and_items_are_served(pods: Pods) 
     with FakeOperator(pods.operator_port):
         create_music(client)
 
-    with pytest.raises(client.exceptions.ClientError, match="operator, which keeps them, is away"):
+    with pytest.raises(
+        client.exceptions.ClientError, match="operator, which keeps them, is unavailable"
+    ):
         client.delete_table(TableName="Music")
     put(client, "b")
     assert has(client, "b")

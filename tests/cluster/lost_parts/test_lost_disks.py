@@ -164,6 +164,6 @@ def test_a_node_that_cannot_start_keeps_nobody_from_serving(zones: Zones, tmp_pa
         zones.start()
         load.wait_for_success(30)
         assert "zone-2 does not start: served without it" in zones.written
-        assert "delete the folder to have it rebuilt from peers" in zones.written
+        assert "delete the directory to have it rebuilt from peers" in zones.written
         wait_for(lambda: zones.node_id("zone-2") != lost or None, "another node", 90)
         zones.wait_until_without(lost)

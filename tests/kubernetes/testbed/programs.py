@@ -33,6 +33,7 @@ ASSETS = {
     "kubectl": (f"kubernetes-client={KUBERNETES}", "bin/kubectl"),
 }
 CONDA_FORGE = ASSETS | {
+    "actionlint": ("actionlint=1.7.12", "bin/actionlint"),
     "helm": ("kubernetes-helm=4.2.0", "bin/helm"),
     "helm3": ("kubernetes-helm=3.19.0", "bin/helm"),
     "kind": ("kubernetes-kind=0.31.0", "bin/kind"),

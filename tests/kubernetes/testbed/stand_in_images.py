@@ -158,8 +158,12 @@ def _wheels() -> Path:
     wanted += file["tool"]["hatch"]["build"]["targets"]["wheel"]["hooks"]["custom"]["dependencies"]
     wanted += [*extras["operator"], *extras["migrate"], f"--python-version={python_version()}"]
     wanted += ["--platform=manylinux_2_28_x86_64", "--platform=manylinux2014_x86_64"]
-    command = (sys.executable, "-m", "pip", "download", "--quiet", "--only-binary=:all:", *wanted)
-    folder = kept("wheels", " ".join(wanted), lambda new: run_at(new, *command))
+    lock = ROOT / "requirements.lock"
+    wanted += ["--only-binary=:all:"]
+    command = (sys.executable, "-m", "pip", "download", "--quiet", f"--constraint={lock}", *wanted)
+    folder = kept(
+        "wheels", " ".join([*wanted, lock.read_text()]), lambda new: run_at(new, *command)
+    )
     keep_newest(folder, 2)
     return folder
 

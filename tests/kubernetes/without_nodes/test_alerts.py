@@ -334,3 +334,13 @@ def test_every_alert_is_shown_to_fire_and_has_its_page() -> None:
 
     assert set(CASES) == set(alerts())
     assert headings == list(alerts())
+
+
+@pytest.mark.parametrize("alert", CASES)
+def test_an_alert_links_to_a_whole_runbook(alert: str) -> None:
+    runbook = PAGE.read_text().split(f"### {alert}\n")[1].split("\n##")[0]
+    parts = re.findall(r"(?:\*\*|<!-- )(Clients|in a cluster|Remedy|The alert ends)", runbook)
+
+    assert parts == ["Clients", "in a cluster", "Remedy", "The alert ends"]
+    link = alerts()[alert]["annotations"]["runbook_url"]
+    assert link == f"docs/production/playbook.md#{alert.lower()}"

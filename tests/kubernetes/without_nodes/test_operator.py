@@ -528,7 +528,7 @@ def test_without_definitions_and_without_an_api_server_it_waits(tmp_path: Path) 
         kubectl = control_plane.kubectl
         kubectl("create", "namespace", "ours")
         with OperatorProcess(kubectl, "ours", tmp_path, IMAGE) as running:
-            running.wait_until_says("no definition of StoragePool")
+            running.wait_until_says("no CRD of StoragePool")
             assert "is installed (crds/): waiting" in running.says()
             define_resources(kubectl)
             kubectl.apply(pool(), namespace="ours")
@@ -561,7 +561,7 @@ def test_a_definition_that_is_deleted_takes_no_volumes_along(tmp_path: Path) -> 
 
             kubectl("delete", "crd", "storagepools.stator.dev")
             assert running.ended() == 1
-            assert "the definition of StoragePool is gone" in running.says()
+            assert "the CRD of StoragePool is gone" in running.says()
             assert claims(kubectl) == before
 
             running.start()

@@ -47,7 +47,7 @@ def test_each_wrapping_gives_the_items(text):
         ('// Monday\n[{"pk": "a"}]', "Line 1, column 1: JSON has no comments."),
         ('```json\n{"pk": "a"}\n```', "Line 1, column 1: JSON has no backticks."),
         ('{"Items": [{"pk": "a"},\n{"id": "b"}]}', 'Line 2: The key "pk" is missing.'),
-        (f'{{"Item": {A}, "crew": 1}}', 'Line 1: "crew" stands beside Item.'),
+        (f'{{"Item": {A}, "crew": 1}}', 'Line 1: "crew" stands next to Item.'),
         ('{"T": [\n{"DeleteRequest": {"Key": {}}}]}', "Line 2: This is a DeleteRequest"),
         (f'{{"Keys": {B}, "NewImage": {B}}}', "Line 1: This is a change from an incremental"),
         ('{"itemCount": 1, "dataFileS3Key": "a"}', "Line 1: This is an export's manifest."),

@@ -21,7 +21,7 @@ def test_rows_and_their_lines_are_the_same_wherever_the_text_is_cut():
     "line, said",
     [
         ('{"Item": {}, "Item": {}}', "Item twice"),
-        ('{"Item": {}, "more": 1}', "beside Item"),
+        ('{"Item": {}, "more": 1}', "next to Item"),
         ('{"Item": []}', "must be one"),
         ("[]", "must be one"),
     ],

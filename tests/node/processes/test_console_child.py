@@ -27,18 +27,12 @@ def test_it_listens_where_its_server_does_but_never_plainly_beside_tls():
 
 @pytest.mark.parametrize(
     "given,ports",
-    [("", [8003]), ("PORT=0", [0]), ("CONSOLE=0", []), ("PORT=9000 REGIONS=2", [9003, 9013])],
+    [("", [8003]), ("PORT=0", [0]), ("CONSOLE=0", []), ("PORT=9000 REGIONS=2", [9003])],
 )
-def test_make_run_gives_each_server_one(given, ports, tmp_path):
-    # The recipe ends all servers when one has ended, so each waits until all have printed.
-    (tmp_path / "stator").write_text(
-        f'echo "$@"; cd "{tmp_path}"; echo >> begun\n'
-        f"while [ $(wc -l < begun) -lt {len(ports)} ]; do sleep 0.01; done\n"
-    )
+def test_make_run_gives_its_server_one(given, ports, tmp_path):
+    (tmp_path / "stator").write_text('echo "$@"')
     words = ["make", "--silent", "--old-file=.venv/installed", "run", f"BIN=sh {tmp_path}"]
     words += given.split()
-    if "REGIONS" in given:  # Its recipe fails when a server ends.
-        words.append("--ignore-errors")
 
     printed = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, check=True).stdout
 

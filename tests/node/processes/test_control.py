@@ -18,7 +18,7 @@ from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import Caller
 from stator_node.memory import MemoryItemStore
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
 from stator_node.processes.local import local_control
@@ -31,7 +31,7 @@ ROUNDS = 3
 
 
 async def call(role, operation, **body):
-    return orjson.loads(await wait(as_pending(role.operations[operation](body, CALLER))))
+    return orjson.loads(await as_pending(role.operations[operation](body, CALLER)))
 
 
 async def add_a_user(role, number):

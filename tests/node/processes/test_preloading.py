@@ -10,7 +10,7 @@ import pytest
 from stator_node.cli.commands import parse
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.memory import MemoryItemStore
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from stator_node.processes.features import Features
 from stator_node.processes.local import local_control
 from stator_node.processes.preloading import OF_EVERY_START, must_preload
@@ -69,7 +69,7 @@ def test_the_deferred_parts_add_no_operation_that_a_router_would_not_know(tmp_pa
         await role.start()
         routed = dict(role.operations)
         assert "alarms" not in role.archived
-        answer = await wait(as_pending(routed["ListBackups"]({}, CALLER)))
+        answer = await as_pending(routed["ListBackups"]({}, CALLER))
         assert orjson.loads(answer) == {"BackupSummaries": []} and "alarms" in role.archived
         assert role.operations.keys() == routed.keys()
         replaced = {name for name in routed if role.operations[name] is not routed[name]}

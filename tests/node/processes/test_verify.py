@@ -299,7 +299,7 @@ def test_a_log_that_a_crash_cut_short_is_noted_and_sound(store: RocksItemStore) 
 def test_a_folder_that_cannot_be_looked_at_is_refused(tmp_path: Path) -> None:
     output = io.StringIO()
     assert run(tmp_path / "none", output) == 1
-    assert output.getvalue().startswith("stator: there is no data folder")
+    assert output.getvalue().startswith("stator: there is no data directory")
 
 
 def with_stream(path: Path, stamp: int) -> Table:

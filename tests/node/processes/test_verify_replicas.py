@@ -59,7 +59,7 @@ def test_every_folder_of_a_cluster_is_read_and_what_is_not_compared_is_said(clus
     lay(cluster.pods[0].store, tmp_path / "node-1")
     whose, control, uncompared, node = said(tmp_path, 0).splitlines()
 
-    assert "a supervisor's folder" in whose
+    assert "a supervisor's directory" in whose
     assert control == f"{tmp_path}/control: 1 tables, 0 items, 0 index entries; sound"
     assert "not compared with the items" in uncompared
     assert node == f"{tmp_path}/node-1: 1 tables, 20 items, 40 index entries; sound"

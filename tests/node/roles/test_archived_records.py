@@ -7,7 +7,7 @@ import orjson
 
 from stator_node.cli.commands import parse
 from stator_node.memory import MemoryItemStore
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from stator_node.processes.features import Features
 from stator_node.processes.local import local_control
 
@@ -52,7 +52,7 @@ def test_a_restore_that_is_repeated_meets_no_conflict_and_adds_nothing(tmp_path)
         with new_pool(tmp_path) as old, new_pool(tmp_path) as new:
             assert old.archived.keys() >= STORED and old.archived["account"].is_secret
             for name, (operation, body) in made.items():
-                await wait(as_pending(old.operations[operation](body, old.caller)))
+                await as_pending(old.operations[operation](body, old.caller))
                 stored, kind = orjson.dumps(old.archived[name].offer()), new.archived[name]
                 for _ in range(2):
                     assert kind.conflicts(orjson.loads(stored)) == []

@@ -8,7 +8,7 @@ import pytest
 
 from stator_core.errors import InternalServerError
 from stator_node.interfaces import StorageFailed
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from stator_node.roles.deferred import DeferredParts
 from stator_node.roles.role import Role
 from support.one_node import CALLER
@@ -43,7 +43,7 @@ class Started:
         self.operations[name] = lambda *_: self.events.append(f"answer {name}") or name.encode()
 
     async def ask(self, name):
-        return await wait(as_pending(self.routed[name]({}, CALLER)))
+        return await as_pending(self.routed[name]({}, CALLER))
 
 
 @pytest.mark.parametrize("defers", [True, False])

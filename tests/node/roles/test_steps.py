@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import subprocess
 import sys
 
@@ -11,9 +10,9 @@ import pytest
 
 from stator_core.errors import ServiceUnavailable, ThrottlingException, ValidationException
 from stator_node.interfaces import Caller
-from stator_node.roles import steps
 from stator_node.roles.role import CannotStart
 from stator_node.roles.steps import OwnClient
+from support import virtual_time
 
 ITEMS = [{"pk": {"S": str(number)}} for number in range(60)]
 SERVER = """
@@ -50,23 +49,22 @@ class UnwillingTable:
         return orjson.dumps({"UnprocessedItems": {"Table": writes[10:]}})
 
 
-def put(table, monkeypatch):
-    monkeypatch.setattr(steps, "PAUSES", (0,))
-    asyncio.run(OwnClient(table, Caller("", "", "")).put_items("Table", ITEMS))
+def put(table):
+    virtual_time.run(OwnClient(table, Caller("", "", "")).put_items("Table", ITEMS))
 
 
-def test_each_item_is_written_once_through_throttling_and_a_lost_leader(monkeypatch, caplog):
+def test_each_item_is_written_once_through_throttling_and_a_lost_leader(caplog):
     table = UnwillingTable(*[ThrottlingException()] * 50, *[ServiceUnavailable()] * 3)
     with caplog.at_level("INFO"):
-        put(table, monkeypatch)
+        put(table)
     assert sorted(table.items, key=ITEMS.index) == ITEMS
     assert caplog.text.count("Table is throttled") == 1
 
 
 @pytest.mark.parametrize("errors", [[ValidationException("no")], [ServiceUnavailable("no")] * 99])
-def test_a_refusal_or_a_lasting_failure_ends_the_start(monkeypatch, errors):
+def test_a_refusal_or_a_lasting_failure_ends_the_start(errors):
     with pytest.raises(CannotStart, match=f"into Table: {errors[0].name()}: no"):
-        put(UnwillingTable(*errors), monkeypatch)
+        put(UnwillingTable(*errors))
 
 
 @pytest.mark.long

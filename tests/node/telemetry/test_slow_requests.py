@@ -15,7 +15,6 @@ from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.disk_reads.misses import NotInMemory
 from stator_node.memory import ManualClock, MemoryItemStore
-from stator_node.pending import wait
 from stator_node.telemetry.slow_requests import NOTES_MAX, SLOW_REQUESTS, Named, SlowRequests
 from support import blackbox, virtual_time
 from support.api.http_wire import Held, ScriptedExecutor, request, run, serving, until
@@ -164,7 +163,7 @@ def test_the_engine_notes_stalls_syncs_replication_and_disk_reads(clock, caplog)
     async def story():
         loop, began = asyncio.get_running_loop(), SLOW_REQUESTS.begin()
         commit = GroupCommit(StallsOnce(), loop, clock, sync=True, thread=LoopSyncs)
-        await wait(commit.answer_after(commit.stage(bytes(16), b"v", []), b"{}"))
+        await commit.answer_after(commit.stage(bytes(16), b"v", []), b"{}")
         raft = RaftCommit(MemoryItemStore(), lambda: None, lambda: True)
         raft.was_proposed(1, 1, group := raft.stage(b"k", b"v", []))
         clock.advance(5)

@@ -130,7 +130,7 @@ def test_an_export_that_outlasts_the_next_run_is_overdue_and_that_run_follows():
     "change, cause",
     [
         (lambda it: it.facts.update(earliest=THREE), "recovery reaches back only to"),
-        (lambda it: it.facts.update(table_id="2"), "the table was made anew"),
+        (lambda it: it.facts.update(table_id="2"), "the table was recreated"),
         (lambda it: it.body["spec"].update(s3Prefix="new"), "spec.s3Prefix was changed"),
         (lambda it: it.misdate(-10, 10), "a clock of the pool was wrong"),
     ],

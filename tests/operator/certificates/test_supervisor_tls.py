@@ -12,8 +12,9 @@ from typing import Any
 import pytest
 
 from samples.sample_pool import SETTINGS, a_pool
+from stator_core.json_types import Members
 from stator_node.engine.transport.tls_files import TlsFiles, for_listening
-from stator_node.features.operator_api.http_messages import Members, OperatorRequest
+from stator_node.features.operator_api.http_messages import OperatorRequest
 from stator_node.features.operator_api.server import OperatorServer
 from stator_operator.certificates.supervisor_tls import (
     Identity,

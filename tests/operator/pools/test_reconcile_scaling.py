@@ -15,8 +15,8 @@ from fake_cluster import KEY, NOON, MovingSupervisor, Operators
 from pool_scenes import change, condition, events, play, pool_of
 from samples.sample_pool import BODY
 from scaling_world import scaling
+from stator_core.json_types import Members
 from stator_operator.kubernetes.errors import RoleLacksRule, Unavailable
-from stator_operator.pools.supervisor_client import Members
 
 QUICK = scaling(1, 2, scaleOutAfterSeconds=30, scaleInAfterSeconds=90)
 BOUNDS = {"minReplicas": 2, "maxReplicas": 6, "targetCpuPercent": 70}

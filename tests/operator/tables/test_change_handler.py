@@ -463,7 +463,7 @@ def test_a_table_whose_ask_has_ended_is_made_with_all_that_its_client_said() -> 
 
 def test_a_client_that_nobody_takes_up_gets_an_error_and_nothing_is_done() -> None:
     async def scene(kept: Kept) -> None:
-        with pytest.raises(DynamoDBError, match="operator, which keeps them, is away"):
+        with pytest.raises(DynamoDBError, match="operator, which keeps them, is unavailable"):
             await kept.client("CreateTable", **BODY)
         assert (kept.server.of("Table"), kept.cluster.catalog.tables) == ([], {})
 

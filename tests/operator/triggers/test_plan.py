@@ -65,7 +65,8 @@ def test_the_first_loss_shows_at_once_and_further_ones_in_time():
 
 
 def test_an_older_pool_is_asked_as_before_and_a_limit_says_that_it_is_too_old():
-    refused = Blocked("Refused", "Malformed: limit is not known here")
+    refused = Blocked("Refused", "Malformed: limit is not known here", error="Malformed")
 
     assert "limit" not in plan.request(a_trigger(), {})
-    assert plan.refusal("default", refused).reason == "PoolTooOld"
+    assert plan.refusal("default", refused, {"limit": 2}).reason == "PoolTooOld"
+    assert plan.refusal("default", refused, {}) == refused

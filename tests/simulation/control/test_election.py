@@ -25,7 +25,6 @@ from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.system_partition import folder_copy
 from stator_node.engine.system_partition.epochs import with_epoch
 from stator_node.engine.transport.frame_format import Status
-from stator_node.pending import wait
 from support.api.control_plane import table_body
 from support.small_cluster import FAST
 
@@ -155,9 +154,7 @@ def test_nodes_refuse_commands_of_an_earlier_epoch_also_after_a_restart():
             code, body = OperationCode.DESTROY_REPLICA, orjson.dumps({"replica_id": 9})
             if epoch is not None:
                 code, body = OperationCode.WITH_EPOCH, with_epoch(epoch, code, body)
-            return pool.do(
-                "c1", lambda at: wait(at.view.links.request("n1.1", 1, code, 0, body, 2))
-            )
+            return pool.do("c1", lambda at: at.view.links.request("n1.1", 1, code, 0, body, 2))
 
         assert b"epoch 2 leads; this one has 1" in destroy(1).body
         assert b"this one has none" in destroy(None).body

@@ -38,7 +38,7 @@ from stator_node.features.global_tables.node_requests import ReplicationRequests
 from stator_node.features.global_tables.replication.cluster import ClusterReplication
 from stator_node.features.global_tables.replication.local import LocalReplication
 from stator_node.interfaces import Caller
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from support.virtual_hosts import ExecutorSyncs
 
 ACCOUNT = "000000000000"
@@ -63,7 +63,7 @@ class Region:
 
     async def call(self, operation, **body):
         caller = Caller("AKIASIMULATED", ACCOUNT, self.name)
-        return orjson.loads(await wait(as_pending(self.router.execute(operation, body, caller))))
+        return orjson.loads(await as_pending(self.router.execute(operation, body, caller)))
 
     def copies(self):
         """What each disk has of the table: items and tombstones with their versions."""

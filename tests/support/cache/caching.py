@@ -18,7 +18,7 @@ from stator_node.engine.usage.deltas import Sources
 from stator_node.features.cache.flags import CacheSettings
 from stator_node.features.cache.node import GatewayCache
 from stator_node.interfaces import Caller, Origin
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from stator_node.roles.gateway import ControlLink, GatewayRole
 from support.small_cluster import CLUSTER, SmallCluster
 from support.table_bodies import attributes, index, keys
@@ -54,7 +54,7 @@ class CacheOf:
     async def __call__(self, operation, caller=CALLER, **body):
         """An operation's answer, decoded."""
         answer = self.role.front.execute(operation, orjson.loads(orjson.dumps(body)), caller)
-        return orjson.loads(bytes(await wait(as_pending(answer))))
+        return orjson.loads(bytes(await as_pending(answer)))
 
 
 class CachedCluster(SmallCluster):

@@ -20,7 +20,7 @@ from stator_node.clock import SystemClock
 from stator_node.engine.transport.frame_format import Hello, Kind, Status, encode_hello
 from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.engine.transport.server import FrameServer, Request
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 
 T = TypeVar("T")
 HOST = "127.0.0.1"
@@ -121,7 +121,7 @@ class Pod:
         return self.links.request(node_id, 7, operation, 0, body, seconds)
 
     async def answer_of(self, node_id: str, body: bytes = b"body", seconds: float = 5.0) -> Answer:
-        return await wait(self.ask(node_id, body, seconds))
+        return await self.ask(node_id, body, seconds)
 
     # What the server calls.
 

@@ -14,7 +14,7 @@ from stator_node.features.global_tables.membership.context import RegionsContext
 from stator_node.features.global_tables.membership.service import GlobalTables
 from stator_node.features.global_tables.replication.local import LocalReplication
 from stator_node.interfaces import Caller
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from support.engine.scripted_links import LoopClock
 from support.one_node import ACCOUNT, Node, item, key, table_body
 from support.virtual_hosts import run
@@ -95,7 +95,7 @@ class Region(LoopClock):
         usual = functools.partial(self.node.router.execute, operation)
         execute = self.tables.operations().get(operation, usual)
         body = {"TableName": "Music", "GlobalTableName": "Music"} | copy.deepcopy(body)
-        answer = await wait(as_pending(execute(body, Caller("key", ACCOUNT, self.name))))
+        answer = await as_pending(execute(body, Caller("key", ACCOUNT, self.name)))
         return orjson.loads(answer or b"{}")
 
     async def create(self, **members):

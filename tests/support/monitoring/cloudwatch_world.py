@@ -11,7 +11,7 @@ from stator_node.features.monitoring.cloudwatch.service import Monitoring
 from stator_node.features.monitoring.usage.history import History
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock, MemoryItemStore
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from support.monitoring.past_minutes import BEGIN, alarm
 from support.virtual_time import run
 
@@ -33,7 +33,7 @@ class World:
         return as_pending(self.service.operations()[f"monitoring:{operation}"](body, CALLER))
 
     async def ask(self, operation, **body):
-        return orjson.loads(await wait(self.begin(operation, **body)))
+        return orjson.loads(await self.begin(operation, **body))
 
     async def refusal(self, operation, **body):
         with pytest.raises(DynamoDBError) as raised:

@@ -12,7 +12,6 @@ from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.links import Address
 from stator_node.features.monitoring.pool_overview import PoolOverview
 from stator_node.memory import ManualClock
-from stator_node.pending import wait
 from support.engine.scripted_links import ScriptedLinks, music, partition
 
 ZONES = ("z1", "z2", "z3")
@@ -66,4 +65,4 @@ class SurveyedPool:
         said |= {"descriptor": {"table_name": self.names[0]}, "table": {"status": "ACTIVE"}}
 
     async def answer(self, **members) -> bytes:
-        return await wait(self.overview.describe(members, None))
+        return await self.overview.describe(members, None)

@@ -22,7 +22,6 @@ from stator_node.features.triggers import wiring
 from stator_node.features.triggers.dead_letter_operations import DeadLetterOperations
 from stator_node.features.triggers.operations import TriggerOperations
 from stator_node.features.triggers.resources import TriggerResources
-from stator_node.pending import wait
 from stator_node.roles.control import ClusterData, ControlRole, LocalData, NoStorageNodes
 from support import virtual_hosts
 from support.engine.scripted_links import LoopClock
@@ -190,7 +189,7 @@ class Triggering:
 
     async def ask(self, operation, **body):
         """One of the control role's."""
-        return orjson.loads(await wait(self.role.operations[operation](body, self.role.caller)))
+        return orjson.loads(await self.role.operations[operation](body, self.role.caller))
 
     async def map(self, **members):
         """CreateEventSourceMapping, by default to `f` from now on."""

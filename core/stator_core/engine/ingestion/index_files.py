@@ -1,16 +1,16 @@
 """Why table files can fill a global index beside live writes, and the entries that go into them.
 
-In an index the newest stamp wins (`feeds/index_entries.py`), but a file replaces whatever lies
+In an index the newest timestamp wins (`feeds/index_entries.py`), but a file replaces whatever lies
 under its keys. The promise: a file replaces nothing that is newer than itself, so it neither hides
 a later entry nor brings back a removed one.
 
 An entry's key holds its item's key, so only the leader of that item's partition sends it. That
 leader fills the index in *rounds*, and sends no changes during one:
 
-1. It takes the stamp of its newest change. All entries of the round get that stamp. It reads the
-   items afterwards, so they show every change up to there.
+1. It takes the timestamp of its newest change. All entries of the round get that timestamp. It
+   reads the items afterwards, so they show every change up to there.
 2. For each file it asks the index's leader for a ticket (`tickets.py`), and names the `Origin`:
-   its own hashes and that stamp.
+   its own hashes and that timestamp.
 3. Only then it makes sure that it still leads the same hashes. So nobody has sent anything newer
    for these items before the ticket was given.
 4. From then on the index's leader sees all that arrives. An entry that outdates the origin makes
@@ -18,13 +18,14 @@ leader fills the index in *rounds*, and sends no changes during one:
    successor, or from the right half of its split. A new leader or a split of the index makes every
    ticket void anyway.
 
-So when the file is proposed, nothing before it in the log is newer. An entry with a greater stamp
-that arrives later follows it in the log, and wins. One with a lesser stamp either loses, or is
-followed by the change that has outdated it, as without files. The cursor has not passed the round's
-stamp, so every later change is still delivered. A round that is repeated after a crash is just
-another round.
+So when the file is proposed, nothing before it in the log is newer. An entry with a greater
+timestamp that arrives later follows it in the log, and wins. One with a lesser timestamp either
+loses, or is followed by the change that has outdated it, as without files. The cursor has not
+passed the round's timestamp, so every later change is still delivered. A round that is repeated
+after a crash is just another round.
 
-It would break if the items were read before the stamp is taken, or if step 3 came before step 2.
+It would break if the items were read before the timestamp is taken, or if step 3 came before step
+2.
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@
     step    members and content                      answer
     OPEN                                             {"seal_name"}, or {"waits_for"}: ask again
     RUN     offset; the next bytes of a run
-    BUILD   stamp, checksum, is_at_full_speed,       a `Built`: the file is made of the run
+    BUILD   timestamp, checksum, is_at_full_speed,       a `Built`: the file is made of the run
             offers: whether others will fetch it
     FETCH   holder, offered: as in its `Built`       the file is fetched from that node
     CLOSE                                            the others have fetched it

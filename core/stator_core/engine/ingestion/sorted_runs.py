@@ -9,7 +9,7 @@ override it. So a run is assembled without parsing the slice's items. Only a wor
 
 Integers are big-endian. Golden bytes in tests/core/engine/ingestion/test_sorted_runs.py pin the
 layout: DO NOT CHANGE IT, make a version 2.
-Invariant: a run and a stamp give the same entries on every node.
+Invariant: a run and a timestamp give the same entries on every node.
 """
 
 from __future__ import annotations

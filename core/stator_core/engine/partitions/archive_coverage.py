@@ -1,9 +1,9 @@
 """Computes how far the archive's segments reach without a gap, across any splits and merges.
 
-The promise: if `reach` returns a stamp, the archive has every change up to it, for every hash asked
-about. So a restore to that moment lacks no write. It holds because:
+The promise: if `reach` returns a timestamp, the archive has every change up to it, for every hash
+asked about. So a restore to that moment lacks no write. It holds because:
 
-- Each segment states its `Cover`s: the hashes and stamps of which it has all changes. The
+- Each segment states its `Cover`s: the hashes and timestamps of which it has all changes. The
   archiver's cursor passes only what segments have (`writing/archiver.py`).
 - After a split or merge, covers follow the feed that has the changes, not the current range
   (`archive_spans.py`). So a reader needs no family tree of partitions.
@@ -66,12 +66,12 @@ class Covers:
 
 
 def has_all_hashes(covers: Collection[Cover]) -> bool:
-    """Return whether the covers together include every hash, whatever their stamps."""
+    """Return whether the covers together include every hash, whatever their timestamps."""
     return bool(reach([each._replace(after=0) for each in covers], 0).until)
 
 
 def reach(covers: Collection[Cover], since: int, hashes: Hashes = ALL_HASHES) -> Reach:
-    """Return how far the covers continue from the stamp `since` without a gap in `hashes`."""
+    """Return how far the covers continue from the timestamp `since` without a gap in `hashes`."""
     start, end = hashes
     borders = sorted({start, end, *(at for each in covers for at in each[:2] if start < at < end)})
     until, watermark = [since] * (len(borders) - 1), [0] * (len(borders) - 1)

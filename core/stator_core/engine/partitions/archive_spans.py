@@ -3,8 +3,8 @@
 The changes from before a split stay in the parent's feed, so the parent covers the child's hashes
 up to the split. A merge ends a partition whose changes are all archived, so the one that takes it
 over covers its hashes from its cursor on. The partition's state keeps these spans until its cursor
-has passed them. Invariant: the covers of all partitions tile hashes and stamps, wherever segments
-end.
+has passed them. Invariant: the covers of all partitions tile hashes and timestamps, wherever
+segments end.
 """
 
 from __future__ import annotations
@@ -17,9 +17,10 @@ STILL_HELD: Final = 2**64
 
 
 class Span(NamedTuple):
-    """The hashes [start, end), which a partition must cover up to the stamp `until`.
+    """The hashes [start, end), which a partition must cover up to the timestamp `until`.
 
-    If a merge brought them, `since` is its stamp, and they are owed from the stamp `after` on.
+    If a merge brought them, `since` is its timestamp, and they are owed from the timestamp `after`
+    on.
     """
 
     start: int
@@ -54,7 +55,7 @@ def remaining(spans: Spans, cursor: int) -> Spans:
 
 
 def covers(spans: Spans, after: int, until: int, watermark: int) -> list[Cover]:
-    """Return the covers of a segment with the stamps (after, until].
+    """Return the covers of a segment with the timestamps (after, until].
 
     Hashes that were split off before `until` get no watermark, because their locks left with them.
     """

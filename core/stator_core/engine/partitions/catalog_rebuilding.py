@@ -18,7 +18,7 @@ from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 
 # New numbers begin this far above the greatest one seen. An absent pod may still know the numbers
-# of tables that were deleted, or partitions that were merged, while it was away.
+# of tables that were deleted, or partitions that were merged, while it was unavailable.
 NUMBERS_MARGIN = 1_000_000
 FIRST_NUMBER = 1
 ZONES_OF_NEW_CLUSTER = 3  # if so many report nothing, the cluster counts as new at once
@@ -158,7 +158,7 @@ def rebuilt(collected: CollectedReports) -> RebuiltCatalog:
     deleted: list[Table] = []
     left_alone: list[str] = []
     living, leftovers = _living(collected)
-    left_alone += [f"partition {each} was thrown away elsewhere" for each in leftovers]
+    left_alone += [f"partition {each} was discarded elsewhere" for each in leftovers]
     by_table: dict[int, list[ReplicaEvidence]] = {}
     for each in living:
         by_table.setdefault(each.table.identifier, []).append(each)

@@ -94,7 +94,7 @@ def learner_body(node_id: str) -> bytes:
 
 
 def trim_body(until: int) -> bytes:
-    """Return the body of a TRIM entry, which deletes the feed's records with lower stamps."""
+    """Return the body of a TRIM entry, which deletes the feed's records with lower timestamps."""
     return orjson.dumps({"until": until})
 
 

@@ -92,7 +92,7 @@ def split_ahead(shards: Shards, label: str | None, partition_id: int, cursor: in
 
 
 def last_shard_end(shards: Shards, until: int = STAMPS) -> int:
-    """Return the greatest stamp up to `until` at which a shard has ended, or 0."""
+    """Return the greatest timestamp up to `until` at which a shard has ended, or 0."""
     return max((each.end for each in shards if each.end and each.end <= until), default=0)
 
 
@@ -110,7 +110,7 @@ class Pace:
         self._oldest: int | None = None  # in milliseconds
 
     def is_current(self, after: int, now: float) -> bool:
-        """Return whether all changes after the stamp `after` were written a moment ago."""
+        """Return whether all changes after the timestamp `after` were written a moment ago."""
         return after >= self._caught_up_to and now - self._caught_up_at < CURRENT_SECONDS
 
     def begin(self, now: float) -> None:

@@ -23,7 +23,8 @@ TRIM_STEP_MILLISECONDS: Final = 60_000  # the least that is worth a trim, unless
 def is_roll_due(shards: Shards, now_milliseconds: int) -> bool:
     """Return whether the open shard has lasted long enough to be closed.
 
-    A new partition's first shard begins at stamp 0, so its age is taken from the stream's label.
+    A new partition's first shard begins at timestamp 0, so its age is taken from the stream's
+    label.
     """
     present = stream_shards.open_shard(shards)
     if present is not None and present.start == 0:
@@ -33,7 +34,7 @@ def is_roll_due(shards: Shards, now_milliseconds: int) -> bool:
 
 
 def first_needed(shards: Shards, cursors: Iterable[FeedCursor], now_milliseconds: int) -> int:
-    """Return the first stamp that a stream or a consumer needs. Without either, the present."""
+    """Return the first timestamp that a stream or a consumer needs. Without either, the present."""
     needed = [each.delivered + 1 for each in cursors if each.name != EXPIRIES]
     if shards:
         needed.append(horizon_at(now_milliseconds))
@@ -41,7 +42,7 @@ def first_needed(shards: Shards, cursors: Iterable[FeedCursor], now_milliseconds
 
 
 def trimmable_until(state: PartitionState, now_milliseconds: int) -> int:
-    """Return the stamp below which a leader may trim its feed, which is the present at most."""
+    """Return the timestamp below which a leader may trim its feed, which is the present at most."""
     needed = first_needed(state.shards, state.cursors, now_milliseconds)
     return min(needed, stamp_at(now_milliseconds))
 
@@ -49,7 +50,8 @@ def trimmable_until(state: PartitionState, now_milliseconds: int) -> int:
 def is_trim_due(shards: Shards, trimmed: int, until: int, oldest: Callable[[], int | None]) -> bool:
     """Return whether trimming the feed from `trimmed` up to `until` is worth a write.
 
-    `oldest` returns the stamp of the first remaining record, or None. It is called only if needed.
+    `oldest` returns the timestamp of the first remaining record, or None. It is called only if
+    needed.
     """
     if until <= trimmed:
         return False

@@ -10,7 +10,8 @@ each key its value at that index. A key that they write gets its last value, and
 changed in that time. That holds whichever replicas the files and entries came from.
 
 It would break if an entry changed stored keys without naming them. `replay_of` lists the kinds that
-do not, or that only delete what the final state no longer owns. Any other begins the snapshot anew.
+do not, or that only delete what the final state no longer owns. Any other begins the snapshot
+again.
 """
 
 from __future__ import annotations
@@ -103,7 +104,7 @@ def to_json(received: Received) -> dict[str, Any]:
 
 
 def from_json(members: Any) -> Received | None:
-    """Read what `to_json` wrote. Returns None for another version, so the snapshot begins anew.
+    """Read what `to_json` wrote. Returns None for another version, so the snapshot begins again.
 
     Raises KeyError, TypeError, ValueError.
     """

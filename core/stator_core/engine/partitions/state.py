@@ -47,7 +47,7 @@ OwnedRange = tuple[StoredFamily, bytes, bytes]
 class FeedCursor:
     """How far a feed consumer is: an index, a timeline, a Region, a trigger or EXPIRIES.
 
-    It has received all changes with stamps up to `delivered`. `filled` is the stored key, in
+    It has received all changes with timestamps up to `delivered`. `filled` is the stored key, in
     hexadecimal, up to which it has the items that existed before it. None means all of them.
     """
 
@@ -61,7 +61,7 @@ class PartitionState:
     """A partition at one index of its log.
 
     - `cursors` are those of its feed consumers. They are stored under the name "followers".
-    - `trimmed`: the feed's records below this stamp are gone.
+    - `trimmed`: the feed's records below this timestamp are gone.
     - `description_epoch` counts the table descriptions that it has applied.
     - `frozen_for` is the left neighbour that is to take it over (`merge.py`).
     - `absorbed` are the ids of partitions merged into it, or into one that it was split from.
@@ -80,7 +80,7 @@ class PartitionState:
 
     @property
     def archived(self) -> int | None:
-        """The stamp up to which the archive has its changes, or None if it is not archived."""
+        """The timestamp up to which the archive has its changes, or None if it is not archived."""
         timeline = self.table.archive_timeline
         cursor = None if timeline is None else self.cursor(archive_consumer(timeline))
         return None if cursor is None else cursor.delivered

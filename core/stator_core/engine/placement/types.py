@@ -282,7 +282,7 @@ class DeletePartition:
 
 @dataclass(frozen=True, slots=True)
 class DeleteStray:
-    """Throw away a replica that its group removed while the node was away."""
+    """Throw away a replica that its group removed while the node was unavailable."""
 
     partition_id: int
     table_identifier: int

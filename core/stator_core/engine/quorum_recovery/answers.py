@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Any
 
 from stator_core.engine.quorum_recovery.plan import SYSTEM, Loss, Outcome, Plan
 from stator_core.engine.quorum_recovery.record import LostNode, Recovery
 from stator_core.engine.quorum_recovery.survey import Survey
-
-Json = dict[str, Any]
+from stator_core.json_types import Json
 
 
 def obstacles(plan: Plan, surveys: Sequence[Survey]) -> Iterator[str]:

@@ -116,7 +116,7 @@ class Resigning:
         tried = self._offered[0] if now < self._offered[1] else []
         better = [each for each in pool.better(own, others) if each.name not in tried]
         # A new leader of the system partition has heard no standby and no gateway at first. If such
-        # a look began the count anew, each election there would cost the whole patience again.
+        # a look began the count again, each election there would cost the whole patience again.
         self._looks = self._looks + 1 if better else max(0, self._looks - 1)
         if self._looks < PATIENCE_LOOKS:
             return None

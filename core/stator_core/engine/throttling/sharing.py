@@ -10,8 +10,8 @@ and no request waits for a central count. It holds because:
 - Units belong to nodes and not to leaders, so an election neither refills nor empties a bucket.
 
 What would break it: giving each node the whole balance, which a table would then get once per node.
-That is accepted while the supervisor is away: a node without shares for two seconds takes all of
-every budget, and the excess is never paid back. See docs/capacity/design.md.
+That is accepted while the supervisor is unavailable: a node without shares for two seconds takes
+all of every budget, and the excess is never paid back. See docs/capacity/design.md.
 """
 
 from __future__ import annotations

@@ -47,7 +47,7 @@ class Votes(NamedTuple):
     """What the gateway tells the primary about the actions that other partitions have prepared.
 
     `answers` are in request order, with None for the primary's own actions. `anchors` (table and
-    hash) locate the locks, and `stamp` is the latest stamp at which one was taken.
+    hash) locate the locks, and `stamp` is the latest timestamp at which one was taken.
     """
 
     answers: Sequence[dict[str, Any] | None] = ()

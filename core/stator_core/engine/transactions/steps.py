@@ -159,7 +159,7 @@ def is_aborted(attempt: Attempt, record: Callable[[bytes], bytes | None]) -> boo
 def is_late(attempt: Attempt, stamp: int) -> bool:
     """Return whether an attempt is so old that its abort may have been forgotten.
 
-    A partition's stamps never fall, so once true this stays true.
+    A partition's timestamps never fall, so once true this stays true.
     """
     return stamp > _end(attempt)
 

@@ -35,7 +35,7 @@ class Observation(NamedTuple):
     fault: str = ""
 
     def still_holds(self, later: Observation) -> bool:
-        """Return whether nothing was written in between. A swept tombstone lowers the stamp."""
+        """Return whether nothing was written in between. A swept tombstone lowers the timestamp."""
         return later.digest == self.digest and later.stamp <= self.stamp
 
 

@@ -9,11 +9,12 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field, fields, replace
-from typing import Any, Final
+from typing import Final
 
 from stator_core.features.checks import entries
 from stator_core.features.checks.entries import FAULTS, Observation
 from stator_core.features.checks.spans import Span, passes_in, spans_of
+from stator_core.json_types import Members
 from stator_core.model.keys.key_format import identifier_of
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.tables.description import DAY_SECONDS
@@ -23,8 +24,6 @@ from stator_core.model.tables.table import Index, Table
 COMPARISONS_A_SECOND: Final = 200
 INTERVAL_SECONDS_MAX: Final = 30 * DAY_SECONDS
 FIRST_CHECK_SECONDS: Final = 3_600  # after a table's creation
-
-Members = dict[str, Any]
 
 
 def checked_indexes(table: Table) -> list[Index]:

@@ -1,7 +1,7 @@
 """The wire format of a batch of writes for another Region, version 1.
 
     version u8 | head length u16 | head, JSON | writes
-    write   stamp u64 | region u16 | replaced stamp u64 | replaced region u16 | digest u64
+    write   timestamp u64 | region u16 | replaced timestamp u64 | replaced region u16 | digest u64
             | key length u16 | item length u32 | key | item, JSON
 
 Integers are big-endian. A key lacks its table's identifier, which differs by Region. A deletion has

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 
 from stator_core.errors import GlobalTableNotFoundException, ValidationException
 from stator_core.features.global_tables.membership.membership import replica_status
+from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.replicas.settings import Settings
@@ -22,7 +23,7 @@ from stator_core.requests.members.constraints import (
 )
 from stator_core.requests.members.shapes import INTEGER, LONG, STRING, List, Shape, Structure, check
 from stator_core.requests.tables.members import collect_name
-from stator_core.requests.tables.replica_updates import REGION, Members
+from stator_core.requests.tables.replica_updates import REGION
 
 NAME = "GlobalTableName"
 INDEX_WRITES = "GlobalTableGlobalSecondaryIndexSettingsUpdate"

@@ -6,8 +6,8 @@ Region, which cannot tell whether the others are dead or serve without it.
 
 Three rules would fail all Regions at once:
 
-- "A Region fails while changes wait for it." After a cut link, changes wait on both sides. So only
-  the Region that lacks more is `is_behind`, and only while it has no clients anyway.
+- "A Region fails while changes wait for it." After a network partition, changes wait on both sides.
+  So only the Region that lacks more is `is_behind`, and only while it has no clients anyway.
 - "A Region fails while a replica is filled." Each may fill a table of the other. So it fails only
   if it has no table to serve, or another Region says that it `can_serve`.
 - "A Region fails while its disks are full." Replicas hold the same items, so equal disks fill

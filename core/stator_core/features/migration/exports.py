@@ -18,7 +18,7 @@ FILES: Final = "manifest-files.json"
 
 
 class DataFile(NamedTuple):
-    name: str  # from the export's folder on
+    name: str  # from the export's directory on
     items: int
 
 

@@ -18,7 +18,8 @@ from stator_core.features.operator_api.specs import desired_table, table_steps
 from stator_core.features.operator_api.specs.desired_table import DesiredTable
 from stator_core.features.operator_api.specs.table_steps import Step
 from stator_core.features.templates import descriptions
-from stator_core.features.templates.template import Json, WantedTable, refusing
+from stator_core.features.templates.template import WantedTable, refusing
+from stator_core.json_types import Json
 from stator_core.located import FileRefused
 from stator_core.model.tables import encryption, status
 from stator_core.model.tables.arn import kms_key_arn
@@ -76,7 +77,7 @@ def plan_of(wanted: WantedTable, present: Present | None, replicas: list[str]) -
             if (why := table_steps.contradiction(desired, table)) is not None:
                 raise FileRefused(
                     wanted.place,
-                    f"table {wanted.name} would have to be made anew, since {why}. Give it another "
+                    f"table {wanted.name} would have to be recreated, since {why}. Give it another "
                     "name, or delete the table yourself",
                 )
         desired = desired_table.with_scaled_units(desired, table, desired.scaling)

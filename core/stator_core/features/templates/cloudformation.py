@@ -10,9 +10,10 @@ from typing import Final
 
 from stator_core.features.operator_api.specs.desired_table import RECOVERY, TIME_TO_LIVE
 from stator_core.features.templates.stacks import TABLES, Stack
-from stator_core.features.templates.template import PROTECTION, Json, WantedTable
+from stator_core.features.templates.template import PROTECTION, WantedTable
 from stator_core.features.templates.transforms import check_expanded
 from stator_core.features.templates.values import Unresolved, Value
+from stator_core.json_types import Json
 from stator_core.limits import RECOVERY_DAYS_MAX
 from stator_core.requests.members.shapes import BOOLEAN, INTEGER, STRING, Shape
 from stator_core.requests.tables import create_table

@@ -6,8 +6,9 @@ from typing import Final
 
 from stator_core.features.migration import definition
 from stator_core.features.operator_api.specs.desired_table import TIME_TO_LIVE
-from stator_core.features.templates.template import PROTECTION, Json, WantedTable
+from stator_core.features.templates.template import PROTECTION, WantedTable
 from stator_core.features.templates.values import Value
+from stator_core.json_types import Json
 from stator_core.requests.tables import create_table
 
 _SETTINGS: Final = ("StreamSpecification", PROTECTION)

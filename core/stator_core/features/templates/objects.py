@@ -8,8 +8,9 @@ from typing import Final
 
 from stator_core.features.operator_api.specs import table_objects
 from stator_core.features.operator_api.specs.desired_table import RECOVERY, TIME_TO_LIVE
-from stator_core.features.templates.template import Json, Reading, Template, WantedTable
+from stator_core.features.templates.template import Reading, Template, WantedTable
 from stator_core.features.templates.values import Value
+from stator_core.json_types import Json
 from stator_core.limits import RECOVERY_DAYS_MAX
 
 API_VERSION: Final = "stator.dev/v1alpha1"

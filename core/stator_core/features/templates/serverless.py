@@ -13,9 +13,10 @@ from typing import Any, Final
 from stator_core.features.templates.dotenv import has_plugin
 from stator_core.features.templates.serverless_seeds import read_seeds
 from stator_core.features.templates.stacks import FUNCTION_NAME_CHARACTERS_MAX, Stack
-from stator_core.features.templates.template import Deployment, Json, Reading
+from stator_core.features.templates.template import Deployment, Reading
 from stator_core.features.templates.values import DEPTH_MAX, Value
 from stator_core.features.templates.variables import Variables
+from stator_core.json_types import Json
 from stator_core.located import FileRefused, Members, Place
 
 _SECTIONS: Final = ("Parameters", "Mappings", "Conditions", "Resources", "Outputs")

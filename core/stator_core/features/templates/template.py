@@ -15,10 +15,9 @@ from typing import Any, Final
 from stator_core.errors import DynamoDBError
 from stator_core.features.operator_api.specs import desired_table
 from stator_core.features.templates.values import Value
+from stator_core.json_types import Json
 from stator_core.located import FileRefused, Place
 from stator_core.model.tables.table import Table
-
-Json = dict[str, Any]
 
 PROTECTION: Final = "DeletionProtectionEnabled"  # ends only where a file says false
 STEPS_MAX: Final = 500_000

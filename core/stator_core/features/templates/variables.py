@@ -138,7 +138,7 @@ class Variables:
         return None
 
     def _of_file(self, path: str, address: str, place: Place) -> Any:
-        """Paths begin at the service's folder, also in a file that is included."""
+        """Paths begin at the service's directory, also in a file that is included."""
         if not _is_data(path):
             return None
         file = beside(self.root.place.file, path)

@@ -6,8 +6,9 @@ from dataclasses import replace
 from typing import Any, Final
 
 from stator_core.features.templates.cloudformation import UNSAID_BY_SIMPLE_KINDS, scaling_of
-from stator_core.features.templates.template import Json, Reading, WantedTable, refusing
+from stator_core.features.templates.template import Reading, WantedTable, refusing
 from stator_core.features.templates.values import Value
+from stator_core.json_types import Json
 from stator_core.located import FileRefused
 from stator_core.requests.items import put_item
 from stator_core.requests.tables.members import PROJECTION, PROVISIONED_THROUGHPUT

@@ -18,7 +18,7 @@ from xxhash import xxh3_128_hexdigest
 from stator_core.features.triggers import members
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.records import NO_STAMP, Record, as_uuid
-from stator_core.features.triggers.trigger import Json
+from stator_core.json_types import Json
 from stator_core.times import time_text
 
 SUBJECT_CHARACTERS_MAX: Final = 100

@@ -78,7 +78,7 @@ class Attempts:
         return None
 
     def older_than(self, stamp: int) -> GivenUp | None:
-        """Give up the next records, as far as they are changes before this stamp."""
+        """Give up the next records, as far as they are changes before this timestamp."""
         count = sum(NO_STAMP < each.stamp < stamp for each in self.records)
         return self._give_up(count, TOO_OLD) if count else None
 

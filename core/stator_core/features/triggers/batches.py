@@ -10,7 +10,8 @@ import orjson
 
 from stator_core.clock import milliseconds_of
 from stator_core.features.triggers.records import Record
-from stator_core.features.triggers.trigger import Json, Settings
+from stator_core.features.triggers.trigger import Settings
+from stator_core.json_types import Json
 from stator_core.times import time_text
 
 BATCH_BYTES_MAX: Final = 6_000_000  # Lambda's limit, less room for the rest of the event

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 
 from stator_core.features.triggers.attempts import GivenUp
 from stator_core.features.triggers.records import NO_STAMP, Record
-from stator_core.features.triggers.trigger import Json
+from stator_core.json_types import Json
 from stator_core.model.values.item import Item
 
 KEPT_SECONDS: Final = 14 * 86_400

@@ -14,7 +14,8 @@ from stator_core.features.triggers.attempts import RETRIES_USED, TOO_OLD, GivenU
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import REPORTED, UNKNOWN_IDENTIFIER
 from stator_core.features.triggers.records import NO_STAMP, Record, as_uuid
-from stator_core.features.triggers.trigger import Definition, Json
+from stator_core.features.triggers.trigger import Definition
+from stator_core.json_types import Json
 from stator_core.times import time_text
 
 

@@ -14,7 +14,7 @@ from stator_core.answers import error_of
 from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.records import Record
-from stator_core.features.triggers.trigger import Json
+from stator_core.json_types import Json
 
 RECORDS_MAX: Final = 500
 RECORD_BYTES_MAX: Final = 1 << 20  # with its partition key

@@ -16,7 +16,8 @@ from stator_core.errors import ValidationException
 from stator_core.features.triggers import filters, members
 from stator_core.features.triggers.members import EXISTING_ITEMS, invalid
 from stator_core.features.triggers.progress import DELIVERED, Progress
-from stator_core.features.triggers.trigger import ENDLESS, Json, Settings, Target, Trigger
+from stator_core.features.triggers.trigger import ENDLESS, Settings, Target, Trigger
+from stator_core.json_types import Json
 from stator_core.model.feeds.stream import horizon_at
 from stator_core.model.tables.arn import ResourceArn, parse_resource_arn, stream_arn
 from stator_core.model.tables.table import Table, TableTrigger
@@ -235,7 +236,7 @@ def answer(trigger: Trigger, state: str, result: str) -> Json:
 
 
 def _start(asked: Json, now: float, *, is_strict: bool) -> int:
-    """The stamp after which it begins."""
+    """The timestamp after which it begins."""
     position, at = asked.get("StartingPosition"), asked.get("StartingPositionTimestamp")
     violations, milliseconds = Violations(), int(now * 1000)
     if position is None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from stator_core.features.triggers.trigger import Json
+from stator_core.json_types import Json
 from stator_core.requests.members.constraints import Violations, match_pattern, path_name
 from stator_core.requests.members.shapes import (
     BOOLEAN,

@@ -4,11 +4,11 @@ The promise: the index ends with the last state of each item, and a repeat, a la
 redrive never brings back an older or a deleted one. A state that it refuses is a dead letter,
 and it then has the last state that it takes.
 
-Each action has a stamp as its external version, so the index answers an older one with 409, and
-that counts as done. Stamps fit into its 63 bits until the year 6429. A change has its place in
+Each action has a timestamp as its external version, so the index answers an older one with 409, and
+that counts as done. Timestamps fit into its 63 bits until the year 6429. A change has its place in
 this Region's feed, whichever Region or expiry caused it. An existing item has the place at which it
-was read. Its own stamp would not do: that of a restored item is older than what the index may have,
-and that of another Region's write may be ahead of later changes here.
+was read. Its own timestamp would not do: that of a restored item is older than what the index may
+have, and that of another Region's write may be ahead of later changes here.
 
 The index forgets the version of a delete after `index.gc_deletes`, and when it restarts. So nothing
 that may come much later relies on that version:
@@ -35,7 +35,8 @@ from stator_core.features.triggers import outcomes, search_errors
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.records import Record
 from stator_core.features.triggers.search_documents import document_of, id_of
-from stator_core.features.triggers.trigger import NEEDS_NEW_IMAGES, Json
+from stator_core.features.triggers.trigger import NEEDS_NEW_IMAGES
+from stator_core.json_types import Json
 from stator_core.model.feeds.stream import NEW_IMAGES, SEQUENCE_NUMBER_BASE
 
 # A refusal may quote a value twice. With these limits, a request's answer is still read whole.
@@ -56,7 +57,7 @@ LACKS_TEMPLATE: Final = (
     "The index has no dynamic template for `long`, so it would search 1.5 as 1. Give it one that "
     "maps to `double`, set its `dynamic` to false or strict, or name an index that is absent"
 )
-_REMEDY: Final = "Delete the mapping, and map the table anew with EXISTING_ITEMS"
+_REMEDY: Final = "Delete the mapping, and map the table again with EXISTING_ITEMS"
 IS_LOST: Final = f"The index is absent, and this mapping sends no record twice. {_REMEDY}"
 # The bulk API makes an index that was deleted between two checks, and gives it no template.
 MAY_BE_LOST: Final = (

@@ -10,7 +10,8 @@ import orjson
 
 from stator_core.answers import object_of
 from stator_core.features.triggers.batches import Event
-from stator_core.features.triggers.trigger import Json, Settings
+from stator_core.features.triggers.trigger import Settings
+from stator_core.json_types import Json
 
 PROBLEM_CHARACTERS_MAX: Final = 500
 FUNCTION_FAILED: Final = "The function has failed"

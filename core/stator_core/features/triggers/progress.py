@@ -13,7 +13,7 @@ ERRORS: Final = "Errors"  # calls; the others count records
 DEAD_LETTERS: Final = "DeadLetters"
 DROPPED: Final = "Dropped"  # given up while the table of dead letters was full
 MISSED: Final = "Missed"  # not delivered within the stream's 24 hours
-UNREPORTED: Final = "Unreported"  # given up, and the OnFailure destination could not be told
+UNREPORTED: Final = "Unreported"  # given up, and the OnFailure destination could not be notified
 SKIPPED: Final = "Skipped"  # too large for Kinesis, so no count of a function
 COUNTS: Final = DELIVERED, FILTERED, ERRORS, DEAD_LETTERS, DROPPED, MISSED, UNREPORTED
 

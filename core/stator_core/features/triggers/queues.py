@@ -20,7 +20,7 @@ from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.records import Record
-from stator_core.features.triggers.trigger import Json
+from stator_core.json_types import Json
 from stator_core.model.tables.arn import partition_of
 
 ENTRIES_MAX: Final = 10

@@ -11,7 +11,8 @@ from xxhash import xxh3_128_hexdigest
 
 from stator_core.clock import counter_of, milliseconds_of
 from stator_core.features.triggers import filters
-from stator_core.features.triggers.trigger import Json, Settings
+from stator_core.features.triggers.trigger import Settings
+from stator_core.json_types import Json
 from stator_core.model.feeds import stream
 from stator_core.model.feeds.stream import Stream
 from stator_core.model.feeds.stream_shards import Shard, Shards
@@ -201,7 +202,7 @@ class KinesisRecords:
         inner, milliseconds = shown["dynamodb"], milliseconds_of(change.stamp)
         number, _ = inner.pop("SequenceNumber"), inner.pop("StreamViewType")
         inner["ApproximateCreationDateTime"] = milliseconds
-        if self._has_microseconds:  # A stamp's counter keeps the order within a millisecond.
+        if self._has_microseconds:  # A timestamp's counter keeps the order within a millisecond.
             microseconds = min(999, counter_of(change.stamp))
             inner["ApproximateCreationDateTime"] = 1000 * milliseconds + microseconds
             inner["ApproximateCreationDateTimePrecision"] = "MICROSECOND"

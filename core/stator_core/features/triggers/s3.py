@@ -1,4 +1,4 @@
-"""The objects that a trigger leaves in an object store: gzipped JSON lines, in folders by hour.
+"""The objects that a trigger leaves in an object store: gzipped JSON lines, in directories by hour.
 
     PREFIX/YYYY/MM/DD/HH/YYYY-MM-DD-HH-MM-SS-DIGEST.json.gz
 
@@ -76,7 +76,7 @@ def destination_of(url: str) -> Destination:
 
 
 class ObjectBatch(Batch):
-    """The records of one object. Its changes are of one hour, so its folder is right for all."""
+    """The records of one object. Its changes are of one hour, so its directory is right for all."""
 
     def __init__(self, destination: Destination) -> None:
         hourly = Settings(batch_size=sys.maxsize, tumbling_window_seconds=HOUR_SECONDS)
@@ -95,8 +95,9 @@ class Tally(ObjectBatch):
 def read_at(item: Record, stamp: int) -> Record:
     """The line of an existing item that was read when its partition's feed ended at `stamp`.
 
-    Its SequenceNumber cannot place it among the changes. That is the stamp of its last write, which
-    in a global table is by another Region's clock, and may be greater than that of a later change.
+    Its SequenceNumber cannot place it among the changes. That is the timestamp of its last write,
+    which in a global table is by another Region's clock, and may be greater than that of a later
+    change.
     """
     member = b',"readAtSequenceNumber":"%b"}' % sequence_number(stamp).encode()
     return item._replace(json=item.json[:-1] + member)

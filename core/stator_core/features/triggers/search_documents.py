@@ -12,7 +12,7 @@ from typing import Any, Final
 import orjson
 
 from stator_core.features.triggers.records import Record
-from stator_core.features.triggers.trigger import Json
+from stator_core.json_types import Json
 from stator_core.model.values import number, number_set_order
 from stator_core.model.values.item import AttributeValue, Item
 

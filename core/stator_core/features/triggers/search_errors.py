@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.outcomes import Outcome
-from stator_core.features.triggers.trigger import Json
+from stator_core.json_types import Json
 
 _DOCUMENT_TYPES: Final = re.compile(
     "(mapper|mapper_parsing|document_parsing|strict_dynamic_mapping"

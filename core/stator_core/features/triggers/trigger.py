@@ -9,8 +9,9 @@ It would use up retries on a protocol that it does not know, so such a target is
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass, field, replace
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
+from stator_core.json_types import Json
 from stator_core.model.tables.table import TableTrigger
 
 ENDLESS: Final = -1
@@ -31,7 +32,6 @@ CREDENTIALS: Final = (
 )
 AUTHORITY: Final = "ca.crt"  # the text of the certificates that are trusted for this target
 
-Json = dict[str, Any]
 Protocol = Literal["invoke", "cloudevents", "kinesis", "opensearch", "s3", "sns", "sqs"]
 
 

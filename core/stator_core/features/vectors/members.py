@@ -13,6 +13,7 @@ from typing import Any, Final
 import orjson
 
 from stator_core.errors import SerializationException, ValidationException
+from stator_core.json_types import Body
 from stator_core.limits import (
     INDEX_NAME_CHARACTERS_MAX,
     INDEX_NAME_CHARACTERS_MIN,
@@ -30,8 +31,6 @@ from stator_core.requests.members.constraints import (
     value_at_least,
 )
 from stator_core.requests.members.shapes import INTEGER_MAX
-
-Body = dict[str, Any]
 
 REQUIRED: Final = ("IndexName", "SearchVector", "TableName", "TopK")
 INVALID_VECTOR: Final = (

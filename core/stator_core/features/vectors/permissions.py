@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from stator_core.features.access.authorization.required import Body, Permission, TableLookup
+from stator_core.features.access.authorization.required import Permission, TableLookup
 from stator_core.features.vectors import search_vectors
+from stator_core.json_types import Body
 
 
 def of_search(body: Body, table_lookup: TableLookup) -> list[Permission]:

@@ -11,8 +11,9 @@ from dataclasses import dataclass
 from stator_core.errors import ValidationException
 from stator_core.features.vectors import condition
 from stator_core.features.vectors.condition import ANY_ENTRY, PARAMETER, Condition
-from stator_core.features.vectors.members import Body, checked
+from stator_core.features.vectors.members import checked
 from stator_core.features.vectors.search import Search
+from stator_core.json_types import Body
 from stator_core.model.expressions.projection import compile_projection
 from stator_core.model.expressions.substitutions import NAMES, VALUES, Layer, Substitutions
 from stator_core.model.keys import keys

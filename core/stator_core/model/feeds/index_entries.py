@@ -1,20 +1,21 @@
 """Builds, encodes and resolves the entries that a table's partition sends to a global index.
 
 In: changes of items (`change_format.py`), or items that were there before the index. Out: entries,
-each with the stamp of its write; and at the partition of the index, what they do to what is stored
-there. Called by the feeder (`index_feeder.py`) on one side and by the index partition's leader on
-the other.
+each with the timestamp of its write; and at the partition of the index, what they do to what is
+stored there. Called by the feeder (`index_feeder.py`) on one side and by the index partition's
+leader on the other.
 
-The newest stamp wins, and what is not newer does nothing. So entries may come twice, late, from two
-senders or beside a backfill: an entry's key holds the key of its item, and an item's changes have
-growing stamps. A removed entry leaves a tombstone, in the family `indexes` under its own key, so
-that an older entry which comes later finds it. It goes TOMBSTONE_SECONDS after it was stored; a
-batch that was on its way for longer than BATCH_SECONDS_MAX is refused, so no tombstone is missed.
+The newest timestamp wins, and what is not newer does nothing. So entries may come twice, late, from
+two senders or beside a backfill: an entry's key holds the key of its item, and an item's changes
+have growing timestamps. A removed entry leaves a tombstone, in the family `indexes` under its own
+key, so that an older entry which comes later finds it. It goes TOMBSTONE_SECONDS after it was
+stored; a batch that was on its way for longer than BATCH_SECONDS_MAX is refused, so no tombstone is
+missed.
 
     batch      sent at, milliseconds u64, then for each entry
-               stamp u64 | key length u32 | value length u32 | key | value
+               timestamp u64 | key length u32 | value length u32 | key | value
                a value length of FFFFFFFF removes the entry
-    tombstone  checksum u64 | version u8 | stamp u64 | stored at, seconds u64
+    tombstone  checksum u64 | version u8 | timestamp u64 | stored at, seconds u64
                the checksum is xxh3_64 over key and what follows it
 
 Invariant: what an index holds once everything has arrived follows from the items alone.
@@ -51,7 +52,7 @@ _REMOVED: Final = 0xFFFFFFFF
 
 
 class IndexEntry(NamedTuple):
-    """What becomes of one stored key of an index at a stamp; `value` None: it has no entry."""
+    """What becomes of one stored key of an index at a timestamp; `value` None: it has no entry."""
 
     stamp: int
     key: bytes
@@ -94,7 +95,7 @@ def entries_of_item(
 ) -> list[IndexEntry]:
     """The entry of an item that is stored under this key. Raises item_format.Damaged.
 
-    `stamp_max` lies below all later changes, which the stamp of another Region's clock may not.
+    `stamp_max` lies below all later changes, which the timestamp of another Region's clock may not.
     """
     found = item_format.read(key, stored)
     return _entries(

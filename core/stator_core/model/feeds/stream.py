@@ -5,8 +5,8 @@ In: a table, the shards of its partitions (`stream_shards.py`) and the changes o
 `requests/streams/describe_stream.py`, `get_shard_iterator.py`, `get_records.py` and
 `list_streams.py`.
 
-A sequence number is the stamp of the write, made long enough: 21 digits, which sort as text and as
-numbers. An iterator is opaque text: whose shard, from which stamp on, issued when, for which
+A sequence number is the timestamp of the write, made long enough: 21 digits, which sort as text and
+as numbers. An iterator is opaque text: whose shard, from which timestamp on, issued when, for which
 reader. Invariants: a record is shown as its own shard's view type says, whatever more the feed
 holds; an eventID is the same each time its record is read, and no other record's; an iterator that
 was changed on its way is refused.
@@ -47,7 +47,7 @@ from stator_core.model.values.item import Item, item_size
 
 SEQUENCE_NUMBER_BASE: Final = 10**20
 STAMPS: Final = 2**64
-CLOCK_SKEW_SECONDS: Final = 60  # between the process that labels a stream and those that stamp
+CLOCK_SKEW_SECONDS: Final = 60  # between the process that labels a stream and those that timestamp
 EVENT_VERSION: Final = "1.1"
 EVENT_SOURCE: Final = "aws:dynamodb"
 SERVICE_IDENTITY: Final = {"PrincipalId": "dynamodb.amazonaws.com", "Type": "Service"}
@@ -101,7 +101,7 @@ class Stream:
     def first_stamp(self, shard: Shard) -> int:
         """That of a shard's StartingSequenceNumber.
 
-        In a cluster the shards that a table is created with begin at stamp 0, which would look
+        In a cluster the shards that a table is created with begin at timestamp 0, which would look
         trimmed. They are shown to begin just before the stream did.
         """
         return shard.start or stamp_at(int((self.created - CLOCK_SKEW_SECONDS) * 1000))
@@ -122,8 +122,8 @@ def streams_of(
 ) -> list[Stream]:
     """The streams of a table, the oldest first. `shards` are those of all its partitions.
 
-    A shard that ended before `horizon` (a stamp) holds nothing any more and is not shown; nor is a
-    stream of the past that has no other.
+    A shard that ended before `horizon` (a timestamp) holds nothing any more and is not shown; nor
+    is a stream of the past that has no other.
     """
     by_label: dict[str, list[Shard]] = {}
     view_types: dict[str, str] = {}
@@ -162,7 +162,7 @@ def not_found(stream_arn: str) -> ResourceNotFoundException:
 
 
 def horizon_at(now_milliseconds: int) -> int:
-    """The stamp before which records are older than the retention at this time."""
+    """The timestamp before which records are older than the retention at this time."""
     return stamp_at(now_milliseconds - STREAM_RETENTION_SECONDS * 1000)
 
 
@@ -174,7 +174,7 @@ def sequence_number(stamp: int) -> str:
 
 
 def stamp_of_sequence_number(text: str) -> int | None:
-    """The stamp of a sequence number of ours; None for any other text."""
+    """The timestamp of a sequence number of ours; None for any other text."""
     if not (text.isascii() and text.isdecimal()):
         return None
     stamp = int(text) - SEQUENCE_NUMBER_BASE
@@ -229,9 +229,9 @@ def _event_name(flags: ChangeFlag) -> str:
 
 @dataclass(frozen=True, slots=True)
 class ShardIterator:
-    """The next record that a reader wants is the first of this stamp or a later one.
+    """The next record that a reader wants is the first of this timestamp or a later one.
 
-    `reader` is a number for everybody who once asked for an iterator: the stamp of that moment.
+    `reader` is a number for everybody who once asked for an iterator: the timestamp of that moment.
     `skips`: records that are trimmed by now are nobody's loss, for there were none behind the
     position when the iterator was issued, or the reader wants whatever is still there.
     """
@@ -266,7 +266,7 @@ class ShardIterator:
             raise ExpiredIteratorException(EXPIRED)
 
     def from_horizon(self, horizon: int) -> int:
-        """The stamp to read from, where records before `horizon` are gone.
+        """The timestamp to read from, where records before `horizon` are gone.
 
         Raises TrimmedDataAccessException.
         """

@@ -1,13 +1,14 @@
 """The shards of a table's streams: which part of a partition's feed is which shard, by lineage.
 
 In: what happens to a partition (its stream is enabled or disabled, it splits, its shard is rolled,
-its old records are trimmed), each at a stamp. Out: its shards afterwards. Called where those things
-are applied: by `partitions/state.py` on every replica, and by the one process of `stator local`.
+its old records are trimmed), each at a timestamp. Out: its shards afterwards. Called where those
+things are applied: by `partitions/state.py` on every replica, and by the one process of `stator
+local`.
 
-A shard is the records of one partition with `start` <= stamp < `end` (open: no end yet).
+A shard is the records of one partition with `start` <= timestamp < `end` (open: no end yet).
 Invariants: a partition has at most one open shard; the shards of one partition do not overlap; a
-child begins at the stamp at which its parent ended, so each key's records are in order along one
-line of descent.
+child begins at the timestamp at which its parent ended, so each key's records are in order along
+one line of descent.
 Source: AWS Developer Guide, "Change data capture for DynamoDB Streams", "Reading and processing a
 stream".
 """
@@ -21,7 +22,7 @@ from typing import Any, Final
 from stator_core.clock import stamp_at
 from stator_core.limits import SHARD_ROLL_SECONDS
 
-# How far apart stamps (`clock.py`) of that many seconds are.
+# How far apart timestamps (`clock.py`) of that many seconds are.
 ROLL_STAMPS: Final = stamp_at(SHARD_ROLL_SECONDS * 1000)
 
 Shards = tuple["Shard", ...]
@@ -47,7 +48,7 @@ class Shard:
 
     @property
     def until(self) -> int:
-        """The bound below which its records' stamps lie, also while it is open."""
+        """The bound below which its records' timestamps lie, also while it is open."""
         return 2**64 if self.end is None else self.end
 
 
@@ -77,20 +78,20 @@ def described(
 
 
 def opened(shards: Shards, partition_id: int, label: str, view_type: str, stamp: int) -> Shards:
-    """The stream `label` is enabled at this stamp."""
+    """The stream `label` is enabled at this timestamp."""
     first = Shard(shard_id(partition_id, stamp), label, view_type, None, stamp)
     return (*closed(shards, stamp), first)
 
 
 def closed(shards: Shards, stamp: int) -> Shards:
-    """No more records from this stamp on."""
+    """No more records from this timestamp on."""
     if open_shard(shards) is None:
         return shards
     return tuple(replace(each, end=stamp) if each.is_open else each for each in shards)
 
 
 def rolled(shards: Shards, partition_id: int, stamp: int) -> Shards:
-    """The open shard ends at this stamp, and its child begins in the same partition."""
+    """The open shard ends at this timestamp, and its child begins in the same partition."""
     parent = open_shard(shards)
     if parent is None:
         return shards
@@ -111,7 +112,7 @@ def trimmed(shards: Shards, until: int) -> Shards:
 
 
 def is_due(shards: Shards, stamp: int) -> bool:
-    """Whether the open shard began so long before this stamp that it should be rolled."""
+    """Whether the open shard began so long before this timestamp that it should be rolled."""
     present = open_shard(shards)
     return present is not None and stamp - present.start >= ROLL_STAMPS
 
@@ -122,13 +123,13 @@ def open_shard(shards: Iterable[Shard]) -> Shard | None:
 
 
 def _child(parent: Shard, partition_id: int, stamp: int) -> Shard:
-    """The shard that follows a parent, which ends at this stamp."""
+    """The shard that follows a parent, which ends at this timestamp."""
     name = shard_id(partition_id, stamp)
     return Shard(name, parent.label, parent.view_type, parent.shard_id, stamp)
 
 
 def to_json(shards: Shards) -> list[dict[str, Any]]:
-    """The stored form. Stamps pass 2**53, and orjson keeps integers of 64 bits whole."""
+    """The stored form. Timestamps pass 2**53, and orjson keeps integers of 64 bits whole."""
     return [asdict(each) for each in shards]
 
 

@@ -4,20 +4,20 @@ In: a write as `partition.py` has evaluated it. Out: what stands under `partitio
 family `changes`, and back. Read by streams and by the feeder of global indexes. Golden bytes in
 tests/core/model/formats/test_change_format.py pin the layout: DO NOT CHANGE IT, make a version 4.
 
-    key    partition u64 | stamp u64
+    key    partition u64 | timestamp u64
     value  checksum u64 | version u8 | flags u8 | item key length u32 | before length u32
            | item key | before | after
 
 That is version 1. Version 2 is written for a transaction's changes alone: it ends with their common
 commit time, u64. Version 3 is written for global tables alone, and ends with
 
-    commit time or 0, u64 | the item's stamp u64 and region u16 | the same of what it replaced
+    commit time or 0, u64 | the item's timestamp u64 and region u16 | the same of what it replaced
 
-Integers are big-endian. The stamp is of `clock.py`; a partition gives no two changes the same one.
-The item key is the stored one (`key_format.py`). `before` and `after` are the item's JSON where
-there was, or is, an item and the image was wanted; else empty, and the flags say whether the item
-was there. If only global indexes read the feed, an image may lack the attributes that they do not
-need. The checksum is xxh3_64 over key and content. Invariant: bytes that nobody encoded under
+Integers are big-endian. The timestamp is of `clock.py`; a partition gives no two changes the same
+one. The item key is the stored one (`key_format.py`). `before` and `after` are the item's JSON
+where there was, or is, an item and the image was wanted; else empty, and the flags say whether the
+item was there. If only global indexes read the feed, an image may lack the attributes that they do
+not need. The checksum is xxh3_64 over key and content. Invariant: bytes that nobody encoded under
 this key raise ChangeDamaged.
 """
 
@@ -42,7 +42,7 @@ _CHECKSUM_BYTES: Final = 8
 _HEADER_BYTES: Final = _CHECKSUM_BYTES + _HEADER.size
 PARTITION_BYTES: Final = 8
 
-Version = tuple[int, int]  # of an item of a global table: its stamp, and its Region's number
+Version = tuple[int, int]  # of an item of a global table: its timestamp, and its Region's number
 
 
 class ChangeFlag(IntFlag):
@@ -87,7 +87,7 @@ def change_key(partition_id: int, stamp: int) -> bytes:
 
 
 def stamp_of(key: bytes) -> int:
-    """The stamp in the key of a record."""
+    """The timestamp in the key of a record."""
     return int.from_bytes(key[PARTITION_BYTES:], "big")
 
 
@@ -97,12 +97,12 @@ def partition_of(key: bytes) -> int:
 
 
 def feed_bounds(partition_id: int, after: int = -1, until: int = 2**64) -> tuple[bytes, bytes]:
-    """[start, end) of the keys of a partition's records with after < stamp < until."""
+    """[start, end) of the keys of a partition's records with after < timestamp < until."""
     return _bound(partition_id, after + 1), _bound(partition_id, until)
 
 
 def _bound(partition_id: int, stamp: int) -> bytes:
-    """The least key of a partition's records from this stamp on."""
+    """The least key of a partition's records from this timestamp on."""
     if stamp < 2**64:
         return change_key(partition_id, stamp)
     return (partition_id + 1).to_bytes(PARTITION_BYTES, "big")

@@ -73,7 +73,7 @@ class EntryKind(IntEnum):
     DESCRIBE = 4  # the partition's table has a new description
     CONFIGURE = 5  # the partition's own settings
     SCRUB = 6  # every replica shall take a digest of what it holds at this index
-    TRIM = 7  # the feed's records before a stamp are gone
+    TRIM = 7  # the feed's records before a timestamp are gone
     ROLL = 8  # the open shard of the table's stream ends here, and another begins
     FOLLOW = 9  # how far a follower of the feed has come
     FREEZE = 10  # the partition serves nobody from here on: it waits to be taken over

@@ -57,7 +57,7 @@ def bound_between(left: bytes, right: bytes) -> Bound:
 
 def bound_text(bound: Bound) -> str:
     """Return a bound in hexadecimal, for JSON, whose numbers are too small for a hash."""
-    return f"{bound[0]:017x}{bound[1].hex()}"
+    return (bound[0].to_bytes(HASH_BYTES + 1, "big") + bound[1]).hex()[1:]
 
 
 def bound_from_text(text: str) -> Bound:

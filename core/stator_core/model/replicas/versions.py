@@ -1,8 +1,8 @@
 """Last writer wins: the version of an item of a global table, and of its deletion.
 
-A version is the stamp and the Region's number in an item's header. A deleted item leaves them in a
-tombstone. Invariant: a write beats what it replaces here, whatever any clock says. So no clock has
-to follow another Region's, and a wrong one there moves no stream or backup here.
+A version is the timestamp and the Region's number in an item's header. A deleted item leaves them
+in a tombstone. Invariant: a write beats what it replaces here, whatever any clock says. So no clock
+has to follow another Region's, and a wrong one there moves no stream or backup here.
 
 The version of an expiry is as old as its item, so it does not say how long the tombstone must be
 kept. Such a tombstone also stores when the item expired.

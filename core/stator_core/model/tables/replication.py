@@ -52,7 +52,7 @@ class Strong:
 
 @dataclass(frozen=True, slots=True)
 class Replication:
-    """`region` is this replica's own. Tombstones with stamps below `forgets_before` may go.
+    """`region` is this replica's own. Tombstones with timestamps below `forgets_before` may go.
 
     `agreed` is JSON: what the Regions tell each other about members and settings. The rest follows
     from it: DescribeTable shows `status` in place of the table's own, and the members of `shown`.

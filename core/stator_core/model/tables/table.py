@@ -193,7 +193,7 @@ class ResourcePolicy:
 class TableTrigger:
     """What partitions know of a trigger. Without a `stream_label` it follows the feed itself.
 
-    It begins after the stamp `start`, or where a partition hears of it if that is earlier. With
+    It begins after the timestamp `start`, or where a partition hears of it if that is earlier. With
     `has_items` it gets the items that exist too. Each of its `groups` has a cursor.
     """
 

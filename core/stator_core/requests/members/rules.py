@@ -13,9 +13,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 from stator_core.errors import ValidationException
+from stator_core.json_types import Body
 from stator_core.limits import SEGMENT_MAX, TOTAL_SEGMENTS_MAX
 from stator_core.requests.members.constraints import (
     CONDITIONAL_OPERATOR,
@@ -34,7 +35,6 @@ from stator_core.requests.members.return_values import OLD_OR_NOTHING
 from stator_core.requests.members.shapes import Oddities
 
 Operation = Literal["PutItem", "UpdateItem", "DeleteItem", "GetItem", "Query", "Scan"]
-Body = dict[str, Any]
 Rule = Callable[[Body, Violations], None]
 
 # Sic: UPDATE_NEW for UPDATED_NEW.

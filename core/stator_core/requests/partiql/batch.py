@@ -13,12 +13,12 @@ import orjson
 
 from stator_core import capacity
 from stator_core.errors import DynamoDBError, ResourceNotFoundException, ValidationException
+from stator_core.json_types import Body
 from stator_core.model.keys import keys
 from stator_core.model.keys.rules import check_key
 from stator_core.model.values.item import item_size
 from stator_core.requests.members.return_values import ALL_OLD, NONE
 from stator_core.requests.partiql import members
-from stator_core.requests.partiql.forms import Body
 from stator_core.requests.partiql.plans import Plans
 from stator_core.requests.partiql.select import Select
 from stator_core.requests.partiql.writes import ON_FAILURE, Write, as_reported

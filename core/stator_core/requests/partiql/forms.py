@@ -7,8 +7,9 @@ placeholders that it uses and has no needless parentheses, so a node of an older
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any, TypeAlias
+from typing import TypeAlias
 
+from stator_core.json_types import Body
 from stator_core.model.expressions.substitutions import NAMES, VALUES
 from stator_core.model.expressions.syntax import (
     Action,
@@ -29,7 +30,6 @@ from stator_core.model.expressions.syntax import (
 from stator_core.model.expressions.translated import Translated
 from stator_core.requests.partiql.operands import Operands, Values
 
-Body: TypeAlias = dict[str, Any]
 # An operation, its body, and what makes of its answer the statement's answer or the next step.
 Step: TypeAlias = tuple[str, Body, Callable[[bytes], "bytes | Step"]]
 

@@ -13,6 +13,7 @@ from typing import Final
 import orjson
 
 from stator_core.errors import ValidationException
+from stator_core.json_types import Body
 from stator_core.limits import STATEMENT_BRANCHES_MAX
 from stator_core.model.expressions.evaluate import compile_condition
 from stator_core.model.expressions.paths import lookup
@@ -23,7 +24,7 @@ from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.item import Item, compare
 from stator_core.model.values.partial_item import parse_for
 from stator_core.requests.partiql.branches import Branch, Splitting
-from stator_core.requests.partiql.forms import Body, Form
+from stator_core.requests.partiql.forms import Form
 from stator_core.requests.partiql.key_tests import (
     check_scalar_keys,
     conjuncts_of,

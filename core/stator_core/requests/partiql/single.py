@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import orjson
 
+from stator_core.json_types import Body
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.partiql import members, next_token, pages
-from stator_core.requests.partiql.forms import Body, Step
+from stator_core.requests.partiql.forms import Step
 from stator_core.requests.partiql.plans import Plans
 from stator_core.requests.partiql.select import Select
 from stator_core.requests.partiql.writes import ON_FAILURE

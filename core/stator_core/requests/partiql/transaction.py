@@ -12,12 +12,12 @@ from typing import Final
 import orjson
 
 from stator_core.errors import DynamoDBError, ResourceNotFoundException, ValidationException
+from stator_core.json_types import Body
 from stator_core.model.keys import keys
 from stator_core.model.keys.rules import NO_MATCH, check_key
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.partiql import members
-from stator_core.requests.partiql.forms import Body
 from stator_core.requests.partiql.key_tests import WrongKey
 from stator_core.requests.partiql.operands import Values
 from stator_core.requests.partiql.plans import Plans

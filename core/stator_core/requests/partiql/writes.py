@@ -15,10 +15,11 @@ from stator_core.errors import (
     DynamoDBError,
     ValidationException,
 )
+from stator_core.json_types import Body
 from stator_core.model.expressions.substitutions import ENVELOPE
 from stator_core.model.expressions.syntax import Call, ConditionTree, Or, Path, all_of
 from stator_core.model.tables.table import Table
-from stator_core.requests.partiql.forms import Body, Form
+from stator_core.requests.partiql.forms import Form
 from stator_core.requests.partiql.key_tests import (
     check_scalar_keys,
     conjuncts_of,

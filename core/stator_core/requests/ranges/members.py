@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from stator_core.json_types import Body
 from stator_core.model.expressions.evaluate import Condition, compile_condition
 from stator_core.model.expressions.projection import Projection, compile_projection
 from stator_core.model.expressions.substitutions import Layer, Substitutions
@@ -12,7 +13,6 @@ from stator_core.model.values.item import Item, validate_item
 from stator_core.requests.members.constraints import RETURN_CONSUMED_CAPACITY, SELECT, TABLE_NAME
 from stator_core.requests.members.layers import plain_values
 from stator_core.requests.members.return_values import NONE
-from stator_core.requests.members.rules import Body
 from stator_core.requests.members.shapes import (
     ATTRIBUTE_MAP,
     BOOLEAN,

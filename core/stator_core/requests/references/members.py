@@ -12,10 +12,9 @@ from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from stator_core.errors import ValidationException
+from stator_core.json_types import Body
 from stator_core.limits import STATEMENT_CHARACTERS_MAX
 from stator_core.model.feeds.stream import read_iterator
-
-Body = dict[str, Any]
 
 BATCHES: Final = frozenset(("BatchGetItem", "BatchWriteItem"))
 TRANSACTIONS: Final = frozenset(("TransactGetItems", "TransactWriteItems"))

@@ -14,13 +14,14 @@ from typing import Final
 
 from stator_core import errors
 from stator_core.errors import DynamoDBError, ResourceNotFoundException, ValidationException
+from stator_core.json_types import Body
 from stator_core.model.feeds import stream
 from stator_core.model.tables import status
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import table_name_of
 from stator_core.requests.references import members
-from stator_core.requests.references.members import Body, Reference
+from stator_core.requests.references.members import Reference
 from stator_core.requests.transactions import transact_get_items, transact_write_items
 from stator_core.services import SCALING, ServiceError
 

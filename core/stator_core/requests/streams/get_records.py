@@ -53,7 +53,7 @@ class RecordsAnswer:
     """The answer as it grows: page after page is taken, until it is `complete`."""
 
     def __init__(self, request: GetRecords, stream: Stream, shard: Shard, position: int) -> None:
-        """`position` is the least stamp wanted, as far as it is still there."""
+        """`position` is the least timestamp wanted, as far as it is still there."""
         self._request = request
         self._stream = stream
         self._shard = shard

@@ -54,7 +54,7 @@ TIMESTAMP_IN_FUTURE: Final = f"{INVALID}Timestamp cannot be in the future"
 
 @dataclass(frozen=True, slots=True)
 class Position:
-    """The least stamp wanted; `skips` as in `stream.ShardIterator`."""
+    """The least timestamp wanted; `skips` as in `stream.ShardIterator`."""
 
     stamp: int
     skips: bool
@@ -84,7 +84,7 @@ class GetShardIterator:
             raise ValidationException(TIMESTAMP_UNWANTED)
 
     def position(self, stream: Stream, shard: Shard, horizon: int) -> Position:
-        """Where to begin. Records before `horizon` (a stamp) are gone. Not for LATEST.
+        """Where to begin. Records before `horizon` (a timestamp) are gone. Not for LATEST.
 
         Raises ValidationException or TrimmedDataAccessException.
         """
@@ -112,7 +112,7 @@ class GetShardIterator:
 
 
 def latest_position(shard: Shard, last: int) -> Position:
-    """Where LATEST begins: behind `last`, a stamp that no answered write exceeds."""
+    """Where LATEST begins: behind `last`, a timestamp that no answered write exceeds."""
     return Position(last + 1 if shard.end is None else shard.end, skips=True)
 
 

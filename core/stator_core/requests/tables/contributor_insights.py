@@ -10,9 +10,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Final
 
 from stator_core.errors import ResourceNotFoundException, ValidationException
+from stator_core.json_types import Members
 from stator_core.model.tables.table import ALL_KEYS, THROTTLED_KEYS, Index, Insight, Table
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
@@ -35,7 +36,6 @@ RULE_PREFIX: Final = "DynamoDBContributorInsights-"
 RESOURCE_CHARACTERS_MAX: Final = 80  # of a rule's 128
 NOT_NOW = "Table or Index is not in a valid state to update Key Access Insights: "
 
-Members = dict[str, Any]
 # Whether those who serve the table or index count by this setting already.
 IsInForce = Callable[[Insight], bool]
 

@@ -9,16 +9,16 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 from stator_core.errors import ValidationException
+from stator_core.json_types import Members
 from stator_core.model.tables.status import check_settable
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations, path_name
 from stator_core.requests.members.shapes import STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
 
-Members = dict[str, Any]
 Status = Literal["ENABLING", "ACTIVE", "UPDATING", "DISABLING", "DISABLED", "ENABLE_FAILED"]
 
 ENABLE: Final = "EnableKinesisStreamingDestination"

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass, field
-from typing import Any
 
 from stator_core.errors import ValidationException
+from stator_core.json_types import Members
 from stator_core.limits import THROUGHPUT_UNITS_VALUE_MAX
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.replicas.settings import OVERRIDES, Settings, settings_of
@@ -24,7 +24,6 @@ from stator_core.requests.tables.change_combinations import NO_CHANGE, wanted_ch
 from stator_core.requests.tables.members import collect_index_name
 from stator_core.requests.tables.throughput import REMOVE_CAP
 
-Members = dict[str, Any]
 GUARD = "DisassociationProtectionEnabled"
 REGION: dict[str, Shape] = {"RegionName": STRING}
 _UNITS: dict[str, Shape] = {

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from stator_core.errors import ValidationException
+from stator_core.json_types import Members
 from stator_core.limits import ITEM_SIZE_BYTES_MAX
 from stator_core.model.expressions import substitutions as placeholders
 from stator_core.model.expressions.evaluate import compile_condition
@@ -28,7 +29,7 @@ from stator_core.requests.items.update_item import UpdateItem
 from stator_core.requests.members.constraints import table_name_of
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.transactions.actions import ConditionCheck
-from stator_core.requests.transactions.members import CONDITION, ON_FAILURE, Members
+from stator_core.requests.transactions.members import CONDITION, ON_FAILURE
 
 Write = PutItem | UpdateItem | DeleteItem
 Sent = tuple[str, Members, str, str]  # the arguments of `read_write`

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
 from stator_core.errors import SerializationException, ValidationException
+from stator_core.json_types import Members
 from stator_core.limits import CLIENT_REQUEST_TOKEN_CHARACTERS_MAX, TRANSACTION_ACTIONS_MAX
 from stator_core.model.expressions.substitutions import NAMES, VALUES
 from stator_core.requests.members import shapes
@@ -25,7 +26,6 @@ from stator_core.requests.members.return_values import OLD_OR_NOTHING
 from stator_core.requests.members.rules import collection_metrics, consumed_capacity
 from stator_core.requests.members.shapes import ATTRIBUTE_MAP, STRING, STRING_MAP, Oddities, Shape
 
-Members = dict[str, Any]
 Asked = tuple[str, Members]  # an action's kind, such as `Put`, and its members
 IsForeign = Callable[[str], bool]  # whether a table's ARN is of another Region
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from stator_core.json_types import Members
 from stator_core.limits import CLIENT_REQUEST_TOKEN_CHARACTERS_MAX, TRANSACTION_ACTIONS_MAX
 from stator_core.requests.members.constraints import (
     RETURN_CONSUMED_CAPACITY,
@@ -14,7 +15,7 @@ from stator_core.requests.members.constraints import (
     is_table_name,
 )
 from stator_core.requests.members.return_values import NONE
-from stator_core.requests.transactions.members import CAPACITY, METRICS, TOKEN, Asked, Kind, Members
+from stator_core.requests.transactions.members import CAPACITY, METRICS, TOKEN, Asked, Kind
 
 
 def usual_actions(body: Members, kinds: Mapping[str, Kind]) -> list[Asked] | None:

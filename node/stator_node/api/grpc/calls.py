@@ -57,7 +57,7 @@ from stator_node.interfaces import (
     RefusalCallback,
     ignore_refusal,
 )
-from stator_node.pending import Pending, wait, wait_until_set
+from stator_node.pending import Pending, wait_until_set
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 ANONYMOUS = "anonymous"  # the access key of unsigned calls, where any key is accepted
@@ -302,7 +302,7 @@ def _parse(operation: Operation, request: bytes) -> Any:
 async def _wait_until(pending: Pending[bytes], seconds: float) -> bytes:
     try:
         async with asyncio.timeout(seconds):
-            return await wait(pending)
+            return await pending
     except TimeoutError:
         raise DeadlinePassed("No answer in time; a write may have happened or may yet") from None
 

@@ -24,7 +24,7 @@ class GrpcLimits:
     keepalive_seconds: float = 60.0  # how often we ask a silent connection whether it lives
     keepalive_timeout_seconds: float = 20.0
     idle_seconds_max: float = 900.0  # a connection without requests
-    # Then a client is asked to connect anew, so that gateways that came later get their share.
+    # Then a client is asked to connect again, so that gateways that came later get their share.
     age_seconds_max: float = 240.0  # gRPC adds a jitter of a tenth
     age_grace_seconds: float = 120.0  # for the calls that are under way at that moment
 

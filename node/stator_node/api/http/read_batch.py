@@ -1,6 +1,6 @@
 """Serves many reads step by step: receive all, execute all, send all.
 
-System calls between two requests leave the processor's caches cold for the second, so this takes a
+System calls between two requests leave the CPU's caches cold for the second, so this takes a
 fifth less time than one request after the other. A request that is answered at once opens the
 batch, and what other connections receive in the same turn of the loop joins it. So a lone read
 waits for nobody, and writes alone make no batch.

@@ -1,9 +1,9 @@
 """Skims a request for its target and body, so that an overloaded gateway need not parse it.
 
-Collecting headers is the dearest part of a refusal. Here llhttp only says where the request ends,
-and the rest is searched for. Nothing that was skimmed is executed: `connection.py` refuses it, or
-has `parser.py` read the same bytes. Invariant: bytes are taken for a request only if llhttp finds
-exactly one in them, whole, so the parser can go on behind them as if it had read them.
+Collecting headers is the most expensive part of a refusal. Here llhttp only says where the request
+ends, and the rest is searched for. Nothing that was skimmed is executed: `connection.py` refuses
+it, or has `parser.py` read the same bytes. Invariant: bytes are taken for a request only if llhttp
+finds exactly one in them, whole, so the parser can go on behind them as if it had read them.
 """
 
 from __future__ import annotations

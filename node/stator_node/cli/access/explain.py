@@ -8,8 +8,9 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from stator_core.json_types import Json
 from stator_node.cli.access.arguments import ExplainSettings
-from stator_node.cli.endpoint import Endpoint, Json, Refused
+from stator_node.cli.endpoint import Endpoint, Refused
 from stator_node.printing import printable
 
 FILE = "file://"

@@ -13,11 +13,12 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
+from stator_core.json_types import Json
 from stator_core.times import time_text
 from stator_node.cli.backups.arguments import ArchiveSettings
 from stator_node.cli.backups.listing import listing, pool_restore, window_cells
 from stator_node.cli.backups.progress import StatusLine, progress_text
-from stator_node.cli.endpoint import Call, Endpoint, Json, Refused, Unanswered
+from stator_node.cli.endpoint import Call, Endpoint, Refused, Unanswered
 from stator_node.printing import table_text
 
 PAUSE_SECONDS_MIN = 0.05

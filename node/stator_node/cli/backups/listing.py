@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Any
-
+from stator_core.json_types import Json
 from stator_core.times import time_text
 from stator_node.printing import table_text
 
-Json = dict[str, Any]
 _POOL_RESTORE = {
     "FEASIBLE": "can be restored",
     "IN_PROGRESS": "is being restored",

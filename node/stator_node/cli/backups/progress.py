@@ -7,7 +7,7 @@ import sys
 from collections import deque
 from collections.abc import Callable
 
-from stator_node.cli.backups.listing import Json
+from stator_core.json_types import Json
 from stator_node.cli.cluster import size
 
 BAR_CHARACTERS = 20
@@ -62,7 +62,7 @@ class StatusLine:
     def _outlook(self, job: Json) -> list[str]:
         """The rate and the time left, once they are known and while it moves."""
         now, sizes, percents = self._now(), self._sizes, self._percents
-        if sizes and job["Bytes"] < sizes[-1][1]:  # It has begun anew.
+        if sizes and job["Bytes"] < sizes[-1][1]:  # It has begun again.
             sizes.clear()
             percents.clear()
         sizes.append((now, job["Bytes"]))

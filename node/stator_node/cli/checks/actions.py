@@ -14,9 +14,10 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final, TextIO
 
+from stator_core.json_types import Json
 from stator_core.times import time_text
 from stator_node.cli.checks.arguments import CheckSettings
-from stator_node.cli.endpoint import OWN_REGION, Endpoint, Json, Refused, Unanswered
+from stator_node.cli.endpoint import OWN_REGION, Endpoint, Refused, Unanswered
 from stator_node.cli.upgrade.actions import HINTS
 from stator_node.pending import doubling_pauses
 from stator_node.printing import counted, table_text

@@ -7,8 +7,9 @@ import os
 import sys
 from collections.abc import Iterator
 
+from stator_core.json_types import Json
 from stator_core.times import time_text
-from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Json, Refused
+from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Refused
 from stator_node.cli.global_tables.arguments import ReplicationSettings
 from stator_node.printing import table_text
 

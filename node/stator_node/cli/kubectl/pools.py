@@ -81,7 +81,7 @@ def _supervisors(view: PoolView) -> tuple[list[str], list[str]]:
 
 
 def _folder(pod: Object) -> str:
-    """Where the supervisor has its folder, by its own command line."""
+    """Where the supervisor has its directory, by its own command line."""
     for container in pod["spec"]["containers"]:
         for word in container.get("args", ()):
             if word.startswith("--folder="):

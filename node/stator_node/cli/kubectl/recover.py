@@ -11,7 +11,8 @@ import sys
 from contextlib import suppress
 from typing import TextIO
 
-from stator_node.cli.endpoint import Json, Refused
+from stator_core.json_types import Json
+from stator_node.cli.endpoint import Refused
 from stator_node.cli.kubectl.command_line import PluginSettings
 from stator_node.cli.kubectl.kubectl import Kubectl, KubectlFailed
 from stator_node.cli.kubectl.pools import find_pool

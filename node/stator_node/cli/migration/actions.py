@@ -219,7 +219,7 @@ def _say_finished(finished: dict[str, Progress], earlier: list[str]) -> None:
     if earlier:
         raise NeedsDecision(
             f"finished earlier, and no longer followed: {', '.join(earlier)}. What was written to "
-            "the source since is not at the target: `stator migrate compare` tells. "
+            "the source since is not at the target: `stator migrate compare` shows it. "
             f"{BEGIN_AGAIN}, but not if the writers are at the target already"
         )
     announce(SAFE)

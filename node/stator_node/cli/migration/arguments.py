@@ -123,7 +123,7 @@ def _add_run(parser: argparse.ArgumentParser) -> None:
     origin.add_argument(
         "--export",
         metavar="PLACE",
-        help="copy from the export whose manifests are in this folder or s3://BUCKET/PREFIX",
+        help="copy from the export whose manifests are in this directory or s3://BUCKET/PREFIX",
     )
     origin.add_argument(
         "--back",

@@ -13,7 +13,8 @@ from contextlib import suppress
 from functools import partial
 
 from stator_core.errors import DynamoDBError
-from stator_node.cli.endpoint import OWN_REGION, Endpoint, Json, Refused, Unanswered
+from stator_core.json_types import Json
+from stator_node.cli.endpoint import OWN_REGION, Endpoint, Refused, Unanswered
 from stator_node.cli.quorum_recovery.arguments import RecoverSettings
 from stator_node.cli.quorum_recovery.dialogue import converse
 from stator_node.clock import SystemClock

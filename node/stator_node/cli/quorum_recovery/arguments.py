@@ -50,7 +50,7 @@ def _add_recover(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--folder",
         type=Path,
-        help="use no gateway, but the storage nodes of the `stator local --zones 3` in this folder",
+        help="use no gateway, but the nodes of the `stator local --zones 3` in this directory",
     )
     parser.add_argument(
         "--cluster-id", help="use no gateway, but this cluster's storage nodes at --seeds"

@@ -6,8 +6,9 @@ import json
 from collections.abc import Callable
 from typing import Any, TextIO
 
+from stator_core.json_types import Json
 from stator_core.times import time_text
-from stator_node.cli.endpoint import Json, Refused
+from stator_node.cli.endpoint import Refused
 from stator_node.printing import aligned
 
 TABLES_IN_STATUS = 20

@@ -12,8 +12,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from stator_core.features.triggers import progress
+from stator_core.json_types import Json
 from stator_core.times import time_text
-from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Json, Refused
+from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Refused
 from stator_node.cli.triggers.arguments import TriggersSettings
 from stator_node.printing import counted, printable, table_text
 
@@ -87,7 +88,7 @@ def _notes(trigger: Json) -> Iterator[str]:
     if trigger["SendsExistingItems"]:
         yield "is sending the items that existed"
     if "UnboundDestination" in trigger:
-        yield f"tells nobody of failures: no flag has bound {trigger['UnboundDestination']}"
+        yield f"reports failures to nobody: no flag has bound {trigger['UnboundDestination']}"
     if "WaitsFor" in trigger:
         yield f"waits: {trigger['WaitsFor']}"
     if trigger.get("LastError") not in (None, trigger.get("WaitsFor")):

@@ -7,7 +7,8 @@ import os
 import sys
 
 from stator_core.format_level import summary
-from stator_node.cli.endpoint import OWN_REGION, Endpoint, Json, Refused
+from stator_core.json_types import Json
+from stator_node.cli.endpoint import OWN_REGION, Endpoint, Refused
 from stator_node.cli.upgrade.arguments import UpgradeSettings
 
 OPERATIONS = {"status": "StatorDescribeUpgrade", "finalize": "StatorFinalizeUpgrade"}

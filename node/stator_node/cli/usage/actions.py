@@ -8,7 +8,8 @@ import sys
 
 from stator_core.features.backups.archive.schedule import ArchivedLoad, requests_per_day
 from stator_core.features.capacity.cost.estimate import MONTH_HOURS
-from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Json, Refused
+from stator_core.json_types import Json
+from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Refused
 from stator_node.cli.usage.arguments import CostSettings, HotSettings
 from stator_node.cli.usage.listing import cost_listing, hot_listing
 from stator_node.features.capacity.cost import price_file

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from typing import Final
 
-from stator_node.cli.backups.listing import Json
+from stator_core.json_types import Json
 from stator_node.printing import table_text
 
 KEY_CHARACTERS_MAX: Final = 80

@@ -44,7 +44,7 @@ def describe_action(action: Action) -> str:
         case DeletePartition(partition_id=partition, node_ids=nodes):
             return f"partition {partition} is deleted from {', '.join(map(_short, nodes))}"
         case DeleteStray(partition_id=partition, node_id=node_id, replica_id=replica):
-            return f"{_short(node_id)} throws away the old replica {replica} of {partition}"
+            return f"{_short(node_id)} discards the old replica {replica} of {partition}"
         case MarkTableActive(identifier):
             return f"table {identifier} is whole"
         case MarkTableDeleted(identifier):

@@ -1,14 +1,14 @@
 """The clock of a cluster's process: it shows the time that most zones agree on.
 
 The promise: wrong wall clocks in one zone change nobody's time. A process that trusted a clock
-that runs a day ahead would expire items early, and since stamps only grow, one write there would
-put its partition's stamps into the future for good.
+that runs a day ahead would expire items early, and since timestamps only grow, one write there
+would put its partition's timestamps into the future for good.
 
 So `now` is the monotonic clock plus an offset, which `stator_core.engine.agreed_time` moves only
 towards the storage nodes' majority. This module collects their clocks. Each is known to within a
 round trip, because it was read between a PING and its PONG (`transport/links.py`). Until `known`
-is set, the offset is this machine's own, and callers must stamp and destroy nothing. See "Agreed
-time" in docs/design/replication.md. A node appends to its PONGs:
+is set, the offset is this machine's own, and callers must timestamp and destroy nothing. See
+"Agreed time" in docs/design/replication.md. A node appends to its PONGs:
 
     wall clock f64 | agreed time f64, or NaN while the node does not know it
 

@@ -1,8 +1,8 @@
 """The stored list of the cluster's storage pods and their addresses.
 
 The supervisor sends the list (JOIN), and `transport/seeds.py` finds members that have moved. The
-newest list is kept on disk, so that a pod that restarts while the supervisor is away finds its
-peers. Each member is added to the pod's view, which keeps a link to it.
+newest list is kept on disk, so that a pod that restarts while the supervisor is unavailable finds
+its peers. Each member is added to the pod's view, which keeps a link to it.
 """
 
 from __future__ import annotations

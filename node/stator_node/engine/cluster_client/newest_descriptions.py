@@ -1,7 +1,7 @@
 """Chooses among the descriptions of a table that its replicas report.
 
-Gateways authorize by a description's policies and tags, and a replica that was away reports old
-ones. Within a partition `description_epoch` orders the descriptions. Between partitions only
+Gateways authorize by a description's policies and tags, and a replica that was unavailable reports
+old ones. Within a partition `description_epoch` orders the descriptions. Between partitions only
 `Table.access_revision` does. Invariant: a view never goes back to older policies or tags.
 """
 

@@ -17,6 +17,7 @@ from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor
 from stator_core.engine.partitions.merge_steps import ReplicaSeen
 from stator_core.engine.placement.types import Receiving, ReplicaReport
+from stator_core.json_types import Members
 from stator_core.model.feeds import stream_shards
 from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.keys.bounds import FIRST_BOUND, LAST_BOUND, Bound, bound_from_text
@@ -26,7 +27,6 @@ from stator_core.model.tables.table import Table
 from stator_core.problems import Cause, Problem
 from stator_node.engine.transport.links import Address
 
-Members = dict[str, Any]
 # In the report of a replica that applies all that it stores, and may not report each new entry.
 KEEPS_UP = "keeps_up"
 

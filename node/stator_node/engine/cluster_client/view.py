@@ -2,7 +2,7 @@
 
 The view polls every storage pod for its report, which holds only what has changed
 (`replica_reports.py`), and learns from redirects. It needs no supervisor, so a gateway that starts
-while the supervisor is away finds every table.
+while the supervisor is unavailable finds every table.
 
 A view may be out of date. That is safe for routing, because a replica refuses what it does not
 lead or hold. But no replica can correct "there is no such table", so the view says that only once
@@ -46,7 +46,7 @@ from stator_node.engine.cluster_client.reports import (
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.interfaces import Clock
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from stator_node.problems import Problems
 
 logger = logging.getLogger(__name__)
@@ -64,7 +64,7 @@ FIRST_REPORTS_SECONDS: Final = 3.0
 LOOK_SECONDS: Final = 0.05
 TRANSACTIONS: Final = "transactions"  # a member in the report of every node that supports them
 SUPERVISORS: Final = "supervisors"  # of every node that can hold the system partition
-RESOURCES: Final = "resources"  # of every node that reports its processor time and its disk's size
+RESOURCES: Final = "resources"  # of every node that reports its CPU time and its disk's size
 EXCLUDED: Final = "excluded"  # of every node that knows whom a quorum recovery has excluded
 UNREACHED: Final = "unreached"  # of every node that lists the nodes that it cannot call
 # The newest format level that a node supports, that of its directory, and by name the level of each
@@ -376,7 +376,7 @@ class ClusterView:
     ) -> None:
         # The members show whether a silent pod has since been removed.
         book, more = node.book, {} if is_informed else {"members": True}
-        self._take_answer(node, book, await wait(self._request(node, more)))
+        self._take_answer(node, book, await self._request(node, more))
         answered.append(node)
         if not is_informed and not eagerly and len(self.nodes) > MANY_NODES:
             await asyncio.sleep(LOOK_SECONDS)  # Whole reports take long to combine.
@@ -396,7 +396,7 @@ class ClusterView:
         self, node_id: str, code: OperationCode, body: bytes, seconds: float, partition_id: int = 0
     ) -> Any:
         """Send one request to a node. Return its result as parsed JSON, or None without one."""
-        answer = await wait(self.links.request(node_id, partition_id, code, 0, body, seconds))
+        answer = await self.links.request(node_id, partition_id, code, 0, body, seconds)
         return orjson.loads(answer.body) if answer.status is Status.RESULT else None
 
     def _ask_to_hold(self, node: NodeView, seconds: float) -> None:

@@ -29,7 +29,7 @@ from stator_node.engine.commit.sync_pace import SyncPace, stall_pauses
 from stator_node.engine.commit.sync_thread import SyncThread
 from stator_node.engine.commit.sync_times import SyncTimes
 from stator_node.interfaces import Clock, Family, ItemStore, Operation, StorageFailed, StorageLocked
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 logger = logging.getLogger(__name__)
@@ -334,7 +334,7 @@ class GroupCommit:
             return
         settled: Pending[None] = Pending()
         group.after.append(partial(settled.resolve, None))
-        await wait(settled)
+        await settled
 
     def _commit(self, pauses: Iterator[float] | None = None) -> None:
         """Write what has been collected and have it synced. Called by the event loop."""

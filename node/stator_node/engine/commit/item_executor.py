@@ -67,9 +67,7 @@ FETCH_ROUNDS: Final = (2, 30, FETCHED_ITEMS)  # the most that are preloaded toge
 BATCH_READ_BYTES_MAX: Final = 4 * STEP_BYTES_MAX
 REPLACES_TOO_MUCH: Final = "The batch replaces too many large items at once. Try again."
 WRITTEN_IN_PART: Final = "The request may have taken effect in part."
-NO_REGIONS: Final = (
-    "This table is strongly consistent over Regions, and this server was told of none."
-)
+NO_REGIONS: Final = "This table is strongly consistent over Regions, and this server knows of none."
 
 
 Charge = Callable[[float, int], None]  # called with a page's units and its number of items
@@ -347,7 +345,7 @@ class PageInSlices:
     """A page that is read in the slices that the scheduler gives it.
 
     The storage cursor is a snapshot, so the page is of one moment. Only a read that looks at the
-    store anew for each slice (`fetch_base`, `interleaved`) may see later writes, and has to wait
+    store again for each slice (`fetch_base`, `interleaved`) may see later writes, and has to wait
     for their sync like any read.
     """
 

@@ -12,7 +12,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_node.engine.commit.group_commit import Commit, Group
 from stator_node.engine.disk_reads.background import ReadAhead
 from stator_node.interfaces import Cursor, Family, ItemStore
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from stator_node.scheduler import running_scheduler
 
 TAKEN_ENTRIES = 4
@@ -92,7 +92,7 @@ class SlicedWalk:
                 staged.append(commit.answer_after(group, b""))
             may_go_on = keys is not None and not self.is_over
         for pending in staged:
-            await wait(pending)
+            await pending
         return may_go_on
 
     async def write_all(

@@ -24,10 +24,10 @@ These are still read on the event loop (`test_loop_reads.py` meets the first fou
 - What a start reads, and a table's first description in one process. That happens once, and others
   need the result.
 - Locks. A leader needs them before it serves, and they were written a moment ago.
-- The stamp at an end of a feed. Reports and trimming keep asking for the same block.
+- The timestamp at an end of a feed. Reports and trimming keep asking for the same block.
 - The term of a log entry from before the start. Only an election or the first compactions need one.
 - Whether a range is empty, when a table or its keys are deleted or a strong table begins. That is
   rare.
-- A write's old value, while a scrub begins or a folder is being encrypted. Applying an entry cannot
-  wait.
+- A write's old value, while a scrub begins or a directory is being encrypted. Applying an entry
+  cannot wait.
 """

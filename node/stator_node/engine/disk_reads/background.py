@@ -20,7 +20,7 @@ from stator_node.engine.disk_reads.misses import Misses, PointRead, Walk, misses
 from stator_node.engine.disk_reads.reader_threads import ReaderThreads
 from stator_node.engine.disk_reads.store_reads import disk_reads_of
 from stator_node.interfaces import Family, ItemStore, KeyRange
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 
 THREADS_MAX: Final = 16
 STEP_BYTES: Final = 256 * 1024  # more than a slice of the scheduler reads
@@ -117,5 +117,5 @@ def next_part(family: Family, start: bytes, end: bytes, size: int = STEP_BYTES) 
 
 async def _waited(loaded: Pending[None] | None) -> bool:
     if loaded is not None:
-        await wait(loaded)
+        await loaded
     return loaded is not None

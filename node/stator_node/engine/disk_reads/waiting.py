@@ -137,7 +137,7 @@ class ThreadedReads(DiskReads):
         self._background.loads.close()
 
     def _has_hanging_read(self, now: float) -> bool:
-        """Return whether a read seems to hang. While reads end, the processor may just be busy."""
+        """Return whether a read seems to hang. While reads end, the CPU may just be busy."""
         loads = self._loads
         ended_before, self._ended_count = self._ended_count, loads.threads.ended_count
         usual = LOOK_SECONDS if ended_before == self._ended_count else COLD_SECONDS

@@ -38,7 +38,7 @@ from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads import background
 from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.interfaces import Clock, Operation, StorageDamaged
-from stator_node.pending import Pending, rest, wait
+from stator_node.pending import Pending, rest
 from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
@@ -153,10 +153,10 @@ class SweepPass(Pass):
                 await running_scheduler().next_slice(WorkClass.EXPIRY)
             is_over = self._add_to(batch, added)
         for pending, count in batch.removals:
-            await wait(pending)
+            await pending
             self._counts.stale += count
         for pending in batch.deletes:
-            await wait(pending)
+            await pending
             self._counts.deleted += 1
         return is_over
 

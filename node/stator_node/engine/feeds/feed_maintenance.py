@@ -103,7 +103,7 @@ class FeedMaintenance:
                 self._trimmed[hosted.partition_id] = now / 1000, hosted.applying.sizes.total
 
     def _oldest(self, hosted: HostedReplica) -> int | None:
-        """Return the oldest record's stamp. An empty feed is read again only after an apply."""
+        """Return the oldest record's timestamp. An empty feed is read again only after an apply."""
         applied = hosted.log.applied
         if self._empty_at.get(hosted.partition_id) == applied:
             return None
@@ -117,7 +117,7 @@ class FeedMaintenance:
 
 
 def oldest_change(hosted: HostedReplica) -> int | None:
-    """Return the stamp of a feed's oldest record, or None if it is empty."""
+    """Return the timestamp of a feed's oldest record, or None if it is empty."""
     assert hosted.state is not None
     return first_stamp(hosted.commit.store, hosted.partition_id, hosted.state.trimmed - 1)
 

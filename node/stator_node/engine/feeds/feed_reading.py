@@ -1,8 +1,8 @@
 """Reads a range of a partition's feed from a store, and defines READ_CHANGES and its answer.
 
-Any replica may answer. What it has applied is a prefix of the log, and stamps grow with the log, so
-a replica that is behind returns fewer records but never skips one. The entry that closes a shard
-follows all of the shard's records, so a replica that knows a shard's end also has them all.
+Any replica may answer. What it has applied is a prefix of the log, and timestamps grow with the
+log, so a replica that is behind returns fewer records but never skips one. The entry that closes a
+shard follows all of the shard's records, so a replica that knows a shard's end also has them all.
 """
 
 from __future__ import annotations
@@ -40,12 +40,12 @@ def entries_of(cursor: Cursor) -> Iterator[FeedEntry]:
 
 
 def first_stamp(store: ItemStore, partition_id: int, after: int, until: int = 2**64) -> int | None:
-    """Return the first stamp with after < stamp < until, if any. Raises StorageFailed."""
+    """Return the first timestamp with after < timestamp < until, if any. Raises StorageFailed."""
     return _stamp(store, *feed_bounds(partition_id, after, until), reverse=False)
 
 
 def last_stamp(store: ItemStore, partition_id: int, after: int, until: int = 2**64) -> int | None:
-    """Return the last stamp with after < stamp < until, if any. Raises StorageFailed."""
+    """Return the last timestamp with after < timestamp < until, if any. Raises StorageFailed."""
     return _stamp(store, *feed_bounds(partition_id, after, until), reverse=True)
 
 
@@ -57,7 +57,7 @@ def _stamp(store: ItemStore, start: bytes, end: bytes, *, reverse: bool) -> int 
 def read_feed(
     store: ItemStore, partition_id: int, start: int, end: int, limit: int, bytes_max: int
 ) -> tuple[list[FeedEntry], bool]:
-    """Return the records with start <= stamp < end, and whether more follow.
+    """Return the records with start <= timestamp < end, and whether more follow.
 
     Stops at `limit` or `bytes_max`, but not before the first record. Raises StorageFailed.
     """
@@ -80,7 +80,7 @@ def read_feed(
 class ChangesPage(NamedTuple):
     """`end` is the shard's end, if the replica knows one.
 
-    `last` is set only for a limit of 0: the shard's records so far have no stamp above it.
+    `last` is set only for a limit of 0: the shard's records so far have no timestamp above it.
     """
 
     changes: list[Change]
@@ -90,7 +90,7 @@ class ChangesPage(NamedTuple):
 
 
 class ReadPosition(NamedTuple):
-    """Records of the stream `label` with stamps below `until` have been read.
+    """Records of the stream `label` with timestamps below `until` have been read.
 
     Positions compare as tuples, because a label is the time at which its stream was enabled.
     """
@@ -112,7 +112,7 @@ _MORE, _CLOSED = 1, 2
 
 
 def read_changes_body(shard_id: str, position: int, limit: int) -> bytes:
-    """Encode a request for up to `limit` records of a shard, from the stamp `position` on."""
+    """Encode a request for up to `limit` records of a shard, from the timestamp `position` on."""
     return orjson.dumps({"shard_id": shard_id, "position": position, "limit": limit})
 
 
@@ -150,10 +150,10 @@ def read_changes(
 
 
 def _last_of(store: ItemStore, partition_id: int, shard: Shard, disk: DiskReads) -> int:
-    """Return the stamp of the shard's last record, or the one before its start if it has none.
+    """Return the timestamp of the shard's last record, or the one before its start if it has none.
 
-    The node's newest stamp would not do. It may be in no entry of this partition's log, so a
-    successor with a slower clock could stamp writes below it, and LATEST would skip them.
+    The node's newest timestamp would not do. It may be in no entry of this partition's log, so a
+    successor with a slower clock could timestamp writes below it, and LATEST would skip them.
     """
     after, until = shard.start - 1, shard.until
     if disk.is_checking:

@@ -5,7 +5,7 @@ For each led partition and index, an `IndexConsumer` turns changes into entries 
 the index's partitions (INDEX_WRITE). An index that does not answer holds up no other. Why it holds:
 
 - `consumer.py` delivers every change at least once.
-- `index_writes.py` keeps the newest stamp for each key, and a removal leaves a tombstone. So
+- `index_writes.py` keeps the newest timestamp for each key, and a removal leaves a tombstone. So
   entries may come twice and in any order: from a retry, an old leader or both halves of a split.
 - A new index is backfilled while changes go on. The fill begins only when the writes from before
   the index are applied, since those have no change record. An item's entry is stamped no later than
@@ -52,7 +52,6 @@ from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.interfaces import Operation
 from stator_node.iteration_share import IterationShare
-from stator_node.pending import wait
 
 logger = logging.getLogger(__name__)
 
@@ -206,9 +205,7 @@ class IndexFeeder:
         body = index_entries.encode_batch(sent_at, entries)
         span, code = span_of([entry.key for entry in entries]), OperationCode.INDEX_WRITE
         try:
-            await wait(
-                self._calls.send(identifier, (), code, body, seconds=CALL_SECONDS, span=span)
-            )
+            await self._calls.send(identifier, (), code, body, seconds=CALL_SECONDS, span=span)
         except (DynamoDBError, Scattered) as error:
             logger.info("index %d does not take its entries: %r", identifier, error)
             return False
@@ -242,7 +239,7 @@ class IndexConsumer(BatchConsumer):
         self.woken_for: tuple[object, ...] = ()  # the partition's facts at the last `wake`
         self._unsaved_bytes, self._unsaved_since = 0, math.inf
         self._rested_in: int | None = None  # the range epoch of its last rest after the fill
-        self._oldest = 0  # the stamp of the change that waits longest; 0: none waits
+        self._oldest = 0  # the timestamp of the change that waits longest; 0: none waits
         self._seen_clear = False
         self._waits_since: float | None = None  # by the loop's time, if its beginning was seen
         self._began_at = self.now()

@@ -118,7 +118,7 @@ class IndexRounds:
 
     async def _round(self, table: Table, index: Index, start: bytes, delivered: int) -> Filled:
         source, walker = self._source, self._resources.walker
-        # The stamp is taken before any item is read, so the items show every change up to it.
+        # The timestamp is taken before any item is read, so the items show every change up to it.
         origin = Origin(*source.held(), self._reader.last_stamp(delivered))
         confirm = partial(self._confirm, index, source.range_epoch())
         read = partial(read_entries, to_json(table), index.name)

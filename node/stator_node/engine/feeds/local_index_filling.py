@@ -15,7 +15,6 @@ from stator_node.engine.feeds.consumer import BatchConsumer
 from stator_node.engine.feeds.portions import Changes, Items, Limit
 from stator_node.engine.feeds.sources import Source, settle
 from stator_node.interfaces import Operation
-from stator_node.pending import wait
 
 
 class LocalIndexFilling(BatchConsumer):
@@ -51,5 +50,5 @@ class LocalIndexFilling(BatchConsumer):
             operations += writes
         if not self.is_current() or source.range_epoch() != range_epoch:
             raise NotLeading
-        await wait(commit.answer_after(commit.stage_beside(operations), b""))
+        await commit.answer_after(commit.stage_beside(operations), b"")
         self._collection = collection

@@ -58,7 +58,7 @@ class FeedReader:
         self._in_this_turn = 0
 
     async def changes(self, after: int, limit: Limit, until: int = STAMPS) -> Changes:
-        """Return the changes with after < stamp <= until."""
+        """Return the changes with after < timestamp <= until."""
         start, end = feed_bounds(self.source.partition_id, after, max(after, until) + 1)
         if not self.pace.is_current(after, asyncio.get_running_loop().time()):
             await load_range(self.source.commit.store, "changes", start, end)
@@ -77,11 +77,11 @@ class FeedReader:
         return place_key(self.source.table().identifier, self.source.held()[1])
 
     def first_stamp(self, after: int) -> int:
-        """Return the stamp of the first change after this one, or 0."""
+        """Return the timestamp of the first change after this one, or 0."""
         return first_stamp(self.source.commit.store, self.source.partition_id, after) or 0
 
     def last_stamp(self, after: int, until: int = STAMPS) -> int:
-        """Return the last stamp with after < stamp <= until, or else `after`."""
+        """Return the last timestamp with after < timestamp <= until, or else `after`."""
         store, partition_id = self.source.commit.store, self.source.partition_id
         return last_stamp(store, partition_id, after, until + 1) or after
 
@@ -205,7 +205,7 @@ class _Iteration(NamedTuple):
 
 
 class Changes(Portion):
-    """Records of the feed, in the order of their stamps."""
+    """Records of the feed, in the order of their timestamps."""
 
     def __init__(
         self, reader: FeedReader, start: bytes, end: bytes, limit: Limit, after: int
@@ -216,7 +216,7 @@ class Changes(Portion):
 
     @property
     def until(self) -> int:
-        """The stamp up to which all changes were taken."""
+        """The timestamp up to which all changes were taken."""
         return stamp_of(self._taken) if self._taken else self._after
 
     def _is_due(self, key: bytes) -> bool:

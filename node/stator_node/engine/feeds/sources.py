@@ -21,7 +21,6 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import STORAGE_FAILED, Commit
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.interfaces import Operation
-from stator_node.pending import wait
 
 if TYPE_CHECKING:
     from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -95,7 +94,7 @@ async def until_durable(commit: Commit) -> None:
     if commit.reads_failed:
         raise InternalServerError(STORAGE_FAILED)
     if commit.syncing is not None:
-        await wait(commit.answer_after(commit.syncing, b""))
+        await commit.answer_after(commit.syncing, b"")
 
 
 async def settle(commit: Commit) -> None:
@@ -104,7 +103,7 @@ async def settle(commit: Commit) -> None:
     A write that was evaluated just before a new description has no index entry or change record,
     so a backfill must find it in the store.
     """
-    await wait(commit.answer_after(commit.stage_beside(()), b""))
+    await commit.answer_after(commit.stage_beside(()), b"")
 
 
 class LedReplicas:
@@ -190,7 +189,7 @@ class HostedSource:
         """Like `confirm`, but let a frozen partition pass, which still has changes to deliver."""
         self._state()
         if (waiting := self._hosted.confirm_lead()) is not None:
-            await wait(waiting)
+            await waiting
 
     def cursor(self, name: str) -> FeedCursor | None:
         return self._state().cursor(name)

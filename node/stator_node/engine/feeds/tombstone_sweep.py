@@ -17,11 +17,12 @@ from collections.abc import Mapping
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError
+from stator_core.json_types import Members
 from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import BATCH_SECONDS_MAX, TOMBSTONE_SECONDS
 from stator_core.model.formats.item_format import Damaged
 from stator_node import maintenance
-from stator_node.engine.cluster_client.reports import Members, holds_everywhere
+from stator_node.engine.cluster_client.reports import holds_everywhere
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.commit.group_commit import Group
 from stator_node.engine.commit.raft_commit import NotLeading

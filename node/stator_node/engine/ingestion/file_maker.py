@@ -40,7 +40,7 @@ class FileMaker:
             return "it has no worker process"  # Its loop would wait for the disk at a file's end.
         # A file would put a second form of a key beside the plain one (`encryption/store.py`).
         if "items" in getattr(walker.store, "plain", ()):
-            return "its folder is being encrypted"
+            return "its directory is being encrypted"
         return None
 
     async def make(

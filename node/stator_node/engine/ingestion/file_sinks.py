@@ -39,7 +39,7 @@ from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
 from stator_node.engine.storage.staged_files.staging import Staging
 from stator_node.engine.transport.links import Links
-from stator_node.pending import side_by_side, wait
+from stator_node.pending import side_by_side
 from stator_node.scheduler import Batches
 
 if TYPE_CHECKING:
@@ -112,7 +112,7 @@ class LocalFileSink:
         check_disk_space(self._room_bytes())
         commit, stamp = self._executor.commit, self._executor.write_view().stamp()
         # Any group stores a mark above that stamp, so that stamps keep growing after a restart.
-        await wait(commit.answer_after(commit.stage_together(()), b""))
+        await commit.answer_after(commit.stage_together(()), b"")
         place = await self._staging.new_place(table.identifier)
         try:
             asked = place, "run", sorted_runs.encode(run), stamp
@@ -174,7 +174,7 @@ class ClusterFileSink:
         send = partial(self._calls.send, identifier, (), span=span_of([run[0].start]))
         asked = b" ".join(b"%x" % each for each in (first[0], *origin))
         for _ in range(TICKETS_MAX):
-            ticket = Ticket.from_json(await wait(send(OperationCode.RUN_TICKET, asked)))
+            ticket = Ticket.from_json(await send(OperationCode.RUN_TICKET, asked))
             if not ticket.range.low <= first < ticket.range.high:
                 await self._calls.view.poll()  # An index has split among the keys of that hash.
                 continue
@@ -193,7 +193,7 @@ class ClusterFileSink:
                 self._obstacle = str(error)
                 return None
             self._obstacle, name = "", orjson.dumps(list(ticket.name))
-            if not built.items or await wait(send(OperationCode.RUN_INGEST, name)) == INGESTED:
+            if not built.items or await send(OperationCode.RUN_INGEST, name) == INGESTED:
                 return Written(end, built.items, built.size)
         return None
 

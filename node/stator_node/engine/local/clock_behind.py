@@ -1,4 +1,4 @@
-"""Reports a problem when a single process's clock is behind the stamps that it has given.
+"""Reports a problem when a single process's clock is behind the timestamps that it has given.
 
 The process has no peer to ask for the time, so it follows its clock and goes on serving.
 """
@@ -18,7 +18,7 @@ LOOK_SECONDS: Final = 1.0
 
 
 async def run(stamps: HybridClock, clock: Clock, problems: Problems) -> None:
-    """Compare the clock with the newest stamp every second, until cancelled."""
+    """Compare the clock with the newest timestamp every second, until cancelled."""
     while True:
         behind = milliseconds_of(stamps.last) / 1000 - clock.now()
         if behind > TOLERANCE_SECONDS:

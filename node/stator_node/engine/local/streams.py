@@ -10,8 +10,8 @@ open shards after four hours, and deletes records after a day unless a feed cons
 and the `LedPartitions` of `feeds/sources.py`.
 
 Invariants: a shard is on disk before anybody is shown it; a record lies in exactly one shard of its
-stream, because the stamps at which shards begin and end come from the clock of the writes; a feed
-whose table is gone stays until its last record is trimmed.
+stream, because the timestamps at which shards begin and end come from the clock of the writes; a
+feed whose table is gone stays until its last record is trimmed.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ FEEDS_PER_STEP = 50  # checked in one iteration of the event loop
 
 @dataclass(frozen=True, slots=True)
 class Feed:
-    """The changes of one table. Records with stamps below `trimmed` are gone."""
+    """The changes of one table. Records with timestamps below `trimmed` are gone."""
 
     table: Table
     shards: Shards = ()
@@ -402,7 +402,7 @@ class LocalSource:
         self._streams.save_cursor(self.partition_id, cursor)
 
     def note_bundled(self, stamp: int) -> None:
-        """Do nothing, since only merges need this stamp."""
+        """Do nothing, since only merges need this timestamp."""
 
     def repair(self, damage: Exception) -> bool:
         return False

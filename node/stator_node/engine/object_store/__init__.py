@@ -1,4 +1,4 @@
-"""Object stores: S3, Google Cloud Storage, Azure and a folder, behind `bucket.py`.
+"""Object stores: S3, Google Cloud Storage, Azure and a directory, behind `bucket.py`.
 
 Exports and imports use plain buckets. The archive's objects are compressed and encrypted.
 """

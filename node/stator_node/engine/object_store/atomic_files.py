@@ -1,4 +1,4 @@
-"""Writes files atomically and durably. obstore writes a folder without syncing it.
+"""Writes files atomically and durably. obstore writes a directory without syncing it.
 
 An unfinished file ends in `#` and digits, which obstore does not list. Everything raises OSError.
 """
@@ -52,7 +52,7 @@ def _make_folder(folder: Path) -> None:
 
 
 def sync_path(path: Path) -> None:
-    """Make a file durable, or the names in a folder: a rename alone is not."""
+    """Make a file durable, or the names in a directory: a rename alone is not."""
     descriptor = os.open(path, os.O_RDONLY)
     try:
         os.fsync(descriptor)

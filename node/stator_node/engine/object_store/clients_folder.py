@@ -1,6 +1,6 @@
-"""A client's bucket that is a folder. Anybody may have put files and links there.
+"""A client's bucket that is a directory. Anybody may have put files and links there.
 
-Invariant: no link is followed out of the folder, whether to read, to list or to write.
+Invariant: no link is followed out of the directory, whether to read, to list or to write.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Creates obstore's client for a bucket of S3, Google Cloud Storage or Azure.
 
 Credentials are files named like their cloud's environment variables, as a mounted Secret has them.
-They are read for each request, so a change needs no restart. Without that folder obstore looks
+They are read for each request, so a change needs no restart. Without that directory obstore looks
 where the cloud's own tools do.
 """
 

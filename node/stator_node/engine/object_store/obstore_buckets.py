@@ -1,4 +1,4 @@
-"""Buckets through obstore, in a cloud or the archive's folder. Errors become StoreFailed.
+"""Buckets through obstore, in a cloud or the archive's directory. Errors become StoreFailed.
 
 Invariant: no name leads out of the bucket, or under `closed`, where the archive lies.
 """
@@ -38,7 +38,7 @@ T = TypeVar("T")
 Request: TypeAlias = Callable[[clouds.Client | LocalStore, str], Awaitable[T]]  # takes a path
 READ_BYTES = 4 << 20  # for one request, so that a slow reader holds no connection open
 PAGE_NAMES = 1000  # what S3 answers at once
-FOLDER_PAGE_NAMES = 50_000  # A folder has no order, so each page reads all of it.
+FOLDER_PAGE_NAMES = 50_000  # A directory has no order, so each page reads all of it.
 DELETIONS_AT_ONCE = 16
 MESSAGE_CHARACTERS_MAX = 400
 _NO_BUCKET = re.compile("NoSuchBucket|ContainerNotFound")
@@ -174,7 +174,7 @@ class CloudBucket:
 
 
 class FolderBucket(CloudBucket):
-    """The archive in a local folder, which is created with its first object."""
+    """The archive in a local directory, which is created with its first object."""
 
     def __init__(self, folder: Path, settings: StoreSettings) -> None:
         super().__init__(Place("file", str(folder)), settings)

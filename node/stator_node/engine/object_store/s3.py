@@ -2,8 +2,8 @@
 
 obstore follows no bucket to its Region, and sends no checksum, which Object Lock demands and some
 other stores refuse. Both settings are learned from the first refusal. obstore also lists only whole
-folders, fails on a key with `//`, and hides an answer's headers. So this module makes its own URLs
-to list a client's bucket, to read such a key, and to check that a store has used a KMS key.
+directories, fails on a key with `//`, and hides an answer's headers. So this module makes its own
+URLs to list a client's bucket, to read such a key, and to check that a store has used a KMS key.
 """
 
 from __future__ import annotations

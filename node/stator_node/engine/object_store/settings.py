@@ -12,7 +12,7 @@ CLOUDS = ("s3", "gs", "az")
 
 @dataclass(frozen=True, slots=True)
 class StoreSettings:
-    """`buckets` is the folder of clients' buckets, used if the archive is a folder too.
+    """`buckets` is the directory of clients' buckets, used if the archive is a directory too.
 
     `makes_keys` says that no file of keys was named, so one is made when it is first needed.
     """
@@ -35,7 +35,7 @@ class Place(NamedTuple):
 
 
 def beside(folder: Path) -> StoreSettings:
-    """Return the settings for a data folder that has no object store configured."""
+    """Return the settings for a data directory that has no object store configured."""
     folder = folder.absolute()
     return StoreSettings(
         (folder / "archive").as_uri(), folder / "archive-keys", folder / "buckets", True

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from stator_core.engine.partitions.descriptor import HashRange
-from stator_core.model.keys.bounds import Bound, bound_key, bound_of, bounds_of
+from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.model.keys.bounds import Bound, bound_key
 from stator_core.model.keys.key_format import PREFIX_BYTES, hash_of, identifier_of, successor
 from stator_core.requests.ranges.read import RangeRead
 from stator_node.engine.commit.open_records import LockCheck
@@ -99,26 +99,37 @@ class IndexGuard(KeyGuard):
     An index has no locks. `note` gets each stored key at which a request begins.
     """
 
-    def __init__(self, held: Callable[[], HashRange], note: Callable[[bytes], None]) -> None:
-        super().__init__(lambda: (held().start, held().end), lambda _: None)
-        self._range = held
+    def __init__(
+        self, held: Callable[[], PartitionDescriptor], note: Callable[[bytes], None]
+    ) -> None:
+        super().__init__(lambda: (held().range.start, held().range.end), lambda _: None)
+        self._descriptor = held
         self._note_key = note
+        self._known: PartitionDescriptor | None = None  # whose stored keys the next two bound
+        self._start = self._end = b""
 
     def check(self, key: bytes) -> None:
         self.check_held(key)
         self._note_key(key)
 
     def check_held(self, key: bytes) -> None:
-        held, place = self._range(), hash_of(key)
-        if place not in held and not held.low <= bound_of(key) < held.high:
+        self._refresh()
+        if not self._start <= key < self._end:
             raise OutsideRange
 
     def check_query(self, read: RangeRead) -> None:
+        self._refresh()
         for start, end in read.ranges:
-            if hash_of(start) not in self._range() and not self._holds(*bounds_of(start, end)):
+            if start < self._start or self._end < end:
                 raise OutsideRange
             self._note_key(end if read.reverse else start)
 
     def _holds(self, low: Bound, high: Bound) -> bool:
-        held = self._range()
+        held = self._descriptor().range
         return held.low <= low and high <= held.high
+
+    def _refresh(self) -> None:
+        if (now := self._descriptor()) is not self._known:
+            self._known = now
+            self._start = bound_key(now.table_identifier, now.range.low)
+            self._end = bound_key(now.table_identifier, now.range.high)

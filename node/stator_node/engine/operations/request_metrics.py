@@ -16,11 +16,12 @@ from typing import Any, Final
 import orjson
 
 from stator_core.errors import DynamoDBError
+from stator_core.json_types import Body
 from stator_core.model.samples import events, of_table, series, value
 from stator_core.model.tables.table import Table
 from stator_core.requests.references.members import OF_ONE_TABLE
 from stator_node.engine.operations.request_counts import RequestCounts
-from stator_node.engine.operations.request_tables import ONLY_TABLE, Body, stream_of, tables_of
+from stator_node.engine.operations.request_tables import ONLY_TABLE, stream_of, tables_of
 from stator_node.interfaces import Caller, Clock, Executor
 from stator_node.pending import Pending
 

@@ -9,6 +9,7 @@ from itertools import islice
 from typing import Any, Final
 
 from stator_core.errors import ValidationException
+from stator_core.json_types import Body
 from stator_core.limits import (
     SHARD_ITERATOR_CHARACTERS_MAX,
     STATEMENT_CHARACTERS_MAX,
@@ -18,8 +19,6 @@ from stator_core.model.feeds.stream import read_iterator
 from stator_core.model.tables.table import Table
 from stator_core.requests.references.members import OF_ONE_TABLE
 from stator_node.telemetry.slow_requests import Named
-
-Body = dict[str, Any]
 
 STATEMENTS_KEPT: Final = 256
 SHORT_STATEMENT_CHARACTERS: Final = 1_024

@@ -10,10 +10,11 @@ from collections.abc import Callable
 from functools import partial
 
 from stator_core.errors import DynamoDBError
+from stator_core.json_types import Body
 from stator_core.model.tables.table import Table
 from stator_core.requests.partiql import single
 from stator_core.requests.partiql.batch import Batch, Request
-from stator_core.requests.partiql.forms import Body, Step
+from stator_core.requests.partiql.forms import Step
 from stator_core.requests.partiql.pages import PAUSE
 from stator_core.requests.partiql.plans import Plans
 from stator_core.requests.partiql.transaction import Transaction

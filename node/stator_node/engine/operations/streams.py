@@ -1,11 +1,11 @@
 """The four operations of DynamoDB Streams, in DynamoDB's order of checks.
 
-A shard is an interval of the stamps in one partition's feed. The promise: a reader that reads
+A shard is an interval of the timestamps in one partition's feed. The promise: a reader that reads
 parents before children gets each item's changes once and in order. It holds because:
 
-- A feed is ordered by stamps, which only grow, and an iterator is a stamp. Only durable records
-  are shown, so none that was read can be lost, and none appears behind an iterator.
-- A roll or a split closes a shard at a stamp, and its children begin there.
+- A feed is ordered by timestamps, which only grow, and an iterator is a timestamp. Only durable
+  records are shown, so none that was read can be lost, and none appears behind an iterator.
+- A roll or a split closes a shard at a timestamp, and its children begin there.
 - A reader is told that a shard has ended only when no record can follow. Told earlier, it would go
   on to the children and never see a write that was still waiting for its sync.
 
@@ -54,7 +54,7 @@ class StreamSource(Protocol):
     def streams(self, horizon: int, table_arn: str | None = None) -> Iterable[Stream]:
         """Return all streams, or those of the tables that had or have this ARN.
 
-        Shards that ended before the stamp `horizon` count as trimmed.
+        Shards that ended before the timestamp `horizon` count as trimmed.
         """
 
     def check_whole(self, stream: Stream) -> None:
@@ -63,7 +63,7 @@ class StreamSource(Protocol):
     def read(
         self, shard: Shard, position: int, limit: int, answer: Callable[[FeedPage], bytes]
     ) -> Answer:
-        """Read the shard's records from the stamp `position` on, and pass them to `answer`."""
+        """Read the shard's records from the timestamp `position` on, and pass them to `answer`."""
 
     def last_stamp(self, shard: Shard, answer: Callable[[int], bytes]) -> Answer:
         """Pass to `answer` a stamp that is at or above all past writes, and below future ones."""

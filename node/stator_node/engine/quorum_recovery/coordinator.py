@@ -13,18 +13,17 @@ from typing import Any, Final
 import orjson
 
 from stator_core.engine.quorum_recovery import answers, record
-from stator_core.engine.quorum_recovery.answers import Json
 from stator_core.engine.quorum_recovery.plan import Action, Outcome, Plan, Step, plan
 from stator_core.engine.quorum_recovery.record import MARGIN, DoubtfulItem, Recovery
 from stator_core.engine.quorum_recovery.survey import Survey
 from stator_core.errors import ResourceInUseException, ServiceUnavailable
 from stator_core.format_level import FIRST
+from stator_core.json_types import Json
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.quorum_recovery import steps
 from stator_node.engine.system_partition.epochs import with_epoch
 from stator_node.engine.transport.frame_format import Status
-from stator_node.pending import wait
 
 CONNECT_SECONDS: Final = 3.0  # A link's longest pause between two attempts.
 LOOK_SECONDS: Final = 0.05
@@ -157,7 +156,7 @@ class Coordinator:
         code, body = OperationCode.QUORUM_RECOVERY, orjson.dumps([question, argument])
         if epoch:
             code, body = OperationCode.WITH_EPOCH, with_epoch(epoch, code, body)
-        answer = await wait(self._links.request(node_id, 0, code, 0, body, ANSWER_SECONDS))
+        answer = await self._links.request(node_id, 0, code, 0, body, ANSWER_SECONDS)
         if answer.status is Status.RESULT:
             return orjson.loads(answer.body)
         if epoch and answer.body:

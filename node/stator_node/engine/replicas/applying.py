@@ -137,7 +137,7 @@ class Applying(Generic[Hosted]):
                 taken += 1
                 continue
             kind, stamp = read_header(entry.data)
-            # So that this replica's stamps exceed all earlier ones if it comes to lead.
+            # So that this replica's timestamps exceed all earlier ones if it comes to lead.
             self._context.stamps.observe(stamp)
             if kind is WRITES:
                 self._apply_writes(entry, batch)

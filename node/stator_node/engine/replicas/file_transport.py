@@ -26,7 +26,7 @@ from stator_node.engine.storage.staged_files.write_back import is_sync_due
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import StorageFailed
-from stator_node.pending import Pending, Tasks, wait
+from stator_node.pending import Pending, Tasks
 
 if TYPE_CHECKING:
     from stator_node.engine.transport.byte_limit import ByteLimit
@@ -36,7 +36,7 @@ logger = logging.getLogger(__name__)
 
 CHUNKS_UNDER_WAY: Final = 4
 CHUNK_BYTES_MAX: Final = 4 << 20
-CHUNK_DIVISOR: Final = 4  # Chunks are so many times smaller while clients wait for a processor.
+CHUNK_DIVISOR: Final = 4  # Chunks are so many times smaller while clients wait for a CPU.
 CHUNK_SECONDS_MAX: Final = 60.0  # It may wait for its holder's limit. A dead link ends it sooner.
 ATTEMPTS: Final = 3
 RETRY_SECONDS: Final = 0.2
@@ -57,7 +57,7 @@ async def ask(
 ) -> bytes:
     """Send a request of bytes or JSON `members`, and return its result. Raises TransferFailed."""
     body = members if isinstance(members, bytes) else orjson.dumps(members)
-    answer = await wait(links.request(node_id, partition_id, code, 0, body, seconds))
+    answer = await links.request(node_id, partition_id, code, 0, body, seconds)
     if answer.status is not Status.RESULT:
         raise TransferFailed(answer.body[:200].decode("utf-8", "replace") or answer.status.name)
     return answer.body

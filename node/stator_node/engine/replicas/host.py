@@ -20,7 +20,7 @@ Arguments = TypeVarTuple("Arguments")
 
 
 class Keys(Protocol):
-    """What `encryption/key_manager.py` knows of the keys of an encrypted folder."""
+    """What `encryption/key_manager.py` knows of the keys of an encrypted directory."""
 
     def refusal(self, table: Table) -> StorageLocked | None: ...
 
@@ -35,7 +35,7 @@ class Host(ReplicaContext[HostedReplica]):
     """`replica_host.py` says what each abstract member does."""
 
     node_id: str
-    keys: Keys | None  # None: the folder is not encrypted
+    keys: Keys | None  # None: the directory is not encrypted
     space: Space
     loop: asyncio.AbstractEventLoop
     partitions: dict[int, HostedReplica]

@@ -3,7 +3,7 @@
 It asks a source (`snapshot_source.py`) for one file after the other and ingests each. Then it takes
 the log entries that were applied meanwhile, and writes them over the files' content.
 `stator_core.engine.partitions.received` says why that gives one exact state. The replica's record
-says how far it has come, so neither a crash nor another source or leader makes it begin anew.
+says how far it has come, so neither a crash nor another source or leader makes it begin again.
 
 Invariants: the record never claims more than is durable, and data beyond it is deleted before the
 next try. Nothing is written for a replica that has gone, or gets another snapshot.
@@ -180,7 +180,7 @@ class SnapshotFetch:
     async def _table_file(self, place: Place, ready: FileReady, file: TableFile) -> TableFile:
         resources, staging = self._resources, self._resources.walker.staging
         if not ready.key and ready.seal_name != place.seal_name:
-            raise TransferFailed("it offers a table file that is not sealed as this folder's are")
+            raise TransferFailed("it offers a table file that is sealed unlike this directory's")
 
         def arrived(size: int) -> None:
             self._check_disk()

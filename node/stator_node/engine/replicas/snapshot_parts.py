@@ -7,7 +7,7 @@
     SNAPSHOT_LOG    replica to source: `since` and `until`. Answer: entries, see `encode_entries`
     KEEP_LOG        replica to all its peers: `replica_id`, `since` and `seconds`
 
-All but the entries are JSON, without `secret` and `seal_name` where a folder is plain.
+All but the entries are JSON, without `secret` and `seal_name` where a directory is plain.
 Decoding them raises KeyError, TypeError or ValueError.
 """
 
@@ -16,19 +16,18 @@ from __future__ import annotations
 import struct
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Final
 
 from xxhash import xxh3_64_digest
 
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.received import ranges_from_json, ranges_to_json
 from stator_core.engine.partitions.state import OwnedRange, PartitionState
+from stator_core.json_types import Members
 from stator_core.model.formats import log_format
 from stator_core.raft.messages import SnapshotMetadata
 from stator_node.engine.replicas.file_transport import OfferedFile
 from stator_node.engine.storage.staged_files.staging import TableFile
-
-Members = dict[str, Any]
 
 LOG_IS_GONE: Final = "its log no longer reaches back to what has arrived"
 IS_BUSY: Final = "it is busy with other snapshots"
@@ -72,7 +71,7 @@ class FileWanted:
     since: int
     rest: tuple[OwnedRange, ...]
     bytes_max: int
-    is_sealed: bool  # whether the asker's folder is encrypted
+    is_sealed: bool  # whether the asker's directory is encrypted
     seal_name: str = ""  # of the asker's place
 
     def suits(self, seal_name: str) -> bool:

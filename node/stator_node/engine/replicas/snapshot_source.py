@@ -197,7 +197,7 @@ class SnapshotSource:
         making, reader.wanted = reader.making, None
         await asyncio.wait([making])
         if self._readers.get(key) is not reader:
-            raise TransferFailed("it was asked anew meanwhile")
+            raise TransferFailed("it was asked again meanwhile")
         if making.exception() is not None or (ready := making.result()).file is None:
             self.forget(*key)
             ready = making.result()

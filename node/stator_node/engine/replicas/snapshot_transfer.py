@@ -9,7 +9,7 @@ leaves a replica that is `rebuilding`, never one that serves half a state.
     chunk    JSON length u32 | JSON | writes in the form of `entry_format.py`
     JSON     transfer (text), sequence (from 0), until (the index), timestamp (the newest in the log
              up to there), state, and in the last chunk message; sender and size_bytes (an
-             estimate of all), which releases leave out; secret, from an encrypted folder
+             estimate of all), which releases leave out; secret, from an encrypted directory
 """
 
 from __future__ import annotations

@@ -210,7 +210,7 @@ class Snapshots:
         if hosted is None:
             raise ChunkRefused("no replica of the partition is here")
         if self._host.is_locked(coming):
-            raise ChunkRefused("the key of its table is away here")
+            raise ChunkRefused("the key of its table is unavailable here")
         if hosted.stopped:
             raise ChunkRefused("this replica has stopped at an entry that it cannot apply")
         return hosted

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
 
 import orjson
 
@@ -17,6 +16,7 @@ from stator_core.capacity import merge_consumed
 from stator_core.engine.partitions.partition import NOTHING
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.errors import ServiceUnavailable, TransactionConflictException
+from stator_core.json_types import Body
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.sizes import STEP_BYTES_MAX
@@ -29,9 +29,8 @@ from stator_node.engine.cluster_client.partition_call import PartitionCalls, Sca
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.operations.plain import is_plain_put, put_body
 from stator_node.engine.operations.write_portions import write_portions
-from stator_node.pending import Pending, Tasks, after_others, all_ended, failed, wait
+from stator_node.pending import Pending, Tasks, after_others, all_ended, failed
 
-Body = dict[str, Any]
 PART_BYTES_MAX = 2 * STEP_BYTES_MAX  # A full batch of text or binary data is smaller.
 LONG_ANSWER_BYTES = 1 << 20
 ALL_WRITTEN = b'{"UnprocessedItems":{}}'
@@ -147,7 +146,7 @@ class Batches:
                     portion, portions = [first], [[each] for each in others] + portions
                 parts = self._divide(portion)
             calls = list(map(send, parts))
-            await wait(all_ended(calls))
+            await all_ended(calls)
             sent, parts = parts, []
             for part, call in zip(sent, calls, strict=True):
                 match error := call.error:
@@ -172,7 +171,7 @@ class Batches:
         if len(refused) == len(answers):
             raise refused[0]
         if sum(map(len, answers)) > LONG_ANSWER_BYTES:  # Receiving them was a long step already.
-            await wait(after_others(lambda: None))
+            await after_others(lambda: None)
         # A plain put answers NOTHING. If all did, the batch is one of writes.
         answers = [each for each in answers if each != NOTHING] or [ALL_WRITTEN]
         return answers[0] if len(answers) == 1 else merge_batch(list(map(orjson.loads, answers)))

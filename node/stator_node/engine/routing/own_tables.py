@@ -1,7 +1,7 @@
 """Retries the control operations of a gateway whose supervisor is in the same process.
 
-Like `remote_tables.py`, it waits a few seconds for a control store that is away, and then answers
-503. Only StoreAway is retried, because it means that nothing was done.
+Like `remote_tables.py`, it waits a few seconds for a control store that is unavailable, and then
+answers 503. Only StoreAway is retried, because it means that nothing was done.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from stator_node.engine.routing.remote_tables import AGAIN_SECONDS, COMING_SECON
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.tables.lifecycle import CHANGES
 from stator_node.interfaces import ApiOperation, Caller
-from stator_node.pending import Pending, Tasks, as_pending, wait
+from stator_node.pending import Pending, Tasks, as_pending
 
 
 def waiting_for_store(
@@ -53,7 +53,7 @@ async def _tried(
     loop = asyncio.get_running_loop()
     while True:
         try:
-            return await wait(outcome)
+            return await outcome
         except StoreAway as error:
             if loop.time() >= since + COMING_SECONDS_MAX + 2 * grace():
                 raise ServiceUnavailable(f"Nothing was done, for {error}.") from None

@@ -1,7 +1,7 @@
 """Forwards a gateway's table operations to the supervisor, which `transport/seeds.py` finds.
 
-Each operation is one request to `supervisor/requests.py`. While the supervisor is away, reads are
-answered from the storage pods' reports, and changes wait a few seconds for it.
+Each operation is one request to `supervisor/requests.py`. While the supervisor is unavailable,
+reads are answered from the storage pods' reports, and changes wait a few seconds for it.
 Invariants: a change with an unknown outcome is not sent again; only the supervisor says that a
 table does not exist, since the pods may not have reported it yet.
 """
@@ -26,7 +26,7 @@ from stator_node.engine.tables.lifecycle import OPERATIONS, SETTLING_SECONDS_AFT
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.interfaces import ApiOperation, Caller
-from stator_node.pending import Pending, Tasks, wait
+from stator_node.pending import Pending, Tasks
 
 REQUEST_SECONDS_MAX = 8.0
 READ_SECONDS_MAX = 2.0  # after that, a read is answered from the pods' reports
@@ -35,8 +35,8 @@ COMING_SECONDS_MAX = 4.0
 AGAIN_SECONDS = 0.1
 NEW_TABLE_SECONDS = 60.0
 AWAY_STATUSES = (Status.UNAVAILABLE, Status.UNKNOWN)
-AWAY = "Tables cannot be changed or described at this moment: their supervisor is away."
-IAM_AWAY = "IAM cannot be answered at this moment: the supervisor is away."
+AWAY = "Tables cannot be changed or described at this moment: their supervisor is unavailable."
+IAM_AWAY = "IAM cannot be answered at this moment: the supervisor is unavailable."
 UNKNOWN_OUTCOME = "The request may or may not have taken effect: the supervisor did not answer."
 
 
@@ -54,7 +54,7 @@ class RemoteTables:
         """`look` refreshes this gateway's view, and `reading` answers reads from that view.
 
         `epoch` gives the latest epoch that the pods know. A supervisor of an earlier one is not
-        asked, nor one without an epoch until `knows_epoch`: it may serve from an old folder.
+        asked, nor one without an epoch until `knows_epoch`: it may serve from an old directory.
         """
         self._knows_epoch = knows_epoch
         self._known_epoch = epoch
@@ -136,7 +136,7 @@ class RemoteTables:
         is_current = self._epoch >= self._known_epoch() and (self._epoch or self._knows_epoch())
         if self._supervisor is None or not is_current:
             return Answer(Status.UNAVAILABLE, b"")
-        return await wait(self._links.request(self._supervisor, 0, code, 0, asked, seconds))
+        return await self._links.request(self._supervisor, 0, code, 0, asked, seconds)
 
     async def _asked(self, name: str, body: dict[str, Any], caller: Caller) -> Answer:
         asked = orjson.dumps(

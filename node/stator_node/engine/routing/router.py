@@ -2,7 +2,7 @@
 
 A request is parsed and checked against its table here, so that a mistake costs no call. Its body
 then goes to the partitions that hold its keys (`cluster_client/partition_call.py`). A Scan goes out
-in parts, as does a batch (`batches.py`). A part that a split has divided is sent anew, smaller.
+in parts, as does a batch (`batches.py`). A part that a split has divided is sent again, smaller.
 Invariant: an item operation needs only this process's view, and never the supervisor.
 """
 
@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
 import orjson
 
@@ -20,6 +20,7 @@ from stator_core.errors import (
     ServiceUnavailable,
     UnknownOperationException,
 )
+from stator_core.json_types import Body
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import hash_of
 from stator_core.requests.items import (
@@ -48,7 +49,6 @@ from stator_node.engine.transactions.deduplication import SINGLE_WRITES, Repeata
 from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import Pending
 
-Body = dict[str, Any]
 # Bound once, because an enumeration's members cost a lookup by name each time.
 _PLAIN_GET: Final = OperationCode.PLAIN_GET
 _PLAIN_PUT: Final = OperationCode.PLAIN_PUT

@@ -1,6 +1,7 @@
-"""The data folder, its RocksDB database and their verification. Only this imports rocksdict.
+"""The data directory, its RocksDB database and their verification. Only this imports rocksdict.
 
-`folder.py` opens the folder, and `rocksdb.py` is the `ItemStore`. `log_store.py` keeps Raft's logs.
+`folder.py` opens the directory, and `rocksdb.py` is the `ItemStore`. `log_store.py` keeps Raft's
+logs.
 
 On macOS a sync is no `F_FULLFSYNC`, so what follows holds there only for a crash of the process.
 
@@ -15,7 +16,7 @@ therefore opens a database only after `log_files.py` has told damage from a torn
 
 A table file's index and filter are cut into pieces of 4 KB, so a get reads a few small blocks
 however much a pod stores. With RocksDB's default of one block for each, they outgrow a cache of 256
-MiB at about 45 GB, and every get reads them anew.
+MiB at about 45 GB, and every get reads them again.
 
 Some of RocksDB's options are left off on purpose. `kAbsoluteConsistency` refuses what `kill -9`
 leaves, and `track_and_verify_wals` skips the last log. In one process, `manual_wal_flush` would

@@ -1,4 +1,4 @@
-"""The store in a supervisor's folder, which reopens the database after a failed write.
+"""The store in a supervisor's directory, which reopens the database after a failed write.
 
 RocksDB refuses every write after a failed one. A single process recovers in `group_commit.py`, and
 a storage pod exits. The supervisor writes seldom, so it just reopens at its next write.

@@ -34,12 +34,12 @@ logger = logging.getLogger(__name__)
 FORMAT_VERSION = 1
 ENCRYPTED_VERSION = 2  # version 1 with encrypted entries, which older releases must not touch
 COPY_VERSION = 3  # a supervisor's whose record has begun to move; older releases must not serve it
-LEVEL_VERSION = 4  # names a format level above the first, so that 0.3.0 refuses the folder
+LEVEL_VERSION = 4  # names a format level above the first, so that 0.3.0 refuses the directory
 DATABASE = "rocksdb"
 KEYS = "keys"
 VECTOR_GRAPHS = "vectors"  # the files of `features/vectors/graph_files.py`
 UNFINISHED_SEEDS = "unfinished-seeds"  # the marks of `processes/table_seeds.py`
-# What a folder may hold before it has a FORMAT: our own beginnings, and what a file system puts
+# What a directory may hold before it has a FORMAT: our own beginnings, and what a file system puts
 # into its root.
 OWN_NAMES = frozenset(("LOCK", "FORMAT.new", "lost+found", "buckets", "archive", "archive-keys"))
 
@@ -47,23 +47,23 @@ _OWN_FOLDERS = (DATABASE, KEYS, "archive", "archive-scratch", "buckets", "contro
 
 
 class FolderRefused(Exception):
-    """The folder cannot be used as it is; the text says why and what to do."""
+    """The directory cannot be used as it is; the text says why and what to do."""
 
 
 class FolderDamaged(FolderRefused):
-    """One of the folder's small files is not as it was written."""
+    """One of the directory's small files is not as it was written."""
 
 
 class DataFolder:
-    """A locked data folder. Use as a context manager, or call `close`."""
+    """A locked data directory. Use as a context manager, or call `close`."""
 
     def __init__(
         self, path: Path, *, create: bool, now: float, level: int = format_level.FIRST
     ) -> None:
-        """Lock the folder and check its format, making it first if `create`.
+        """Lock the directory and check its format, making it first if `create`.
 
         Raises FolderRefused. `now` (epoch seconds) and the format `level` are written into a new
-        folder. That of a cluster begins at the first level, and is told the cluster's.
+        directory. That of a cluster begins at the first level, and is told the cluster's.
         """
         self.path = path
         self._lock: int | None = None
@@ -71,10 +71,10 @@ class DataFolder:
             if create:
                 path.mkdir(parents=True, exist_ok=True)
             elif not path.is_dir():
-                raise FolderRefused(f"there is no data folder at {path}")
+                raise FolderRefused(f"there is no data directory at {path}")
             self._refuse_foreign(create=create)
         except OSError as error:
-            raise FolderRefused(f"cannot use {path} as data folder: {error}") from error
+            raise FolderRefused(f"cannot use {path} as data directory: {error}") from error
         self._lock = self._acquire_lock()
         try:
             self.folder_id = self._check_format(now, level)
@@ -102,7 +102,7 @@ class DataFolder:
 
     @property
     def is_encrypted(self) -> bool:
-        """Whether the folder has ever been opened with a key."""
+        """Whether the directory has ever been opened with a key."""
         return self._is_marked_encrypted() or any((self.path / KEYS).glob("[0-9]*"))
 
     def mark_encrypted(self) -> None:
@@ -146,26 +146,26 @@ class DataFolder:
         self.close()
 
     def _refuse_foreign(self, *, create: bool) -> None:
-        """Refuse a folder that is not Stator's, before even a lock file is put there."""
+        """Refuse a directory that is not Stator's, before even a lock file is put there."""
         if (self.path / "FORMAT").exists():
             return
         if self.database_path.exists():
             raise FolderRefused(
                 f"{self.path} holds a database but no FORMAT file; it was damaged or is not "
-                "Stator's. Restore FORMAT from a copy, or choose another folder"
+                "Stator's. Restore FORMAT from a copy, or choose another directory"
             )
         if not create:
-            raise FolderRefused(f"{self.path} is not a Stator data folder: no FORMAT file")
+            raise FolderRefused(f"{self.path} is not a Stator data directory: no FORMAT file")
         if (self.path / "control" / "FORMAT").exists():
             raise FolderRefused(
                 f"{self.path} holds the data of a cluster; start with --zones 3, or choose a new "
-                "or an empty folder"
+                "or an empty directory"
             )
         for found in sorted(self.path.iterdir()):
             if found.name not in OWN_NAMES and not found.name.startswith("."):
                 raise FolderRefused(
-                    f"{self.path} is not a Stator data folder and not empty (it holds "
-                    f"{found.name}); choose a new or an empty folder"
+                    f"{self.path} is not a Stator data directory and not empty (it holds "
+                    f"{found.name}); choose a new or an empty directory"
                 )
 
     def _acquire_lock(self) -> int:
@@ -180,8 +180,8 @@ class DataFolder:
             holder = os.read(descriptor, 32).decode("ascii", "replace").strip() or "unknown"
             os.close(descriptor)
             raise FolderRefused(
-                f"the data folder {self.path} is in use by process {holder}; "
-                "stop that process or choose another folder"
+                f"the data directory {self.path} is in use by process {holder}; "
+                "stop that process or choose another directory"
             ) from None
         os.ftruncate(descriptor, 0)
         # On a full disk the lock holds all the same; only its holder's name is missing.
@@ -206,11 +206,11 @@ class DataFolder:
 
 
 def make_private(folder: Path) -> None:
-    """Deny other users access to a folder that was made by hand or by an earlier release.
+    """Deny other users access to a directory that was made by hand or by an earlier release.
 
     New files are covered by the umask in `__main__.py`. Somebody else may own a volume's root, so
-    our folders in it are restricted too. A folder with the setgid bit stays open to its group,
-    because Kubernetes has given it to the pod's fsGroup.
+    our directories in it are restricted too. A directory with the setgid bit stays open to its
+    group, because Kubernetes has given it to the pod's fsGroup.
     """
     for each in (folder, *(found for name in _OWN_FOLDERS for found in folder.glob(name))):
         try:
@@ -224,7 +224,7 @@ def make_private(folder: Path) -> None:
 
 
 def write_with_checksum(path: Path, content: dict[str, object]) -> None:
-    """Replace one of the folder's small files, atomically and durably. Raises OSError."""
+    """Replace one of the directory's small files, atomically and durably. Raises OSError."""
     temporary = path.with_name(f"{path.name}.new")
     with temporary.open("w", encoding="ascii") as file:
         file.write(with_checksum(content))

@@ -1,6 +1,6 @@
 """Checks RocksDB's write-ahead logs and MANIFEST, and tells a crash's torn end from damage.
 
-In: the folder of a database that nobody has open. Out: what is damaged, file by file. Called by
+In: the directory of a database that nobody has open. Out: what is damaged, file by file. Called by
 `rocksdb.py` before each opening and by `verify.py`. Reads only.
 
 A crash leaves an incomplete last record, which was never acknowledged and which RocksDB drops. But

@@ -3,7 +3,7 @@
     FOLDER/NODE   one JSON line: format version, cluster id, zone, node id, checksum
 
 A storage process checks this before it reads any data. A node's identity is on its volume, not in
-its pod, so two volumes that are exchanged take their nodes along. Invariant: a folder of another
+its pod, so two volumes that are exchanged take their nodes along. Invariant: a directory of another
 cluster or zone is refused and left untouched.
 """
 
@@ -28,7 +28,7 @@ EXCLUDED_VERSION = 2
 
 @dataclass(frozen=True, slots=True)
 class NodeIdentity:
-    """`node_id` is the folder's own id: see `folder.py`."""
+    """`node_id` is the directory's own id: see `folder.py`."""
 
     cluster_id: str
     zone: str
@@ -37,9 +37,9 @@ class NodeIdentity:
 
 
 def take(path: Path, identity: NodeIdentity) -> None:
-    """Claim a folder for this node, or check that it is this node's. Raises FolderRefused.
+    """Claim a directory for this node, or check that it is this node's. Raises FolderRefused.
 
-    A folder without an identity is new, or from a release that wrote none.
+    A directory without an identity is new, or from a release that wrote none.
     """
     found = read(path)
     if found is None:
@@ -48,7 +48,7 @@ def take(path: Path, identity: NodeIdentity) -> None:
     if found.node_id != identity.node_id:
         raise FolderRefused(
             f"{path} is put together of two: FORMAT is of node {identity.node_id}, {FILE_NAME} of"
-            f" node {found.node_id}; restore both from one copy, or choose another folder"
+            f" node {found.node_id}; restore both from one copy, or choose another directory"
         )
     if found.cluster_id != identity.cluster_id:
         raise FolderRefused(
@@ -65,7 +65,7 @@ def take(path: Path, identity: NodeIdentity) -> None:
 
 
 def exclude(path: Path, identity: NodeIdentity) -> NoReturn:
-    """Mark the folder of a node that a quorum recovery has excluded. Raises FolderRefused."""
+    """Mark the directory of a node that a quorum recovery has excluded. Raises FolderRefused."""
     _write(path, replace(identity, is_excluded=True))
     raise _exclusion(path, identity)
 
@@ -78,7 +78,7 @@ def _exclusion(path: Path, identity: NodeIdentity) -> FolderRefused:
 
 
 def read(path: Path) -> NodeIdentity | None:
-    """Return the folder's identity, or None if it has none. Raises FolderRefused."""
+    """Return the directory's identity, or None if it has none. Raises FolderRefused."""
     file = path / FILE_NAME
     try:
         if not file.exists():

@@ -86,7 +86,7 @@ REOPEN_BYTES_FREE_MIN = 8 * 1024 * 1024
 OVERLAPS = "External file requires flush"  # in its refusal to flush for an ingestion
 CLOSED = "the database is closed"
 # Transactions share a column family, under keys of their own: a release that does not know one of
-# a folder's column families cannot open it.
+# a directory's column families cannot open it.
 COLUMN_OF: dict[Family, Family] = {name: name for name in FAMILIES} | {"transactions": "meta"}
 COLUMNS = tuple(dict.fromkeys(COLUMN_OF.values()))
 
@@ -181,8 +181,8 @@ class RocksItemStore:
         """Open the database at `path`, made first if `create` and there is none.
 
         `buffered_log`: the log's file is written by `sync`, and until then a write dies with the
-        process. `forgetful`: MANIFEST is written anew at each change, and so does not go on quoting
-        the keys of deleted files. Without a `budget`, that of the container's limit holds.
+        process. `forgetful`: MANIFEST is written again at each change, and so does not go on
+        quoting the keys of deleted files. Without a `budget`, that of the container's limit holds.
         Raises StorageFailed, with RocksDB's own text, or StorageDamaged, with the damaged log.
         """
         self.path = path
@@ -244,7 +244,7 @@ class RocksItemStore:
             )
             options.set_write_buffer_manager(self._buffers)
             options.enable_statistics()
-            # RocksDB starts these threads anew for each column, even for one without files.
+            # RocksDB starts these threads again for each column, even for one without files.
             files = sum(1 for _ in self.path.glob("*.sst"))
             options.set_max_file_opening_threads(min(max(files, 1), OPENING_THREADS_MAX))
             manifest_bytes = MANIFEST_BYTES + files * MANIFEST_BYTES_PER_FILE
@@ -490,7 +490,7 @@ class RocksItemStore:
         rewrites_last_level: bool = True,
         columns: Sequence[Family] = COLUMNS,
     ) -> None:
-        """Write the table files with such keys anew, without what is deleted. For a thread.
+        """Write the table files with such keys again, without what is deleted. For a thread.
 
         Without `rewrites_last_level`, a file there stays unless newer files touch its keys.
         """
@@ -518,7 +518,7 @@ class RocksItemStore:
     def close(self) -> None:
         """Close the database. Everything synced is there at the next opening. Safe to call twice.
 
-        RocksDB lets go of the folder when the last cursor has gone too.
+        RocksDB lets go of the directory when the last cursor has gone too.
         """
         with self.kept_open:
             database, self._database = self._database, None

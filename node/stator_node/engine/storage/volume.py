@@ -1,4 +1,4 @@
-"""Measures the volume of a data folder: its size, what is free, and what is kept in reserve."""
+"""Measures the volume of a data directory: its size, what is free, and what is kept in reserve."""
 
 from __future__ import annotations
 

@@ -45,7 +45,7 @@ class KeptSizes:
         try:
             self._records = Records(store, KIND, lambda _: None, VERSION, sync=False)
         except StorageFailed as error:
-            logger.error("the sizes of partitions are counted anew, and not kept: %s", error)
+            logger.error("the sizes of partitions are counted again, and not kept: %s", error)
 
     def of(self, hosted: HostedReplica) -> Sizes | None:
         record = self._records.get(str(hosted.partition_id)) if self._records else None

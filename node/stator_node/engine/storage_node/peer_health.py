@@ -22,7 +22,6 @@ from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
-from stator_node.pending import wait
 
 ASK_SECONDS = 0.2  # between a peer's answer and the next question
 ANSWER_SECONDS_MAX = 10.0
@@ -73,7 +72,7 @@ class PeerHealth:
         async def seconds_of(node_id: str) -> float:
             if self._is_too_old(node_id):
                 return math.inf
-            answer = await wait(host.links.request(node_id, 0, *asked))
+            answer = await host.links.request(node_id, 0, *asked)
             return host.loop.time() - began if answer.status is Status.RESULT else math.inf
 
         return await asyncio.gather(*map(seconds_of, self.in_reach()))

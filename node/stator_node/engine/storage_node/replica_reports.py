@@ -20,6 +20,7 @@ import orjson
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.state import PartitionState, cursors_to_json
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
+from stator_core.json_types import Members
 from stator_core.model.feeds import stream_shards
 from stator_core.model.tables import table
 from stator_node.engine.cluster_client.reports import KEEPS_UP
@@ -31,9 +32,8 @@ from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 
-Members = dict[str, Any]
 Version = tuple[str, int]  # the name of a series of reports, and a number in it
-FIGURES_PER_SECOND: Final = 40  # replicas that are described anew for their figures alone
+FIGURES_PER_SECOND: Final = 40  # replicas that are described again for their figures alone
 FIGURES_AT_ONCE: Final = 20
 # Only the active replicas are examined each time. The quiet ones take turns, which come round in
 # about TURNS_PER_ROUND turns.

@@ -1,4 +1,4 @@
-"""Measures a storage process' use of its processor and its disk.
+"""Measures a storage process' use of its CPU and its disk.
 
 The figures join the node's report, and the operator sizes a pool by them. They cover the last whole
 window, so they change a report only once per window.
@@ -17,7 +17,7 @@ from pathlib import Path
 from stator_node.interfaces import Clock
 
 WINDOW_SECONDS = 10.0
-FOLDER_SECONDS = 60.0  # Measuring the folder takes a system call for each of its files.
+FOLDER_SECONDS = 60.0  # Measuring the directory takes a system call for each of its files.
 BLOCK_BYTES = 512  # the unit of st_blocks
 # Containers on one Linux kernel read the same id here, even those that act as Kubernetes nodes.
 BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
@@ -57,7 +57,7 @@ class ResourceUse:
 
 
 def _disk_id(folder: Path) -> str:
-    """Return an id that is equal for folders on the same file system of the same machine."""
+    """Return an id that is equal for directories on the same file system of the same machine."""
     try:
         machine = BOOT_ID.read_text()
     except OSError:

@@ -34,7 +34,6 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
 from stator_node.engine.transport.frame_format import Status
-from stator_node.pending import wait
 
 ACTION_SECONDS_MAX = 3.0
 ANY_REPLICA = 2**31
@@ -181,8 +180,8 @@ class ClusterActions:
         timeout_seconds: float = ACTION_SECONDS_MAX,
     ) -> bool:
         """Send one request, and return whether it was accepted."""
-        answer = await wait(
-            self._view.links.request(node_id, partition_id, operation, 0, body, timeout_seconds)
+        answer = await self._view.links.request(
+            node_id, partition_id, operation, 0, body, timeout_seconds
         )
         if answer.status is Status.REDIRECT:
             self._view.learn(answer.body)

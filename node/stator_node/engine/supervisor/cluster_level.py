@@ -23,7 +23,6 @@ from stator_node.engine.supervisor.membership import SUSPECT_SECONDS
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.transport.frame_format import Status
 from stator_node.interfaces import ItemStore
-from stator_node.pending import wait
 
 logger = logging.getLogger(__name__)
 
@@ -83,7 +82,7 @@ class ClusterLevel:
 
     async def _tell(self, node_id: str) -> None:
         asked = OperationCode.RAISE_FORMAT_LEVEL, 0, b"%d" % self.number, ANSWER_SECONDS
-        answer = await wait(self._view.links.request(node_id, 0, *asked))
+        answer = await self._view.links.request(node_id, 0, *asked)
         if answer.status is not Status.RESULT and answer.body:
             logger.warning(
                 "node %s has not stored the format level: %s", node_id, answer.body.decode()

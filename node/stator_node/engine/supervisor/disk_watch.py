@@ -77,7 +77,7 @@ class DiskWatch:
         self._refuses(self._failure)
 
     def check(self) -> None:
-        """Raises StorageFailed if the control store could not be loaded into the folder now."""
+        """Raises StorageFailed if the control store could not be loaded into the directory now."""
         if self._is_overdue:
             raise StorageFailed(self.trouble)
         if self.trouble:
@@ -129,4 +129,4 @@ class DiskWatch:
         if any(text in error for text in _OF_FULL_DISKS):
             self._problems.set(Cause.DISK_FULL, f"The disk of {self._name} is full: {error}")
         elif self.trouble != before:
-            logger.error("the folder takes no write: %s", error)
+            logger.error("the directory takes no write: %s", error)

@@ -5,11 +5,11 @@ that is still current. So each epoch has one supervisor. The lease only decides 
 claim that comes too early costs a change of leader, never a record (see `system_partition/`).
 
 If there is no system partition yet, this creates one (`first_replicas.py`) and moves a release's
-record into it. Until all nodes can hold the partition, it leads on the record in its folder.
+record into it. Until all nodes can hold the partition, it leads on the record in its directory.
 
-Invariants: a folder is served from only before its move begins. Nobody leads on a system partition
-that is not whole, as half a catalog would lack tables. No second system partition is created once
-any node knows of the first.
+Invariants: a directory is served from only before its move begins. Nobody leads on a system
+partition that is not whole, as half a catalog would lack tables. No second system partition is
+created once any node knows of the first.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class Surroundings:
     - `is_alone`: this process has started all nodes, and no other supervisor can run.
     - `unanswered`: the number of addresses at which nobody answers.
     - `is_dead`: whether the named supervisor is surely dead, so that its lease can be ignored.
-    - `before_move`: shuts releases out of the folder.
+    - `before_move`: shuts releases out of the directory.
     - `on_standby`: is told whether another supervisor leads that this one could replace.
     - `fitness`: without it, the supervisor never resigns.
     - `has_started`: whether this process runs the named node, and so knows its present address.
@@ -197,16 +197,16 @@ class Election:
         self._opened, self._has_key = page.head.account_revision, True
 
     async def _take_over(self, head: Head, recovered: list[Recovery]) -> Leadership:
-        """Load the records after a successful claim. Move the folder in first if need be."""
+        """Load the records after a successful claim. Move the directory in first if need be."""
         self._pool_key.reload()
         copy = FolderCopy(self._folder, self._client, head, self._pool_key)
         if not head.is_whole:
             has_record = old_record.is_there(self._folder)
             if has_record:
-                logger.info("the record in the folder is moved into the system partition")
+                logger.info("the record in the directory is moved into the system partition")
             await copy.move_in()
             if has_record:
-                logger.info("the record has moved: the folder is only a copy from now on")
+                logger.info("the record has moved: the directory is only a copy from now on")
         assert copy.head.is_whole, "half a catalog would lack tables"
         self._context.before_move()
         await copy.load()
@@ -231,7 +231,7 @@ class Election:
     # Before the system partition is whole.
 
     async def _begin(self) -> Leadership | None:
-        """Create the system partition, or lead on the folder. No node knows of one yet."""
+        """Create the system partition, or lead on the directory. No node knows of one yet."""
         view, state = self._view, folder_copy.state_of(self._folder)
         is_heard = len(view.fresh()) == len(view.nodes) > 0
         if state is not FolderState.OWN:
@@ -247,11 +247,11 @@ class Election:
             await self._create(is_new=not old_record.is_there(self._folder))
             return None
         is_early = not is_heard and self._waited() < PATIENCE_SECONDS
-        # Several may have begun with empty folders. Only the system partition can pick one.
+        # Several may have begun with empty directories. Only the system partition can pick one.
         must_move = self._context.is_alone or (self._began_empty and not self._meets_release())
         if is_early or must_move or not view.fresh():
             raise NotYet(self._silent())
-        logger.info("the record stays in the folder until all nodes answer and can hold it")
+        logger.info("the record stays in the directory until all nodes answer and can hold it")
         return Leadership(self._folder, lambda: self._can_move() or self._is_begun())
 
     def _await_record_elsewhere(self) -> None:
@@ -261,7 +261,7 @@ class Election:
         if is_steered and self._waited() > STEERED_SECONDS:  # So it is not just our predecessor.
             self._awaited_until = now + self._context.lost_seconds
         if is_steered or now < self._awaited_until:
-            raise NotYet("another supervisor has the record in its folder, and is waited for")
+            raise NotYet("another supervisor has the record in its directory, and is waited for")
 
     def _is_begun(self) -> bool:
         accepted = creation.latest(first_replicas.reported(self._view).values())

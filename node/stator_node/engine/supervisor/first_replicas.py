@@ -19,7 +19,6 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.transport.frame_format import Status
-from stator_node.pending import wait
 
 ANSWER_SECONDS: Final = 2.0
 
@@ -77,7 +76,7 @@ async def _ask(
     asked = [view.links.request(each, 0, code, 0, body, ANSWER_SECONDS) for each in node_ids]
     acceptors = {
         node_id: creation.from_json(orjson.loads(answer.body))
-        for node_id, answer in zip(node_ids, await asyncio.gather(*map(wait, asked)), strict=True)
+        for node_id, answer in zip(node_ids, await asyncio.gather(*asked), strict=True)
         if answer.status is Status.RESULT
     }
     return {node_id: each for node_id, each in acceptors.items() if each.promised == ballot}

@@ -57,7 +57,7 @@ class Membership:
 
     @property
     def replaced(self) -> set[str]:
-        """The nodes that were given up, by a person or because their folder was found empty."""
+        """The nodes that were given up, by a person or because their directory was found empty."""
         return self._record.replaced
 
     def give_up(self, node_id: str) -> None:
@@ -125,7 +125,8 @@ class Membership:
     async def introduce(self, epoch: int = 0) -> None:
         """Tell the nodes of each other and of the epoch, whenever those have changed.
 
-        This goes on while the control store is away, because its replicas may need the addresses.
+        This goes on while the control store is unavailable, because its replicas may need the
+        addresses.
         """
         members = self._view.members(without=self.replaced)
         with suppress(StoreAway):

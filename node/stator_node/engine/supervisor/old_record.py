@@ -23,8 +23,8 @@ from stator_node.interfaces import ItemStore
 logger = logging.getLogger(__name__)
 
 ORPHANED: Final = (
-    "the supervisor's folder is a copy of a control store that these storage nodes do not hold. Put"
-    " their folders back; or delete its `control/` to go on with what they hold"
+    "the supervisor's directory is a copy of a control store that these storage nodes do not hold."
+    " Put their directories back; or delete its `control/` to go on with what they hold"
 )
 
 
@@ -33,7 +33,7 @@ class NotYet(Exception):
 
 
 class RecordRefused(Exception):
-    """The folder and the nodes do not belong together. The text says what to do."""
+    """The directory and the nodes do not belong together. The text says what to do."""
 
 
 def is_there(folder: ItemStore) -> bool:
@@ -47,16 +47,17 @@ def members(folder: ItemStore) -> set[str]:
 
 
 def check(folder: ItemStore, view: ClusterView) -> None:
-    """Raise RecordRefused if the folder is an old copy, which would reuse an identifier."""
+    """Raise RecordRefused if the directory is an old copy, which would reuse an identifier."""
     given, taken = Catalog(folder).next_identifier, 0
     for node in view.fresh():
         for each in node.replicas.values():
             newest = max([each.table.identifier, *(it.identifier for it in each.table.indexes)])
             if newest >= given:
                 raise RecordRefused(
-                    f"the supervisor's folder is an old copy: it never gave identifier {newest},"
-                    f" which node {node.node_id} holds. Put the newest folder back; or delete its"
-                    " `control/` to have the tables taken from the nodes, without users and alarms"
+                    f"the supervisor's directory is an old copy: it never gave identifier {newest},"
+                    f" which node {node.node_id} holds. Put the newest directory back; or delete"
+                    " its `control/` to have the tables taken from the nodes, without users and"
+                    " alarms"
                 )
             taken = max([taken, each.descriptor.partition_id, *each.said["absorbed"]])
     record = supervisor_record.read(folder) or SupervisorRecord()
@@ -68,7 +69,7 @@ def check(folder: ItemStore, view: ClusterView) -> None:
 async def rebuild(
     folder: ItemStore, view: ClusterView, waited: float, lost_seconds: float, unanswered: int
 ) -> None:
-    """Fill an empty folder in one batch, unless the cluster is new. Raises NotYet."""
+    """Fill an empty directory in one batch, unless the cluster is new. Raises NotYet."""
     fresh = view.fresh()
     collected = CollectedReports(
         zones={node.node_id: node.zone for node in view.nodes.values()},
@@ -85,7 +86,7 @@ async def rebuild(
     if (why := catalog_rebuilding.why_wait(collected, waited, lost_seconds)) is not None:
         if not collected.is_new:  # Nodes may have new addresses, which they need to elect leaders.
             await ClusterActions(view).introduce(view.members())
-        raise NotYet(f"its folder is empty, and the nodes are asked first: {why}")
+        raise NotYet(f"its directory is empty, and the nodes are asked first: {why}")
     if collected.is_new:
         return
     found = catalog_rebuilding.rebuilt(collected)

@@ -26,7 +26,7 @@ class SupervisorRecord:
 
     - `next_partition_id`: an id that no partition has or had.
     - `recorded`: by id, the partitions whose creation was begun.
-    - `replaced`: nodes that were given up, by a person or because their folder was found empty.
+    - `replaced`: nodes that were given up, by a person or because their directory was found empty.
     - `members`: by node, its `host`, `port`, `zone` and `pod`, so that an absent one is waited for.
     - `leaving`: deleted tables whose partitions may be destroyed.
     - `deleted`: the TableId by identifier of tables and indexes that were deleted, of which an

@@ -1,8 +1,8 @@
 """Answers the frames sent to a supervisor: by `stator cluster`, and by gateways for clients.
 
 A command gets a RESULT with JSON, or UNAVAILABLE with the reason. Whoever connects must know the
-cluster's id, which is kept in its folder. Invariant: a person's request takes the same way as the
-planner's decisions: it is recorded first, and passes the same safety checks.
+cluster's id, which is kept in its directory. Invariant: a person's request takes the same way as
+the planner's decisions: it is recorded first, and passes the same safety checks.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ from stator_core.engine.placement.types import (
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.format_level import NEWEST
+from stator_core.json_types import Members
 from stator_core.model.keys.bounds import Bound, bound_from_text
 from stator_core.requests.members.constraints import table_name_of
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -49,7 +50,6 @@ from stator_node.pending import answer_to
 
 logger = logging.getLogger(__name__)
 
-Members = dict[str, Any]
 LEADER_SECONDS_MAX = 4.0  # to wait for a partition whose leader ends or hands over
 MERGE_SECONDS_MAX = 5.0  # the command waits for ten seconds in all
 LOOK_SECONDS = 0.05

@@ -4,9 +4,9 @@ A round gives the nodes' reports (`cluster_client/view.py`) and the recorded tab
 (`specification.py`) to the planner, and sends its actions (`actions.py`). It also runs
 `membership.py`, `descriptions.py` and `maintenance.py`.
 
-Invariants: one plan runs at a time, and none while the control store is away. New partitions and
-their ids are in the control store before any node hears of them. So the supervisor may die between
-any two requests, and its successor continues from the reports.
+Invariants: one plan runs at a time, and none while the control store is unavailable. New partitions
+and their ids are in the control store before any node hears of them. So the supervisor may die
+between any two requests, and its successor continues from the reports.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ logger = logging.getLogger(__name__)
 ROUND_SECONDS = 0.25
 HURRIED_SECONDS = 0.02
 EFFECT_SECONDS = 2 * ROUND_SECONDS + 0.2
-ACTION_ROUNDS = 40  # after which an action that shows no effect is planned anew
+ACTION_ROUNDS = 40  # after which an action that shows no effect is planned again
 LOGGED_ACTIONS = 32  # are remembered, because a refused one is sent many times a second
 PLAN_RESTS = 4  # a plan is followed by a rest this many times as long, to serve others
 PLAN_REST_SECONDS_MAX = 2.0
@@ -346,7 +346,7 @@ class Supervisor:
         """Say how much longer each silent node is waited for. No plan has these countdowns."""
         now, limits = self._clock.now(), self._configuration
         text = (
-            "is silent, and waited for {:.0f} s more before its replicas are made anew elsewhere;"
+            "is silent, and waited for {:.0f} s more before its replicas are rebuilt elsewhere;"
             " `stator cluster remove {}` gives it up now"
         )
         return [

@@ -53,7 +53,7 @@ class ClusterTableWork:
         def active(present: Table) -> Table | None:
             return None if present.status == "DELETING" else table_status.table_active(present)
 
-        # Read the table anew each time: an index deleted meanwhile never gets its leaders.
+        # Read the table again each time: an index deleted meanwhile never gets its leaders.
         await self._until(lambda: ready.issuperset(identifiers_of(tables[table.name])))
         await self._change(table.name, active)
 
@@ -138,7 +138,8 @@ class ClusterTableWork:
     async def _described(self, table: Table, is_outdated: Callable[[], bool]) -> None:
         """Wait until every partition's leader has this description, and this process sees that.
 
-        Followers answer eventual reads, so they are awaited too, but briefly: one may be away.
+        Followers answer eventual reads, so they are awaited too, but briefly: one may be
+        unavailable.
         """
         await self._tell_leaders(table, is_outdated)
         await self._until(lambda: is_outdated() or self._view.tables.get(table.name) == table)

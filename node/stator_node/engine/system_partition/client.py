@@ -12,17 +12,16 @@ from stator_core.engine.system_partition.candidates import Candidate
 from stator_core.engine.system_partition.head import Head
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, Section
 from stator_core.errors import DynamoDBError
+from stator_core.json_types import Members
 from stator_core.model.formats import item_format
 from stator_core.model.formats.entry_format import StoredWrite
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.system_partition import messages
-from stator_node.engine.system_partition.messages import Members
 from stator_node.interfaces import StorageFailed
-from stator_node.pending import wait
 
 ANSWER_SECONDS: Final = 3.0  # an election is over by then
-AWAY: Final = "the control store cannot be reached: most of its three replicas are away"
+AWAY: Final = "the control store cannot be reached: most of its three replicas are unavailable"
 
 
 class StoreAway(StorageFailed):
@@ -110,7 +109,7 @@ class SystemClient:
         seconds = ANSWER_SECONDS + self.grace_seconds()
         sent = self._calls.send(SYSTEM_IDENTIFIER, [0], code, body, seconds=seconds)
         try:
-            members, found = messages.decode(await wait(sent))
+            members, found = messages.decode(await sent)
         except DynamoDBError as error:
             raise StoreAway(AWAY) from error
         return system_head.from_json(members["head"]), members, found

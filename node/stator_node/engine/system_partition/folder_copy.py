@@ -1,10 +1,10 @@
-"""Copies records between a supervisor's folder and the system partition.
+"""Copies records between a supervisor's directory and the system partition.
 
-A release kept the control store in that folder. It is moved in once. From then on the folder holds
-only a copy, which each new leader loads again. The key `copy` in the family "meta" has the folder's
-state, version 1:
+A release kept the control store in that directory. It is moved in once. From then on the directory
+holds only a copy, which each new leader loads again. The key `copy` in the family "meta" has the
+directory's state, version 1:
 
-    (none)    the folder is empty, or is the control store
+    (none)    the directory is empty, or is the control store
     moving    it is being moved in: the move may be repeated, but nobody may serve from it
     copy      it is only a copy, and is never trusted
 
@@ -75,7 +75,7 @@ class FolderCopy:
         await self._write([], is_whole=True)
 
     async def load(self) -> None:
-        """Replace the folder's records by the system partition's, except CloudWatch's minutes.
+        """Replace the directory's records by the system partition's, except CloudWatch's minutes.
 
         Account records not sealed with the newest pool key are sealed again. Raises PoolKeyRefused.
         """
@@ -102,7 +102,7 @@ class FolderCopy:
         self._folder.write(operations, sync=False)
 
     def _slices(self) -> Iterator[list[tuple[bytes, bytes]]]:
-        """The folder's records, a batch at a time. No cursor stays open in between."""
+        """The directory's records, a batch at a time. No cursor stays open in between."""
         start, size = b"", 0
         found: list[tuple[bytes, bytes]] = []
         while some := self._folder.cursor("meta", start, _END).take(SLICE_RECORDS):

@@ -15,13 +15,11 @@ member of both requests, and the last two of the lease's answer (`system_partiti
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
 import orjson
 
+from stator_core.json_types import Members
 from stator_core.model.formats.entry_format import StoredWrite, decode_writes, encode_writes
-
-Members = dict[str, Any]
 
 
 def encode(members: Members, writes: Sequence[StoredWrite] = ()) -> bytes:

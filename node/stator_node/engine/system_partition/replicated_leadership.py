@@ -15,7 +15,7 @@ from stator_node import periodic
 from stator_node.engine.system_partition.client import StoreAway, SystemClient
 from stator_node.engine.system_partition.leadership import LOOK_SECONDS, Leadership, Unconfirmed
 from stator_node.interfaces import ApiOperation, Caller, StorageFailed
-from stator_node.pending import Pending, Tasks, as_pending, failed, wait
+from stator_node.pending import Pending, Tasks, as_pending, failed
 
 if TYPE_CHECKING:
     from stator_node.engine.system_partition.folder_copy import FolderCopy
@@ -98,7 +98,7 @@ class ReplicatedLeadership(Leadership):
         self, outcome: Pending[bytes], before: int, has_written: bool | None
     ) -> bytes:
         with contextlib.suppress(DynamoDBError, StorageFailed):
-            await wait(outcome)
+            await outcome
         if has_written is None:
             has_written = self.store.synced_writes > before
         try:

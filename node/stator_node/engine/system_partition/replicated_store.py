@@ -83,7 +83,7 @@ class ReplicatedStore:
         self.has_minutes = asyncio.Event()
         # Not `copy.get` itself: that would keep the database open, which then cannot be reopened.
         self.get: Callable[[bytes], bytes | None] = partial(copy.get_from, "items")
-        self.scratch_cipher = getattr(copy, "scratch_cipher", None)  # of an encrypted folder
+        self.scratch_cipher = getattr(copy, "scratch_cipher", None)  # of an encrypted directory
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:
         return self._copy.get_from(family, key)

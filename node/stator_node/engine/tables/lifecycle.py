@@ -43,7 +43,7 @@ from stator_node.engine.tables.catalog import FIRST_IDENTIFIER, Catalog
 from stator_node.engine.tables.describing import READS, TableReading
 from stator_node.engine.tables.stale_counts import StaleCounts
 from stator_node.interfaces import ApiOperation, Caller, Clock, StorageFailed
-from stator_node.pending import Pending, Tasks, as_pending, wait
+from stator_node.pending import Pending, Tasks, as_pending
 
 logger = logging.getLogger(__name__)
 RETRY_SECONDS = 1.0
@@ -186,7 +186,7 @@ class TableLifecycle:
         operations = {**self.operations(), **others}
 
         async def held_back(answer: Pending[bytes]) -> bytes:
-            content = await wait(answer)
+            content = await answer
             name = orjson.loads(content)["TableDescription"]["TableName"]
             if (work := self._tasks.get(name)) is not None:
                 await asyncio.wait([work], timeout=SETTLING_SECONDS_AFTER)

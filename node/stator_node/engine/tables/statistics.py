@@ -247,7 +247,7 @@ class TableCounter:
                 for identifier, (found, estimate, ended) in walks
             }
         except (StorageFailed, item_format.Damaged, ValueError, TypeError) as error:
-            logger.warning("table %s is counted anew: %s", table.name, error)
+            logger.warning("table %s is counted again: %s", table.name, error)
             return {}
 
 

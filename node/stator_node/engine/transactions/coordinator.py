@@ -58,7 +58,7 @@ from stator_node.engine.operations.write_portions import UNDIVIDED_BYTES, write_
 from stator_node.engine.transactions import fan_out
 from stator_node.engine.transactions.deduplication import Repeatable
 from stator_node.engine.transactions.lock_free_reads import read_together
-from stator_node.pending import Pending, Tasks, wait
+from stator_node.pending import Pending, Tasks
 
 ATTEMPTS_MAX = 5
 ROUND_BYTES = 512 * 1024  # of the items that a divided attempt prepares at the same time
@@ -310,7 +310,7 @@ class AttemptRun:
         keys = [self._attempt.primary, *map(self._key, numbers)]
         answer = fan_out.send(self._calls, OperationCode.DECIDE, keys, body, self._seconds())
         try:
-            verdict = read_verdict(await wait(answer))
+            verdict = read_verdict(await answer)
         except Scattered:
             return None
         if verdict.outcome is Outcome.CANCELLED:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from hashlib import blake2b
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import orjson
 
@@ -16,6 +16,7 @@ from stator_core.engine.full_disk import check_writes
 from stator_core.engine.partitions.partition import WriteRequest
 from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
+from stator_core.json_types import Body
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, DIGEST_BYTES, MEMO
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
@@ -28,7 +29,6 @@ from stator_node.pending import Pending
 if TYPE_CHECKING:
     from stator_node.engine.operations.key_guard import KeyGuard
 
-Body = dict[str, Any]
 SINGLE_WRITES: Final[dict[str, Callable[[Body], WriteRequest]]] = {
     "PutItem": put_item.parse,
     "UpdateItem": update_item.parse,

@@ -23,7 +23,6 @@ from stator_node.engine.cluster_client.reports import cover_all_hashes
 from stator_node.engine.cluster_client.view import TRANSACTIONS, ClusterView
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions import fan_out
-from stator_node.pending import wait
 
 ANSWER_SECONDS = 1.0
 LOOK_SECONDS = 0.05
@@ -71,7 +70,7 @@ async def is_settled(partition_calls: PartitionCalls, identifier: int) -> bool |
             partition_calls, OperationCode.IS_SETTLED, ends, keys_body(ends), ANSWER_SECONDS
         )
         try:
-            if not orjson.loads(await wait(asked)):
+            if not orjson.loads(await asked):
                 return False
         except (DynamoDBError, Scattered):
             is_whole = False

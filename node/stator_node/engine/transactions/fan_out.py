@@ -14,7 +14,7 @@ from stator_core.model.keys.key_format import hash_of, identifier_of
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 
 T = TypeVar("T")
 # A late copy of one of these would lock, or commit, a second time.
@@ -72,7 +72,7 @@ async def send_parts(
         scattered: list[T] = []
         for part, answer in zip(parts, sent, strict=True):
             try:
-                answers.append((part, await wait(answer)))
+                answers.append((part, await answer))
             except DynamoDBError as error:
                 answers.append((part, error))
             except Scattered:

@@ -19,7 +19,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import POLL_SECONDS
 from stator_node.engine.transactions import fan_out
-from stator_node.pending import Pending, Tasks, wait
+from stator_node.pending import Pending, Tasks
 
 ANSWER_SECONDS = 0.5
 
@@ -80,7 +80,7 @@ class LockResolver:
         asked = fan_out.send(
             self._calls, code, (attempt.primary,), step_body(attempt), ANSWER_SECONDS
         )
-        resolution = int(await wait(asked))
+        resolution = int(await asked)
         self.missed.discard(table)
         return resolution
 

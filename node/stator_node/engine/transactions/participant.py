@@ -98,7 +98,7 @@ class Participant:
 
         def step(write_view: WriteView) -> bytes:
             write_view.throttled = self._throttled()
-            # The commit time must be later than the stamps of all locks.
+            # The commit time must be later than the timestamps of all locks.
             self._stamps.observe(votes.stamp)
             writes, verdict = steps.decide(attempt, actions, votes, write_view)
             if actions and size_of(writes) > DECISION_BYTES_MAX:

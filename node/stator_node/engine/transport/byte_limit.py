@@ -14,7 +14,7 @@ class ByteLimit:
     """Transfers wait in the order in which they ask."""
 
     def __init__(self, now: Callable[[], float], is_scarce: Callable[[], bool] = bool) -> None:
-        """`is_scarce` says whether clients are waiting for a processor."""
+        """`is_scarce` says whether clients are waiting for a CPU."""
         self.bytes_per_second: int | None = None  # None: a limit only while clients wait
         self._now = now
         self._is_scarce = is_scarce

@@ -1,7 +1,8 @@
 """Detours: while the link to a node is down, a pod connects to that node through a third one.
 
-The promise: one cut link costs Raft, indexes, transactions and gateways only the time to notice
-it. Quorums alone would not do: a gateway must reach every leader, and a table's leader its index's.
+The promise: one network partition costs Raft, indexes, transactions and gateways only the time to
+notice it. Quorums alone would not do: a gateway must reach every leader, and a table's leader its
+index's.
 
 A detour is an ordinary `Link`, whose frames the third node passes on unread (`relay.py`). Its
 PINGs and answers come from the receiver, and its requests end as unknown when it breaks, so nothing

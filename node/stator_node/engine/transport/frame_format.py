@@ -46,7 +46,7 @@ ANSWER_HEADER: Final = Struct(">QB")
 PARTITION_HEADER: Final = Struct(">Q")
 CLOCK: Final = Struct(">Q")
 ASKS_TIME: Final = b"t"
-# Bound once: a method of an imported name is bound anew at every call.
+# Bound once: a method of an imported name is bound again at every call.
 pack_frame_header: Final = FRAME_HEADER.pack
 read_frame_header: Final[Callable[[bytes, int], tuple[int, int]]] = FRAME_HEADER.unpack_from
 request_header: Final = REQUEST_HEADER.pack

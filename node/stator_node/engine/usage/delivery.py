@@ -1,6 +1,6 @@
 """Delivers deltas to the supervisor: it pulls them from storage nodes, and gateways push theirs.
 
-While the supervisor is away, a process keeps what it counts, and sends it all on its return.
+While the supervisor is unavailable, a process keeps what it counts, and sends it all on its return.
 """
 
 from __future__ import annotations

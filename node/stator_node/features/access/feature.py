@@ -9,7 +9,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stator_core.features.access.accounts import actions
+from stator_core.features.access.authorization.lookups import LOOK_UP
+from stator_node.api.access_keys import AccessKeys, AccessKeysRefused, holds_keys
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.features.access.accounts.account_cache import AccountCache
+from stator_node.features.access.accounts.account_store import AccountStore, archived_account
+from stator_node.features.access.authorization.authorizer import Authorizer
+from stator_node.features.access.authorization.definitions import GatewayParts, Place
+from stator_node.features.access.authorization.policy_warnings import warn_forever
+from stator_node.features.access.authorization.resource_lookup import MESSAGE, ResourceLookup
 from stator_node.features.access.flags import access_of
+from stator_node.features.access.sessions.keys import SessionKeys
+from stator_node.features.access.sessions.service import TokenService
 from stator_node.interfaces import Executor
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
@@ -17,10 +28,7 @@ from stator_node.roles.settings import GatewaySettings, LocalSettings
 
 if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
-    from stator_node.api.access_keys import AccessKeys
     from stator_node.engine.cluster_client.partition_call import PartitionCalls
-    from stator_node.features.access.accounts.account_cache import AccountCache
-    from stator_node.features.access.accounts.account_store import AccountStore
     from stator_node.features.access.manifests.file_watcher import AccessFiles
     from stator_node.roles.control import ClusterData, ControlRole
     from stator_node.roles.gateway import GatewayRole
@@ -36,8 +44,6 @@ class Access(Feature):
         self._files: AccessFiles | None = None
 
     def prepare_gateway(self, settings: LocalSettings | GatewaySettings) -> None:
-        from stator_node.api.access_keys import AccessKeys, AccessKeysRefused
-
         try:
             self.keys = AccessKeys.load(settings.access_keys, os.environ)
         except AccessKeysRefused as error:
@@ -61,18 +67,6 @@ class Access(Feature):
         return {name: it for each in self.of_process for name, it in each.permissions().items()}
 
     def control(self, role: ControlRole) -> None:
-        from stator_core.features.access.authorization.lookups import LOOK_UP
-        from stator_node.engine.cluster_client.operation_codes import OperationCode
-        from stator_node.features.access.accounts.account_store import (
-            AccountStore,
-            archived_account,
-        )
-        from stator_node.features.access.authorization.policy_warnings import warn_forever
-        from stator_node.features.access.authorization.resource_lookup import (
-            MESSAGE,
-            ResourceLookup,
-        )
-
         parts = role.store, role.life.storage_failed, role.clock, role.settings.account
         self.account = account = AccountStore(*parts, directory=self.directory)
         self.directory = account.directory
@@ -96,13 +90,12 @@ class Access(Feature):
         role.run(self.account.keep_secret)
 
     def cluster_gateway(self, role: GatewayRole, calls: PartitionCalls) -> None:
-        self.directory = self.directory or _fetched(role, calls)
+        from stator_node.features.access.wiring import fetched_account
+
+        self.directory = self.directory or fetched_account(role, calls)
         self.gateway(role)
 
     def gateway(self, role: GatewayRole) -> None:
-        from stator_node.features.access.sessions.keys import SessionKeys
-        from stator_node.features.access.sessions.service import TokenService
-
         directory = self.directory
         assert directory is not None
         self.keys.join(directory)
@@ -121,7 +114,6 @@ class Access(Feature):
 def _access_files(path: Path, account: str) -> AccessFiles:
     """Read the `--access` files before anything is started. Raises CannotStart."""
     from stator_core.located import FileRefused
-    from stator_node.api.access_keys import holds_keys
     from stator_node.features.access.manifests.file_watcher import AccessFiles
 
     try:
@@ -131,43 +123,9 @@ def _access_files(path: Path, account: str) -> AccessFiles:
         raise CannotStart(f"{refused}{hint if holds_keys(path) else ''}") from None
 
 
-def _fetched(role: GatewayRole, calls: PartitionCalls) -> AccountCache:
-    """The account of a gateway whose control role is another process."""
-    from stator_node.engine.routing.leaderless_tables import learn_stored_access
-    from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
-    from stator_node.engine.system_partition.client import SystemClient
-    from stator_node.features.access.accounts.account_cache import AccountCache
-    from stator_node.features.access.accounts.account_sync import AccountSync
-    from stator_node.features.access.accounts.replica_account import ReplicaAccount
-
-    settings, remote = role.settings, role.control.remote
-    assert remote is not None
-    directory = AccountCache(role.clock, access_of(settings).patience_seconds)
-    try:
-        pool_key = PoolKey(settings.pool_key)
-    except PoolKeyRefused as error:
-        raise CannotStart(str(error)) from None
-    client = SystemClient(calls)
-    replicas = ReplicaAccount(client, pool_key, settings.account)
-    learn = partial(learn_stored_access, client)
-    fetching = AccountSync(directory, remote.ask, role.clock, settings.account, replicas, learn)
-    role.operations = fetching.following(role.operations)
-    if role.control.seeks_supervisor:
-        role.run(fetching.run)
-        role.ready.append(fetching.first)
-    else:
-        fetching.do_without()
-    role.add_metrics(directory.families)
-    return directory
-
-
 def _authorization(
     role: GatewayRole, directory: AccountCache, readers: Callable[[], Readers], inner: Executor
 ) -> Executor:
-    from stator_core.features.access.authorization.lookups import LOOK_UP
-    from stator_node.features.access.authorization.authorizer import Authorizer
-    from stator_node.features.access.authorization.definitions import GatewayParts, Place
-
     settings, regions = role.settings, role.settings.regions
     others = frozenset(regions.endpoints) - {regions.own} if regions else None
     place = Place(settings.account, settings.region, others, settings.strict)

@@ -48,7 +48,7 @@ def _add_to_local(parser: argparse.ArgumentParser) -> None:
         "--access",
         type=Path,
         metavar="PATH",
-        help="a file or folder of users, roles, keys and policies, in YAML or JSON; with it, "
+        help="a file or directory of users, roles, keys and policies, in YAML or JSON; with it, "
         "unknown keys are refused (none)",
     )
     _add_audit(parser)

@@ -39,13 +39,13 @@ def _add(parser: argparse.ArgumentParser, default: str = "nowhere") -> None:
         "--store-credentials",
         type=Path,
         metavar="FOLDER",
-        help="a folder with files such as AWS_ACCESS_KEY_ID (the environment's credentials)",
+        help="a directory with files such as AWS_ACCESS_KEY_ID (the environment's credentials)",
     )
     store.add_argument(
         "--store-buckets",
         type=Path,
         metavar="FOLDER",
-        help="with a file:// archive, the folder that holds the buckets of exports and imports "
+        help="with a file:// archive, the directory that holds the buckets of exports and imports "
         "(FOLDER/buckets)",
     )
 

@@ -1,8 +1,8 @@
 """The cache: a stage of a gateway, with ports of its own, that storage nodes keep fresh.
 
 The promise: unless freshness is switched off, a hit is at most two seconds behind the table,
-through elections, splits and cut links. No write of a partition waits for a cache. The design is in
-docs/cache/design.md.
+through elections, splits and network partitions. No write of a partition waits for a cache. The
+design is in docs/cache/design.md.
 
 Why it holds:
 

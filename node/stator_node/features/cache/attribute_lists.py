@@ -58,8 +58,8 @@ ADMINISTRATORS, ANSWERS = "administrators", "answers"
 REMEMBERED_MAX: Final = Amount(20_000, 4 * 2**20)
 UNSTORED_MAX: Final = Amount(50_000, 8 * 2**20)
 ANSWER_SECONDS_MAX: Final = 0.5  # that an answer waits for the control role
-PAUSE_SECONDS: Final = 10.0  # until answers ask again, once it was away or had no room
-# The archive stores all lists anew whenever they have changed, and keeps each copy for weeks.
+PAUSE_SECONDS: Final = 10.0  # until answers ask again, once it was unavailable or had no room
+# The archive stores all lists again whenever they have changed, and keeps each copy for weeks.
 ARCHIVED_BYTES_PER_SECOND: Final = 4_096
 DAY_SECONDS: Final = 86_400
 REPORT_SECONDS: Final = 3_600
@@ -68,7 +68,7 @@ REMEMBERED_SECONDS: Final = UNUSED_DAYS // 2 * DAY_SECONDS
 IDS_AT_ONCE: Final = 500  # are reported, and their records written
 NEARLY_FULL: Final = 0.8
 _POOL: Final = "all clients together"  # in the place of an owner
-AWAY: Final = "A new list of attribute names cannot be looked up while the supervisor is away."
+AWAY: Final = "A new list of attribute names cannot be looked up while no supervisor answers."
 
 
 def attach(role: ControlRole) -> None:

@@ -24,11 +24,11 @@ from stator_core.features.cache.clusters import (
     members,
     objects,
 )
-from stator_core.features.cache.clusters.members import Json
 from stator_core.features.cache.clusters.permissions import CACHE
 from stator_core.features.cache.clusters.records import Draft
 from stator_core.features.cache.clusters.site import Port, Site
 from stator_core.features.cache.rules import DAX_PORT
+from stator_core.json_types import Json
 from stator_core.services import DAX
 from stator_node.engine.storage.records import Records
 from stator_node.interfaces import Caller, StorageFailed

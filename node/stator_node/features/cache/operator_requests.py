@@ -12,9 +12,9 @@ from http import HTTPStatus
 from typing import Final
 
 from stator_core.features.cache.clusters.objects import report_of
+from stator_core.json_types import Members
 from stator_node.features.cache.clusters import Clusters
 from stator_node.features.operator_api.http_messages import (
-    Members,
     OperatorRequest,
     Refused,
     check_members,

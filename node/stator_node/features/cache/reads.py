@@ -9,13 +9,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
 import orjson
 
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.features.cache import item_answers
 from stator_core.features.cache.contents import Contents, Fill
+from stator_core.json_types import Body
 from stator_core.model.expressions.translated import Translated
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES, PREFIX_BYTES
@@ -33,7 +34,6 @@ from stator_node.features.cache.freshness import Freshness, Hashes, hashes_of
 from stator_node.interfaces import Caller, Clock
 from stator_node.pending import Pending, after, all_ended, as_pending, begun, then
 
-Body = dict[str, Any]
 # What is kept, and the answer of a read that this request has paid for.
 Found = tuple[bytes, bytes | None]
 # No table has this identifier, so the key of a page is no item's.

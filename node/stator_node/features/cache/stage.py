@@ -6,11 +6,11 @@ All stages before it have seen a hit as they see any request, so policies and th
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.errors import DynamoDBError
 from stator_core.features.cache.contents import Contents
+from stator_core.json_types import Body
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import (
     TOTAL_SECONDS_MAX,
@@ -26,8 +26,6 @@ from stator_node.features.cache.writes import Writes
 from stator_node.interfaces import Caller, Executor
 from stator_node.pending import Pending, then
 from stator_node.roles.gateway import GatewayRole
-
-Body = dict[str, Any]
 
 
 class CacheStage:

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
 import orjson
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.cache.contents import Contents, Fill
 from stator_core.features.cache.item_answers import ABSENT, answer_of
+from stator_core.json_types import Body
 from stator_core.model.keys import keys
 from stator_core.model.keys.rules import check_key
 from stator_core.model.tables.table import Table
@@ -30,7 +31,6 @@ from stator_node.features.cache.freshness import Freshness, hashes_of
 from stator_node.interfaces import Caller, Clock
 from stator_node.pending import Pending, as_pending, begun, pass_on
 
-Body = dict[str, Any]
 Written = tuple[Table, bytes, bytes | None]  # a stored key, and what GetItem answers afterwards
 _ALL_NEW: Final = "ALL_NEW"
 _ALL_PROCESSED: Final = b'"UnprocessedItems":{}'

@@ -6,10 +6,14 @@ from collections.abc import Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from stator_core.features.access.authorization.required import TARGET
 from stator_core.services import SCALING, named
 from stator_node import machine, periodic
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.backups.feature import Backups
+from stator_node.features.capacity.cost.watched import WATCHED, WatchedSeconds
 from stator_node.features.capacity.flags import prices_of
+from stator_node.features.capacity.throttling.warm_throughput import WarmThroughputRaiser
 from stator_node.features.monitoring.feature import Monitoring
 from stator_node.interfaces import Clock, Executor
 from stator_node.roles.archived_records import ArchivedRecords
@@ -59,9 +63,6 @@ class Capacity(Feature):
         return settings.strict  # It asks auto scaling for its policies, and cannot wait.
 
     def control(self, role: ControlRole) -> None:
-        from stator_node.features.capacity.cost.watched import WATCHED, WatchedSeconds
-        from stator_node.features.capacity.throttling.warm_throughput import WarmThroughputRaiser
-
         self._clock = role.clock
         # A topic apart: it is no metric to show.
         role.sources.add(WATCHED.metric, WatchedSeconds(role.catalog, role.clock).take)
@@ -91,7 +92,6 @@ class Capacity(Feature):
         role.add_metrics(costs.families)
 
     def _add_scaling(self, role: ControlRole) -> None:
-        from stator_core.features.access.authorization.required import TARGET
         from stator_node.features.capacity.scaling.operations import operations
         from stator_node.features.capacity.scaling.scaler import Scaler
         from stator_node.features.capacity.scaling.target_store import TargetStore
@@ -138,7 +138,6 @@ class Capacity(Feature):
         return fair
 
     def storage(self, role: StorageRole) -> None:
-        from stator_node.engine.cluster_client.operation_codes import OperationCode
         from stator_node.features.capacity.throttling import sharing
 
         holdings, clock = role.node.host.meters.holdings, role.node.host.clock

@@ -11,25 +11,25 @@ reads each index and looks up the items, which finds ghosts.
 **Lag is never taken for damage.** An entry that is written in its item's batch is compared with the
 item in one step of the event loop. One that follows the feed is a fault only if, in this order:
 
-1. the index's leader observes it, with its stamp or that of its tombstone;
+1. the index's leader observes it, with its timestamp or that of its tombstone;
 2. the table's leader reads the item, and the two differ;
 3. every partition of the table delivers the changes that it has by then. All are asked, because a
    split leaves an item's older changes in another partition's feed;
 4. the index's leader observes it again, and nothing has been written under its key.
 
 Only applied changes are fed, so at 1 the entry is no newer than the item at 2. Had it been older,
-a change would have arrived before 4 and raised its stamp. An entry that the feed does write in the
-meantime is replaced whole, so it needs no verdict. That is why hot keys do not hold a check up.
+a change would have arrived before 4 and raised its timestamp. An entry that the feed does write in
+the meantime is replaced whole, so it needs no verdict. That is why hot keys do not hold a check up.
 
 **A repair cannot race with the feed.** It uses nothing that the check has seen but the entry's key.
-The table's leader reads the item as a writer would, takes a new stamp, commits an empty log entry,
-and sends the entry as the feed does. To the index that is one more change of the item. Earlier
-changes have lower stamps and lose. Later ones win, also those of a later leader, whose clock has
-passed the log entry's. So a repair may be late, repeated or needless.
+The table's leader reads the item as a writer would, takes a new timestamp, commits an empty log
+entry, and sends the entry as the feed does. To the index that is one more change of the item.
+Earlier changes have lower timestamps and lose. Later ones win, also those of a later leader, whose
+clock has passed the log entry's. So a repair may be late, repeated or needless.
 
-A wrong entry can have a higher stamp than the repair, if its table has lost writes. So its stamp is
-first reset to 0, provided that it is still the one observed. The repairs that are owed are stored
-before either step, and a new supervisor repeats them.
+A wrong entry can have a higher timestamp than the repair, if its table has lost writes. So its
+timestamp is first reset to 0, provided that it is still the one observed. The repairs that are owed
+are stored before either step, and a new supervisor repeats them.
 
 What would break it: reading the item before step 1, or sending a repair before its log entry is
 committed. No step writes an item, and none passes the table's meter.

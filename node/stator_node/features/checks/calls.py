@@ -12,12 +12,12 @@ from stator_core.errors import ServiceUnavailable
 from stator_core.features.checks import entries
 from stator_core.features.checks.entries import Observation, from_rows, to_rows
 from stator_core.features.checks.spans import Reached, Span
+from stator_core.json_types import Members
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Index, Table
 from stator_node.pending import side_by_side
 from stator_node.scheduler import running_scheduler
 
-Members = dict[str, Any]
 # Each is a method of `Steps`.
 Verb = Literal["scan", "read_entries", "read_items", "verify", "delivered", "reset", "rewrite"]
 REPAIRS: Final = frozenset(("reset", "rewrite"))

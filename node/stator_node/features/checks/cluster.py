@@ -11,6 +11,7 @@ import orjson
 from stator_core.engine.partitions.descriptor import Generation
 from stator_core.engine.partitions.state import FeedCursor, PartitionState
 from stator_core.errors import ServiceUnavailable
+from stator_core.json_types import Members
 from stator_core.model.feeds.index_entries import IndexEntry
 from stator_core.model.keys.key_format import identifier_of
 from stator_core.model.tables.table import Table
@@ -25,9 +26,9 @@ from stator_node.engine.cluster_client.view import SUPPORTED_LEVEL
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.operations.key_guard import OutsideRange
-from stator_node.features.checks.calls import REPAIRS, Calls, Members, Regroup, Verb, index_of
+from stator_node.features.checks.calls import REPAIRS, Calls, Regroup, Verb, index_of
 from stator_node.features.checks.steps import STEP_SECONDS_MAX, Steps
-from stator_node.pending import Tasks, wait, when_cancelled
+from stator_node.pending import Tasks, when_cancelled
 
 if TYPE_CHECKING:
     from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -57,7 +58,7 @@ class ClusterCalls(Calls):
         asked = identifier_of(keys[0]), (), code, orjson.dumps([verb, body])
         sent = self._calls.send(*asked, seconds=self._seconds, span=span_of(keys))
         try:
-            return dict(orjson.loads(await wait(sent)))
+            return dict(orjson.loads(await sent))
         except Scattered:
             raise Regroup from None
         except ServiceUnavailable as error:

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from stator_node.features.checks.local import LocalCalls
+from stator_node.features.checks.regions import MESSAGE
+from stator_node.features.checks.service import CheckService
 from stator_node.roles.feature import Feature
 
 if TYPE_CHECKING:
@@ -16,8 +19,6 @@ class Checks(Feature):
     operations = ("StatorCheckTable", "StatorDescribeChecks")
 
     def local_control(self, role: ControlRole, data: LocalData) -> None:
-        from stator_node.features.checks.local import LocalCalls
-
         add_checks(role, LocalCalls(role.catalog, data.executor, data.streams))
 
     def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
@@ -35,9 +36,6 @@ class Checks(Feature):
 
 
 def add_checks(role: ControlRole, calls: Calls) -> None:
-    from stator_node.features.checks.regions import MESSAGE
-    from stator_node.features.checks.service import CheckService
-
     service = CheckService(role, calls)
     role.operations["StatorCheckTable"] = service.check_table
     role.operations["StatorDescribeChecks"] = service.describe_checks

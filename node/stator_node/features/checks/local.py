@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from stator_core.engine.partitions.state import FeedCursor, place_key
 from stator_core.errors import InternalServerError, ServiceUnavailable
+from stator_core.json_types import Members
 from stator_core.model.feeds.index_entries import IndexEntry
 from stator_core.model.keys.key_format import HASH_SPACE, identifier_of
 from stator_core.model.tables.table import Table
@@ -13,7 +14,7 @@ from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.features.checks.calls import Calls, Members, Verb
+from stator_node.features.checks.calls import Calls, Verb
 from stator_node.features.checks.steps import Steps
 
 

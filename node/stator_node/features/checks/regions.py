@@ -12,10 +12,11 @@ from stator_core.errors import DynamoDBError, ServiceUnavailable, ValidationExce
 from stator_core.features.checks.entries import Observation, from_rows, to_rows
 from stator_core.features.checks.records import compared_regions
 from stator_core.features.checks.spans import Reached, Span
+from stator_core.json_types import Members
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, identifier_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.features.checks.calls import Calls, Marks, Members, Scanned
+from stator_node.features.checks.calls import Calls, Marks, Scanned
 from stator_node.interfaces import AskRegion
 
 MESSAGE: Final = "check"

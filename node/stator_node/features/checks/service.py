@@ -21,8 +21,9 @@ from stator_core.errors import DynamoDBError, ResourceInUseException, ServiceUna
 from stator_core.exposition import Family, by
 from stator_core.features.checks import records
 from stator_core.features.checks.entries import FAULTS
-from stator_core.features.checks.records import Check, Members, Record
+from stator_core.features.checks.records import Check, Record
 from stator_core.format_level import FIRST
+from stator_core.json_types import Members
 from stator_core.model.tables.table import Table
 from stator_core.problems import Cause
 from stator_core.requests.members import shapes

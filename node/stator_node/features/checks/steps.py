@@ -13,6 +13,7 @@ from stator_core.errors import ServiceUnavailable
 from stator_core.features.checks import entries
 from stator_core.features.checks.entries import UNREADABLE, Observation, from_rows, to_rows
 from stator_core.features.checks.spans import Reached, Span
+from stator_core.json_types import Members
 from stator_core.model.feeds.index_entries import IndexEntry, read_tombstone
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.transaction_format import TOMBSTONE
@@ -24,9 +25,9 @@ from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads import background
 from stator_node.engine.disk_reads.misses import PointRead, Walk
 from stator_node.engine.feeds.feed_reading import last_stamp
-from stator_node.features.checks.calls import Calls, Members, Scanned, Verb, index_of
+from stator_node.features.checks.calls import Calls, Scanned, Verb, index_of
 from stator_node.interfaces import Family
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from stator_node.scheduler import Batches, running_scheduler
 
 STEP_SECONDS_MAX: Final = 4.0  # less than a caller waits, so that its retries do not pile up
@@ -155,7 +156,7 @@ class Steps:
         return [self._entry(row.key) async for row, _ in self._loaded(rows, self._entry_reads)]
 
     async def read_items(self, rows: list[Observation]) -> list[Observation]:
-        """Observe items of a global table. A deleted one has the stamp of its tombstone."""
+        """Observe items of a global table. A deleted one has the timestamp of its tombstone."""
 
         def reads(key: bytes) -> list[PointRead]:
             return [("items", key), ("transactions", TOMBSTONE + key)]
@@ -186,7 +187,7 @@ class Steps:
         """
         partition, own = self._partition, self._partition.partition_id
         if self._table.strong and not consumers:
-            await wait(self._executor.strong_items.catch_up(self._table))
+            await self._executor.strong_items.catch_up(self._table)
         start, _ = partition.bounds(key)
         cursors = [it for it in map(partition.cursor, consumers) if it and it.filled is None]
         is_delivered = len(cursors) == len(consumers)
@@ -271,7 +272,7 @@ class Steps:
             return entries.observe(key, stored)
         except Damaged:
             if self._is_fed(index):
-                raise  # Its stamp is unknown, so the replica must be rebuilt.
+                raise  # Its timestamp is unknown, so the replica must be rebuilt.
             return Observation(key, UNREADABLE)
 
     def _index(self, entry_key: bytes) -> Index:
@@ -302,7 +303,7 @@ class _Batch:
 
     async def finish(self) -> None:
         for each in self._commits:
-            await wait(each)
+            await each
         await self._partition.deliver(self.fed)
         self.fed, self._commits, self._size = [], [], 0
 

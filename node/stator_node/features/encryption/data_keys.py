@@ -6,9 +6,9 @@ tests/node/features/encryption/test_entries.py pin the layout: DO NOT CHANGE IT,
     a value   version u8 | key set u32 | generation, 8 bytes | nonce, 12 bytes | AES-256-GCM
     a token   length u16 | AES-256-SIV of the version and a partition key
 
-A generation names a data key. It is drawn anew at each start and after ENCRYPTIONS_MAX values, so
-no count is stored, and folders with one secret encrypt with different data keys. A value is bound
-to its family and key, and a token to its table and hash.
+A generation names a data key. It is drawn again at each start and after ENCRYPTIONS_MAX values, so
+no count is stored, and directories with one secret encrypt with different data keys. A value is
+bound to its family and key, and a token to its table and hash.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Opens an encrypted data folder: its data keys, its store, and the key manager's tasks.
+"""Opens an encrypted data directory: its data keys, its store, and the key manager's tasks.
 
-A folder becomes one in this order, and may stop anywhere: its own key set is stored, FORMAT says
+A directory becomes one in this order, and may stop anywhere: its own key set is stored, FORMAT says
 2, entries are encrypted, the plain ones are purged, and `keys/whole` is written.
 """
 

@@ -1,4 +1,4 @@
-"""What encryption adds to each role, once a process has opened its folder with `open`."""
+"""What encryption adds to each role, once a process has opened its directory with `open`."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.services import KMS
 from stator_node.engine.storage.folder import DataFolder
+from stator_node.engine.storage.records import Records
 from stator_node.features.encryption.flags import keys_of
 from stator_node.features.encryption.opening import Encryption, key_source, of_local
 from stator_node.roles.feature import Feature
@@ -36,7 +37,7 @@ class EncryptionAtRest(Feature):
         self._shares_secrets = settings.has_private_links
 
     def open(self, folder: DataFolder, settings: ServerSettings) -> Encryption:
-        """The keys of the process's folder. Raises FolderRefused, StorageFailed."""
+        """The keys of the process's directory. Raises FolderRefused, StorageFailed."""
         self._opened = Encryption(folder, key_source(keys_of(settings)))
         return self._opened
 
@@ -68,7 +69,6 @@ class EncryptionAtRest(Feature):
             data.supervisor.actions.first_secret = FirstSecrets().of
 
     def _add_table_keys(self, role: ControlRole, keys: KeyManager) -> None:
-        from stator_node.engine.storage.records import Records
         from stator_node.features.encryption import status
         from stator_node.features.encryption.table_keys import AWAY, TableKeys
 

@@ -1,4 +1,4 @@
-"""The flags that name a data folder's keys, and the settings that they make."""
+"""The flags that name a data directory's keys, and the settings that they make."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from stator_node.roles.topics import group
 
 @dataclass(frozen=True, slots=True)
 class KeySettings:
-    """With neither a key nor a socket, the folder is not encrypted."""
+    """With neither a key nor a socket, the directory is not encrypted."""
 
     encryption_key: Path | None = None
     kms_socket: Path | None = None
@@ -31,7 +31,7 @@ def add(parser: argparse.ArgumentParser) -> None:
         "--encryption-key",
         type=Path,
         metavar="FILE",
-        help="encrypt the data folder with this file's keys: 32 bytes each, one a line, the "
+        help="encrypt the data directory with this file's keys: 32 bytes each, one a line, the "
         "newest first. A table's own key NAME is in the file FILE.NAME",
     )
     group(parser, topics.ENCRYPTION).add_argument(
@@ -57,8 +57,8 @@ def settings_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> 
 def _of_local(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> KeySettings:
     if parsed.kms_socket and not (parsed.encryption_key or parsed.archive_keys):
         parser.error(
-            "--kms-socket needs --archive-keys, a file outside the folder: move FOLDER/archive-keys"
-            " there if it exists, or make one with `openssl rand -base64 32`"
+            "--kms-socket needs --archive-keys, a file outside the directory: move"
+            " FOLDER/archive-keys there if it exists, or make one with `openssl rand -base64 32`"
         )
     return settings_of(parser, parsed)
 

@@ -1,10 +1,10 @@
-"""The key files of a folder, version 1: each has a wrapped secret, as a checksummed JSON line.
+"""The key files of a directory, version 1: each has a wrapped secret, as a checksummed JSON line.
 
     FOLDER/keys/NUMBER   version, key, key_version, and the wrapped secret in base64
-    FOLDER/keys/whole    empty; it says that nothing plain is left in the folder
+    FOLDER/keys/whole    empty; it says that nothing plain is left in the directory
 
-`key` is the name of the source's key, or null where the folder's own key set wraps the secret. They
-are not in the database, which would keep old wrappings until some compaction. Golden bytes in
+`key` is the name of the source's key, or null where the directory's own key set wraps the secret.
+They are not in the database, which would keep old wrappings until some compaction. Golden bytes in
 tests/node/features/encryption/test_key_files.py pin the layout: DO NOT CHANGE IT, make a version 2.
 """
 

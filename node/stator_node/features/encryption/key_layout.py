@@ -5,7 +5,7 @@
 
 Table and hash are the *anchor*. The head is empty for items and index entries, the partition and
 second of an expiry entry, and the kind of a lock or tombstone. Other keys only get `ENCRYPTED`
-before them. No plain key begins so: encrypted and plain entries lie apart while a folder is
+before them. No plain key begins so: encrypted and plain entries lie apart while a directory is
 migrated.
 
 No descriptor is needed to find the partition key: it is the shortest run of components that has

@@ -1,7 +1,7 @@
 """Rotates and rewraps data keys in the background, and encrypts what is still plaintext.
 
 Each round asks the source, in a thread, to unwrap a secret of every key in use. What has another
-version, or whose table names another key, is wrapped anew. What cannot be unwrapped is `away`,
+version, or whose table names another key, is wrapped again. What cannot be unwrapped is `away`,
 or at first `failing`. A key that still unwraps is neither, whatever becomes of wrapping with it.
 Invariants: a wrapping is stored only once the source has undone it; a key's new version is taken
 only while the old one still unwraps, so a key that is put in place by mistake locks nothing in.
@@ -170,7 +170,7 @@ class KeyManager:
                 logger.info("the data keys of table %d are deleted: nothing needs them", number)
 
     def _desired_key(self, number: int, names: set[str]) -> str | None:
-        """The key that is to wrap a key set; None: the folder's own key set is."""
+        """The key that is to wrap a key set; None: the directory's own key set is."""
         if len(names) == 1:
             (name,) = names
             return None if name == DEFAULT_KEY else name
@@ -203,11 +203,11 @@ class KeyManager:
                 if key == desired:  # The key may have been swapped since it was last checked.
                     await asyncio.to_thread(self.source.unwrap, desired, wrapped)
                 await asyncio.to_thread(key_sets.save_key, number, KeyRecord(desired, anew))
-                whose = "the folder" if number == FOLDER_KEY_SET else f"table {number}"
+                whose = "the directory" if number == FOLDER_KEY_SET else f"table {number}"
                 logger.info("the data keys of %s are wrapped by %s now", whose, anew.version)
 
     def _note(self, refused: dict[int, KeyRefused]) -> bool:
-        """True: other keys are away than before. One that was stays so until it works."""
+        """True: other keys are unavailable than before. One that was stays so until it works."""
         names = self._store.owners.names() | {FOLDER_KEY_SET: {DEFAULT_KEY}}
         for number in self._key_sets.refused:  # It may wait for a key that its table has left.
             names[number] = names.get(number, set()) & {self._key_sets.key_records[number].key}
@@ -238,7 +238,7 @@ class KeyManager:
         """Until nothing plain is left."""
         store, said = self._store, ""
         if store.plain:
-            logger.info("what the folder holds is being encrypted")
+            logger.info("what the directory holds is being encrypted")
         while not self.is_whole:
             try:
                 while store.plain:
@@ -252,10 +252,10 @@ class KeyManager:
                 self.is_whole = True
             except (StorageFailed, OSError) as error:
                 if said != (said := str(error)):
-                    logger.error("encrypting the folder waits: %s", error)
+                    logger.error("encrypting the directory waits: %s", error)
                 await asyncio.sleep(RETRY_SECONDS)
         if store.moved:
-            logger.info("the folder is encrypted: %d entries were migrated", store.moved)
+            logger.info("the directory is encrypted: %d entries were migrated", store.moved)
 
 
 class _Asked:

@@ -39,7 +39,7 @@ class DataKeySets:
     def __init__(
         self, key_files: FolderKeyFiles, source: KeySource, chance: Chance = os.urandom
     ) -> None:
-        """Open what can be opened, or create a new folder's key set. Waits for the source.
+        """Open what can be opened, or create a new directory's key set. Waits for the source.
 
         Raises KeyRefused for the default key, FolderRefused and StorageFailed.
         """
@@ -116,7 +116,7 @@ class DataKeySets:
     def _unwrapped(self, number: int, wrapped: Wrapped) -> bytes:
         with suppress(InvalidTag, ValueError):
             return self.own.decrypt(wrapped.text, b"r%d" % number)
-        raise FolderRefused(f"the file keys/{number} is of another folder")
+        raise FolderRefused(f"the file keys/{number} is of another directory")
 
 
 def locked(why: KeyRefused, key: bytes = b"") -> StorageLocked:

@@ -1,4 +1,4 @@
-"""Opens the store of a data folder with its keys, for every process that has one.
+"""Opens the store of a data directory with its keys, for every process that has one.
 
 Without a key nothing of `encryption/` is imported, and the store is handed on as it is.
 """
@@ -56,7 +56,7 @@ def of_local(folder: DataFolder, settings: LocalSettings) -> tuple[Encryption, L
 
 
 class Encryption:
-    """A folder's keys. Made before its database is opened, which is `forgetful` if this is."""
+    """A directory's keys. Made before its database is opened, which is `forgetful` if this is."""
 
     def __init__(self, folder: DataFolder, source: KeySource | None) -> None:
         """Raises FolderRefused, and then has touched nothing; and StorageFailed."""
@@ -72,7 +72,7 @@ class Encryption:
         self.forgetful = self._sealing is not None and not self._sealing.is_whole
 
     def for_worker(self) -> HandedKeys | None:
-        """What a worker process needs to read the folder; None: nothing."""
+        """What a worker process needs to read the directory; None: nothing."""
         return None if self._sealing is None else self._sealing.for_worker()
 
     def over(self, store: RocksItemStore | QueuedStore) -> DiskStore:

@@ -28,9 +28,9 @@ def key_name_of(table: Table) -> str:
 
 
 def may_share_secret(table: Table) -> bool:
-    """Return whether folders may share the table's secret, which only the default key allows.
+    """Return whether directories may share the table's secret, which only the default key allows.
 
-    A folder wraps a new secret with its default key first. If it lacked the table's own key, the
+    A directory wraps a new secret with its default key first. If it lacked the table's own key, the
     secret would stay so, and disabling that key would no longer make the table unreadable.
     """
     return key_name_of(table) == DEFAULT_KEY

@@ -12,19 +12,19 @@ SENTENCES_MAX: Final = 10
 
 
 class EncryptionStatus(TypedDict):
-    """How far a folder is. Keys go by their names."""
+    """How far a directory is. Keys go by their names."""
 
     stage: str  # "sealing", "purging" or "done"
     moved: int  # entries, since the start
     plain_tables: int  # tables and global indexes with plain items
-    versions: dict[str, list[str]]  # of each key, those that the folder needs
-    away: dict[str, str]  # why each key that is away is so
+    versions: dict[str, list[str]]  # of each key, those that the directory needs
+    away: dict[str, str]  # why each key that is unavailable is so
     failing: NotRequired[list[str]]  # Earlier releases do not say.
 
 
 def families(status: EncryptionStatus) -> Iterator[Family]:
     versions, away = status["versions"], status["away"]
-    said = "1 when nothing plain is left in the folder"
+    said = "1 when nothing plain is left in the directory"
     yield Family("stator_encryption_complete", "gauge", said, one(int(status["stage"] == "done")))
     said = "tables and global indexes that still have plain items"
     yield Family("stator_encryption_plain_tables", "gauge", said, one(status["plain_tables"]))
@@ -33,7 +33,7 @@ def families(status: EncryptionStatus) -> Iterator[Family]:
     yield Family(
         "stator_encryption_key_version",
         "gauge",
-        "1 for each version of a key that the folder needs",
+        "1 for each version of a key that the directory needs",
         [({"key": name, "version": it}, 1) for name, each in versions.items() for it in each],
     )
     flags = by("key", dict.fromkeys(versions, 0) | dict.fromkeys(away, 1))
@@ -57,7 +57,7 @@ def facts(folders: Mapping[str, EncryptionStatus | None]) -> dict[str, list[str]
             versions.setdefault(name, set()).update(each)
     left += [f"{shown(name)} is being rotated" for name in versions if len(versions[name]) > 1]
     reasons = [
-        f"{shown(name)} is away for {len(said)} of {len(folders)} pods; {': '.join(said[0])}"
+        f"{shown(name)} is unavailable for {len(said)} of {len(folders)} pods; {': '.join(said[0])}"
         for name, said in sorted(away.items())
     ]
     needed = [f"{shown(name)}: {', '.join(sorted(versions[name]))}" for name in sorted(versions)]

@@ -236,7 +236,8 @@ class EncryptedStore:
     def move(self) -> bool:
         """Encrypt some of what is plain. False: not now. Raises StorageFailed.
 
-        What is damaged, or of a table whose key is away, stays, and is tried again after the rest.
+        What is damaged, or of a table whose key is unavailable, stays, and is tried again after the
+        rest.
         """
         family, start = next(iter(self.plain.items()))
         batch: list[Operation] = []

@@ -1,4 +1,4 @@
-"""Reads a range of items without opening them, for a folder that has the same secret.
+"""Reads a range of items without opening them, for a directory that has the same secret.
 
 A snapshot notes its progress by plain keys, so a file must hold exactly the items between two of
 them. Hashes lie in their plain order, and so do the items of one token. But two tokens of one hash

@@ -2,8 +2,9 @@
 
     key-away/NAME   a record beside the catalog: {"since": epoch seconds}
 
-A key is away if two storage nodes cannot use it, or this process cannot; but of a table's key, two
-nodes that unwrap with it know better. After a restart, a key that was away stays so while it fails.
+A key is unavailable if two storage nodes cannot use it, or this process cannot; but of a table's
+key, two nodes that unwrap with it know better. After a restart, a key that was unavailable stays so
+while it fails.
 """
 
 from __future__ import annotations
@@ -50,7 +51,7 @@ class TableKeys(Keys):
         own: Callable[[], tuple[Collection[str], Collection[str]]],
         nodes: Callable[[], Mapping[str, EncryptionStatus | None]],
     ) -> None:
-        """`own`: the keys that are away for this process, and those that are failing."""
+        """`own`: the keys that are unavailable for this process, and those that are failing."""
         self._source = source
         self._catalog = catalog
         self._records = records

@@ -1,4 +1,4 @@
-"""Finds the key sets that a folder no longer needs: no table, index or entry uses them.
+"""Finds the key sets that a directory no longer needs: no table, index or entry uses them.
 
 A deleted table leaves entries behind for a while: its stream, its transactions' tokens, the logs of
 its replicas. So the entries are asked, not only the descriptors. Raises StorageFailed.

@@ -78,8 +78,9 @@ def stored_ranges_of_hash(
 ) -> list[tuple[bytes, bytes]]:
     """The ranges of stored keys that hold exactly the plain keys [start, end) of one anchor.
 
-    No token can be read while its table's key is away. The only token of a hash is then taken for
-    that of the bound, which it is unless two partition keys collide. Of several, none is known.
+    No token can be read while its table's key is unavailable. The only token of a hash is then
+    taken for that of the bound, which it is unless two partition keys collide. Of several, none is
+    known.
     """
     at, plains = anchor_end(family, start), dict[bytes, bytes]()
     tokens = _tokens(store, family, ENCRYPTED + start[:at])

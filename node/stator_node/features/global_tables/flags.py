@@ -57,7 +57,7 @@ def _add_tls(parser: argparse.ArgumentParser) -> None:
         "--region-tls",
         type=Path,
         metavar="FOLDER",
-        help="a folder with tls.crt (for the DNS name NAME.region.stator), tls.key and ca.crt; "
+        help="a directory with tls.crt (for the DNS name NAME.region.stator), tls.key and ca.crt; "
         "required for links beyond loopback. Replaced files are reloaded",
     )
 

@@ -28,17 +28,13 @@ from stator_core.engine.partitions.map import PartitionMap
 from stator_core.errors import DynamoDBError, ServiceUnavailable
 from stator_core.features.global_tables import region_health as rules
 from stator_core.features.global_tables.region_health import Backlog, Fault, Reason, Verdict
+from stator_core.json_types import Members
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.tables.table import Table
 from stator_node import periodic
 from stator_node.api.http.response import TEXT_TYPE, Answer
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.features.global_tables.membership.context import (
-    UNREADABLE,
-    Ask,
-    Members,
-    peer_of,
-)
+from stator_node.features.global_tables.membership.context import UNREADABLE, Ask, peer_of
 from stator_node.features.global_tables.replication.progress import ReplicationInterface, link_state
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending, Tasks
@@ -208,7 +204,7 @@ class RegionHealth:
         return faults + behind if serving else []
 
     async def _lacked(self, region: str, endpoint: str) -> Backlog | None:
-        """What waits in that Region for this one. None: it is away, or cannot serve."""
+        """What waits in that Region for this one. None: it is unavailable, or cannot serve."""
         with suppress(DynamoDBError, TimeoutError, *UNREADABLE):
             async with asyncio.timeout(ANSWER_SECONDS):
                 answer = await self._ask(region, endpoint, {QUESTION: True})

@@ -93,7 +93,7 @@ class Pace:
 
 
 class Refused(MigrationFailed):
-    """An error that another try would not mend. `code` is AWS's."""
+    """An error that another try would not fix. `code` is AWS's."""
 
     def __init__(self, text: str, code: str) -> None:
         super().__init__(text)

@@ -1,4 +1,4 @@
-"""Copies the files of an export, from S3 or a folder, with the import's readers."""
+"""Copies the files of an export, from S3 or a directory, with the import's readers."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ CHUNK_BYTES: Final = 1 << 20
 
 
 class ExportFiles:
-    """`place` is the folder that holds the manifests, or `s3://BUCKET/PREFIX` of it."""
+    """`place` is the directory that holds the manifests, or `s3://BUCKET/PREFIX` of it."""
 
     def __init__(self, place: str, source: Endpoint, url: str | None) -> None:
         self._place = place.removesuffix(exports.SUMMARY).rstrip("/")

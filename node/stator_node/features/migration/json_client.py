@@ -1,6 +1,6 @@
 """Sends DynamoDB's JSON with what a boto3 session knows: address, Region, credentials, authorities.
 
-boto3's own client takes three times the processor for a request, builds and parses every value
+boto3's own client takes three times the CPU for a request, builds and parses every value
 besides, and drops the members that its version does not know. Errors are raised as botocore's.
 """
 

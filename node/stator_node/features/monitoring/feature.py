@@ -5,15 +5,23 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from stator_core.features.access.authorization.required import ALARM
+from stator_core.features.monitoring.cloudwatch.levels import Levels
+from stator_core.features.monitoring.usage.totals import Totals
 from stator_core.services import MONITORING, named
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.storage.records import Records
+from stator_node.engine.usage import delivery
+from stator_node.features.monitoring.insights import key_counters
+from stator_node.features.monitoring.insights.hot_keys import HotKeys
+from stator_node.features.monitoring.usage.collector import Collector
+from stator_node.features.monitoring.usage.history import History
 from stator_node.interfaces import Caller
 from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.feature import Feature
 
 if TYPE_CHECKING:
     from stator_node.features.monitoring.cloudwatch.alarms import Alarms
-    from stator_node.features.monitoring.insights.hot_keys import HotKeys
-    from stator_node.features.monitoring.usage.collector import Collector
     from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.storage import StorageRole
@@ -39,12 +47,6 @@ class Monitoring(Feature):
     hot_keys: HotKeys
 
     def control(self, role: ControlRole) -> None:
-        from stator_core.features.monitoring.cloudwatch.levels import Levels
-        from stator_core.features.monitoring.usage.totals import Totals
-        from stator_node.engine.usage import delivery
-        from stator_node.features.monitoring.usage.collector import Collector
-        from stator_node.features.monitoring.usage.history import History
-
         tables, clock, totals = role.catalog.tables, role.clock, Totals()
         history = History(role.store, clock, role.life.storage_failed)
         loaded = role.leadership.minutes_loaded
@@ -60,8 +62,6 @@ class Monitoring(Feature):
         self._add_hot_keys(role)
 
     def local_control(self, role: ControlRole, data: LocalData) -> None:
-        from stator_node.features.monitoring.insights import key_counters
-
         self.control(role)
         role.operations["StatorDescribePool"] = _describe_one_process
         meters, tables = data.meters, role.catalog.tables
@@ -70,7 +70,6 @@ class Monitoring(Feature):
         key_counters.attach(meters, role.sources)
 
     def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
-        from stator_node.engine.usage import delivery
         from stator_node.features.monitoring.insights import unsplittable
         from stator_node.features.monitoring.pool_overview import PoolOverview
 
@@ -82,7 +81,6 @@ class Monitoring(Feature):
         role.operations["StatorDescribePool"] = overview.describe
 
     def _add_cloudwatch(self, role: ControlRole) -> None:
-        from stator_core.features.access.authorization.required import ALARM
         from stator_node.features.monitoring.cloudwatch import service
 
         usage = self.collector.history, self.collector.gather
@@ -97,9 +95,6 @@ class Monitoring(Feature):
         role.add_metrics(self.alarms.families)
 
     def _add_hot_keys(self, role: ControlRole) -> None:
-        from stator_node.features.monitoring.insights import key_counters
-        from stator_node.features.monitoring.insights.hot_keys import HotKeys
-
         self.hot_keys = hot = HotKeys(role.catalog, role.clock, self.collector.gather)
         role.operations |= hot.operations()
         role.deferred.add(partial(self._add_insights, role, hot), INSIGHTS)
@@ -108,7 +103,6 @@ class Monitoring(Feature):
         role.add_metrics(hot.families)
 
     def _add_insights(self, role: ControlRole, hot: HotKeys) -> None:
-        from stator_node.engine.storage.records import Records
         from stator_node.features.monitoring.insights.rules import RULES, InsightRules
         from stator_node.features.monitoring.insights.settings import InsightSettings
 
@@ -120,8 +114,6 @@ class Monitoring(Feature):
         )
 
     def gateway(self, role: GatewayRole) -> None:
-        from stator_node.engine.usage import delivery
-
         if (remote := role.control.remote) is None:
             return  # It shares its sources with the control role.
 
@@ -131,10 +123,6 @@ class Monitoring(Feature):
         role.run(partial(delivery.push, role.sources, remote.has_supervisor, send))
 
     def storage(self, role: StorageRole) -> None:
-        from stator_node.engine.cluster_client.operation_codes import OperationCode
-        from stator_node.engine.usage import delivery
-        from stator_node.features.monitoring.insights import key_counters
-
         node, host = role.node, role.node.host
 
         def held() -> set[int]:

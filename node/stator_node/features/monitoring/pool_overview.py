@@ -11,7 +11,7 @@ import heapq
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import orjson
 
@@ -19,6 +19,7 @@ from stator_core.engine.partitions.descriptor import Role
 from stator_core.engine.placement.types import NodeState
 from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
+from stator_core.json_types import Members
 from stator_core.model.tables.status import DELETED, DELETED_MARK
 from stator_core.problems import PartProblem
 from stator_core.requests.members.constraints import Violations
@@ -31,8 +32,6 @@ from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.interfaces import Caller, Clock
 from stator_node.pending import Pending, Tasks
 from stator_node.scheduler import running_scheduler
-
-Members = dict[str, Any]
 
 SHAPE: Final = Structure("StatorDescribePoolInput", {"TableName": STRING, "Offset": INTEGER})
 PAGE: Final = 50  # of tables, of a table's partitions, troubled ones, moves, problems and reasons

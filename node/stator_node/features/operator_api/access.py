@@ -8,9 +8,9 @@ from __future__ import annotations
 from http import HTTPStatus
 
 from stator_core.features.access.accounts.declared import DeclarationRefused
+from stator_core.json_types import Members
 from stator_node.features.access.accounts.account_store import AccountStore
 from stator_node.features.operator_api.http_messages import (
-    Members,
     OperatorRequest,
     Refused,
     check_members,

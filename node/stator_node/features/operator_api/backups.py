@@ -10,9 +10,9 @@ from http import HTTPStatus
 import orjson
 
 from stator_core.errors import BackupNotFoundException, DynamoDBError
+from stator_core.json_types import Members
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 from stator_node.features.operator_api.http_messages import (
-    Members,
     OperatorRequest,
     Refused,
     check_members,

@@ -28,13 +28,13 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.features.operator_api.specs import desired_table, settings
+from stator_core.json_types import Members
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX
 from stator_core.model.tables.status import IN_USE
 from stator_node import machine
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.lifecycle import CHANGES, Change, TableLifecycle
 from stator_node.features.operator_api.creations import KIND, Creations
-from stator_node.features.operator_api.http_messages import Members
 from stator_node.interfaces import ApiOperation, Caller, ItemStore, StorageFailed
 from stator_node.pending import Pending
 
@@ -43,7 +43,7 @@ logger = logging.getLogger(__name__)
 
 # Less than a gateway waits for its supervisor: `remote_tables.REQUEST_SECONDS_MAX`.
 PENDING_SECONDS_MAX = 6.0
-AWAY = "Tables cannot be changed at this moment: the operator, which keeps them, is away."
+AWAY = "Tables cannot be changed at this moment: the operator, which keeps them, is unavailable."
 UNKNOWN_OUTCOME = "The request may or may not take effect: the operator did not say."
 # With what the operator may refuse a client's request.
 REFUSALS: dict[str, type[DynamoDBError]] = {

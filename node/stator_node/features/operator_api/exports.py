@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from stator_core.features.backups.requests import recovery
+from stator_core.json_types import Members
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.access.audit.auditor import Auditor
 from stator_node.features.access.audit.record_queue import RecordQueue
@@ -21,7 +22,6 @@ from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.backups.jobs.transfer import transfers
 from stator_node.features.operator_api.backups import OperatorBackups, answer_of
 from stator_node.features.operator_api.http_messages import (
-    Members,
     OperatorRequest,
     check_members,
     malformed,

@@ -12,19 +12,17 @@ import contextlib
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from http import HTTPStatus
-from typing import Any
 from urllib.parse import parse_qsl
 
 import orjson
 
 from stator_core.errors import DynamoDBError
+from stator_core.json_types import Members
 from stator_node.listening import last_answer
 
 BODY_BYTES_MAX = 4 << 20  # twice what a pool's objects of access may declare
 METHODS = frozenset({"GET", "PUT", "POST", "DELETE"})
 JSON = "application/json"
-
-Members = dict[str, Any]
 
 
 class Refused(Exception):

@@ -13,7 +13,7 @@
     GET     /v1/asks?wait=20    clients' changes of tables, as soon as any wait, or after 20 s none
     DELETE  /v1/asks/ASK        {"error", "message"}: a client is refused, with DynamoDB's error
     PUT     /v1/nodes/NODE      {"drain": true}: everything moves off it; false: it stays after all
-    DELETE  /v1/nodes/NODE      the node never comes back: what it held is made anew elsewhere
+    DELETE  /v1/nodes/NODE      the node never comes back: what it held is rebuilt elsewhere
     PUT     /v1/format-level    {"level"}: finalize the upgrade, unless an old process may still run
     POST    /v1/operations/NAME an operation of `jobs/service.py`, with its request and answer
     DELETE  /v1/backups/TABLE   {"table_id"}: the backups of that table are to go
@@ -26,7 +26,7 @@
                                 (and the table of each mapping)
     PUT     /v1/triggers/NS/NAME  {"uid", "table", "mapping", "target"}; no target: records wait;
                                 "limit" is that of calls at a time, if there is one, and
-                                "on_failure" the queue or topic that is told of dead letters
+                                "on_failure" the queue or topic for notices of dead letters
     DELETE  /v1/triggers/NS/NAME  its mapping and its function go
     DELETE  /v1/triggers/NS/NAME/targets  only its function goes, so records wait
 
@@ -44,6 +44,7 @@ from http import HTTPStatus
 
 from stator_core.engine.placement.types import NodeState
 from stator_core.format_level import NEWEST
+from stator_core.json_types import Members
 from stator_node.engine.cluster_client.reports import NodeView
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import status as cluster_status
@@ -56,7 +57,6 @@ from stator_node.features.operator_api.access import put_access
 from stator_node.features.operator_api.backups import OperatorBackups
 from stator_node.features.operator_api.exports import OperatorExports
 from stator_node.features.operator_api.http_messages import (
-    Members,
     OperatorRequest,
     Refused,
     check_members,

@@ -16,11 +16,11 @@ from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
 
+from stator_core.json_types import Members
 from stator_node import open_files
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
 from stator_node.engine.transport.tls_files import name_mismatch
 from stator_node.features.operator_api.http_messages import (
-    Members,
     OperatorRequest,
     Refused,
     answer_bytes,

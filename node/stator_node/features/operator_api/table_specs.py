@@ -32,6 +32,7 @@ from stator_core.features.operator_api.specs import desired_table, table_steps
 from stator_core.features.operator_api.specs.desired_table import DesiredTable
 from stator_core.features.operator_api.specs.reserved_units import reserved_units
 from stator_core.features.operator_api.specs.table_steps import Step, Waiting
+from stator_core.json_types import Members
 from stator_core.model.formats import log_format
 from stator_core.model.tables.encryption import named_key
 from stator_core.model.tables.table import Table
@@ -39,7 +40,7 @@ from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.capacity.scaling.objects import ObjectScaling
 from stator_node.features.operator_api.change_requests import ChangeRequests
-from stator_node.features.operator_api.http_messages import Members, Refused, malformed
+from stator_node.features.operator_api.http_messages import Refused, malformed
 from stator_node.interfaces import ApiOperation, Caller, Clock, ItemStore, StorageFailed
 from stator_node.pending import Pending, as_pending
 

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.operator_api.specs import desired_table
+from stator_core.json_types import Members
 from stator_core.model.tables.description import TableStatistics, description
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.view import ClusterView
@@ -20,7 +21,6 @@ from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.operator_api.change_requests import REFUSALS, ChangeRequests
 from stator_node.features.operator_api.http_messages import (
-    Members,
     OperatorRequest,
     check_members,
     malformed,

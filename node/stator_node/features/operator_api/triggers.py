@@ -2,7 +2,7 @@
 
 An object's `NAMESPACE/NAME` is the owner of its mapping and the name of its function. No flag and
 no request of a client can name a function with a slash. The mapping's UUID follows from the object
-and the stream, and with existing items from the target's place, so another place gets them anew.
+and the stream, and with existing items from the target's place, so another place gets them again.
 Invariant: an object has at most one mapping, so its calls stay in order.
 """
 
@@ -23,11 +23,11 @@ from stator_core.features.triggers.trigger import (
     Target,
     Trigger,
 )
+from stator_core.json_types import Members
 from stator_core.model.tables.arn import stream_arn
 from stator_core.model.tables.table import Table
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.operator_api.http_messages import (
-    Members,
     OperatorRequest,
     Refused,
     check_members,

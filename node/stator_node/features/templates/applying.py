@@ -15,8 +15,9 @@ from typing import Any, Final, TypeVar
 from stator_core.errors import DynamoDBError, ServiceUnavailable
 from stator_core.features.templates import changes, functions
 from stator_core.features.templates.changes import Plan, Present
-from stator_core.features.templates.template import Json, WantedMapping, WantedTable
+from stator_core.features.templates.template import WantedMapping, WantedTable
 from stator_core.features.triggers import members
+from stator_core.json_types import Json
 from stator_core.located import FileRefused
 from stator_core.services import LAMBDA
 from stator_node.pending import side_by_side

@@ -62,13 +62,13 @@ def _is_manifest(path: Path) -> bool:
 
 
 def _files_of(path: Path, assemblies: Assemblies) -> list[str]:
-    """A folder is the CDK's, and stands for its stacks. Those include their nested ones."""
+    """A directory is the CDK's, and stands for its stacks. Those include their nested ones."""
     if not os.path.isdir(path):
         if path.suffix in _CODE_ENDINGS:
             why = "is code, which is not run; give what `serverless print` or `cdk synth` writes"
             raise FileRefused(Place(str(path)), why)
         return [str(path)]
     if not any(path.glob(f"*{kinds.CDK_ENDING}")) and not assemblies.has_content(path):
-        why = f"this folder has no *{kinds.CDK_ENDING}, as cdk.out does; name a file in it"
+        why = f"this directory has no *{kinds.CDK_ENDING}, as cdk.out does; name a file in it"
         raise FileRefused(Place(str(path)), why)
     return assemblies.templates(path)

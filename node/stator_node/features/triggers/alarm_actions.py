@@ -20,13 +20,8 @@ from typing import Final
 
 from stator_core.exposition import Family
 from stator_core.features.triggers import alarm_events
-from stator_core.features.triggers.trigger import (
-    MESSAGE_PROTOCOLS,
-    Definition,
-    Json,
-    Settings,
-    Target,
-)
+from stator_core.features.triggers.trigger import MESSAGE_PROTOCOLS, Definition, Settings, Target
+from stator_core.json_types import Json
 from stator_node.engine.storage.records import Records
 from stator_node.features.monitoring.cloudwatch.alarms import Alarms
 from stator_node.features.triggers.wiring import Control

@@ -19,7 +19,8 @@ import orjson
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.triggers import mappings
-from stator_core.features.triggers.trigger import Json, trigger_of
+from stator_core.features.triggers.trigger import trigger_of
+from stator_core.json_types import Json
 from stator_core.model.tables.table import Table
 from stator_core.requests.tables.kinesis_destinations import Destination
 from stator_node.engine.storage.records import Records

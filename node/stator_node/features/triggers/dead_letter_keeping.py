@@ -12,7 +12,7 @@ from typing import Final, Literal
 
 from stator_core.errors import DynamoDBError, ResourceInUseException
 from stator_core.features.triggers import dead_letters
-from stator_core.features.triggers.trigger import Json
+from stator_core.json_types import Json
 from stator_core.model.tables.table import Table
 from stator_node.engine.storage.records import Records
 from stator_node.pending import answer_to

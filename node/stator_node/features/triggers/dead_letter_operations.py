@@ -13,7 +13,8 @@ from stator_core.errors import DynamoDBError, ResourceNotFoundException, Validat
 from stator_core.features.triggers.batches import Batch, Event
 from stator_core.features.triggers.dead_letters import Letter
 from stator_core.features.triggers.outcomes import one_line
-from stator_core.features.triggers.trigger import Json, Trigger
+from stator_core.features.triggers.trigger import Trigger
+from stator_core.json_types import Json
 from stator_node.features.triggers.operations import PAGE_MAX, Handler, serve
 from stator_node.features.triggers.wiring import Control
 from stator_node.interfaces import Caller

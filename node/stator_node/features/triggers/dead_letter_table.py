@@ -6,7 +6,9 @@ These begin behind the authorizer: no policy stops them, and they are not audite
 from __future__ import annotations
 
 import asyncio
+import itertools
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Any
 
 import orjson
@@ -15,9 +17,10 @@ from stator_core.errors import ResourceNotFoundException, ThrottlingException
 from stator_core.features.triggers import dead_letters
 from stator_core.features.triggers.attempts import GivenUp
 from stator_core.features.triggers.dead_letters import Letter
-from stator_core.features.triggers.trigger import Json
+from stator_core.json_types import Json
 from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
 from stator_core.model.values.item import Item
+from stator_node.batch_writes import write_batch
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending, answer_to
 
@@ -74,15 +77,16 @@ class DeadLetterTables:
         return item
 
     async def _write(self, source: str, writes: list[Json]) -> None:
-        name, tries = dead_letters.table_name(source), 0
-        while writes:
-            now, writes = writes[:BATCH_WRITE_REQUESTS_MAX], writes[BATCH_WRITE_REQUESTS_MAX:]
-            answer = await self._ask("BatchWriteItem", {"RequestItems": {name: now}})
-            if left := answer.get("UnprocessedItems", {}).get(name):
-                if (tries := tries + 1) == TRIES_MAX:
-                    raise ThrottlingException(f"{name} is throttled")
-                writes += left
-                await asyncio.sleep(RETRY_SECONDS)
+        name, tries = dead_letters.table_name(source), itertools.count(1)
+
+        async def pause(_: float) -> None:
+            if next(tries) == TRIES_MAX:  # The deliverer must not wait for long.
+                raise ThrottlingException(f"{name} is throttled")
+            await asyncio.sleep(RETRY_SECONDS)
+
+        for at in range(0, len(writes), BATCH_WRITE_REQUESTS_MAX):
+            batch = writes[at : at + BATCH_WRITE_REQUESTS_MAX]
+            await write_batch(partial(self._ask, "BatchWriteItem"), name, batch, pause)
 
     async def _ask(self, operation: str, body: Json) -> Any:
         return orjson.loads(await answer_to(self._execute(operation, body)))

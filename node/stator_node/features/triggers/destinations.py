@@ -20,7 +20,8 @@ import orjson
 from stator_core.errors import DynamoDBError, LimitExceededException
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.kinesis import RECORDS_MAX
-from stator_core.features.triggers.trigger import Definition, Json, Settings, Target, Trigger
+from stator_core.features.triggers.trigger import Definition, Settings, Target, Trigger
+from stator_core.json_types import Json
 from stator_core.model.feeds.stream import STAMPS
 from stator_core.model.tables.table import Table, TableTrigger
 from stator_core.requests.tables import kinesis_destinations as requests
@@ -36,7 +37,7 @@ from stator_node.roles.control import ControlRole
 logger = logging.getLogger(__name__)
 
 KIND: Final = "kinesis"
-LOOK_SECONDS: Final = 30.0  # so long Enable tries an endpoint that is away
+LOOK_SECONDS: Final = 30.0  # so long Enable tries an endpoint that is unavailable
 DRAIN_SECONDS: Final = 10.0  # so long Disable waits for the changes before it
 NO_ENDPOINT: Final = "No Kinesis endpoint is configured: an administrator gives --kinesis-endpoint"
 NO_LEADERS: Final = "Not all partitions of the table have a leader that knows of the change"

@@ -65,22 +65,11 @@ class Triggers(Feature):
 
     def _add_service(self, role: ControlRole, delivery: MakeDelivery) -> None:
         from stator_node.engine.object_store.store import open_store
-        from stator_node.features.triggers import wiring
-        from stator_node.features.triggers.alarm_actions import AlarmActions
-        from stator_node.features.triggers.archived_triggers import ArchivedTriggers
-        from stator_node.features.triggers.dead_letter_operations import DeadLetterOperations
-        from stator_node.features.triggers.destinations import Destinations
-        from stator_node.features.triggers.operations import TriggerOperations
-        from stator_node.features.triggers.resources import TriggerResources
+        from stator_node.features.triggers import wiring, wiring_operations
 
         call = self._call(role, open_store(role.settings.store), role.clock)
         self.kept = kept = wiring.control(role, delivery, call, self._kinesis)
-        # Each of these adds its operations and its background work to the role.
-        TriggerOperations(role, kept)
-        DeadLetterOperations(role, kept)
-        TriggerResources(role, kept)
-        ArchivedTriggers(role, kept.service, Destinations(role, kept, self._kinesis))
-        AlarmActions(role, kept, self.find(Monitoring).alarms)
+        wiring_operations.attach(role, kept, self._kinesis, self.find(Monitoring).alarms)
         if not all(each.url for each in targets_of(role.settings).functions):
             from stator_node.features.triggers.local_functions.serving import LocalFunctions
 

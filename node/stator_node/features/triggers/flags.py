@@ -41,7 +41,7 @@ class FunctionSettings:
     handler: str = ""  # MODULE.FUNCTION
     runtime_port: int = 0
     limit: int | None = None  # of calls at once from all processes together
-    folder: str = ""  # the root of a handler's code; empty: the current folder
+    folder: str = ""  # the root of a handler's code; empty: the current directory
     environment: tuple[tuple[str, str], ...] = field(default=(), repr=False)  # a handler's own
 
 
@@ -101,7 +101,7 @@ def _add(parser: argparse.ArgumentParser, targets: str = "", processes: str = ""
         "--kinesis-credentials",
         type=Path,
         metavar="FOLDER",
-        help="a folder with files such as AWS_ACCESS_KEY_ID (the environment's credentials)",
+        help="a directory with files such as AWS_ACCESS_KEY_ID (the environment's credentials)",
     )
 
 
@@ -158,11 +158,11 @@ def _function(
     folder, _, target = target.rpartition(":")
     handler = target.removeprefix("./").replace("/", ".")
     if not _HANDLER.fullmatch(handler):
-        raise ValueError(f"give MODULE.HANDLER below the current folder, runtime:PORT or {_URL}")
+        raise ValueError(f"give MODULE.HANDLER below the current directory, runtime:PORT or {_URL}")
     if re.search(r"\.py(?:\.\w+)?$", target):
         raise ValueError("give MODULE.HANDLER without .py, such as app.handler for app.py")
     if folder and not os.path.isdir(folder):
-        raise ValueError(f"in FOLDER:MODULE.HANDLER, the folder must exist. A URL is {_URL}")
+        raise ValueError(f"in FOLDER:MODULE.HANDLER, the directory must exist. A URL is {_URL}")
     # All calls of a handler meet in one process, so its concurrency is that limit already.
     return FunctionSettings(
         name, timeout, concurrency or HANDLER_PROCESSES, handler=handler, folder=folder

@@ -19,7 +19,6 @@ from stator_node.engine.feeds.sources import LedPartitions
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.triggers.delivery.deliverers import Deliverers
 from stator_node.features.triggers.turns.keeper import TURNS
-from stator_node.pending import wait
 
 if TYPE_CHECKING:
     from stator_node.engine.cluster_client.view import ClusterView
@@ -114,7 +113,7 @@ class ClusterLeaders:
         async def ask(node_id: str, **members: Any) -> bool:
             body = orjson.dumps({"version": version, **members})
             code, links = OperationCode.TRIGGERS, self._view.links
-            answer = await wait(links.request(node_id, 0, code, 0, body, ANSWER_SECONDS))
+            answer = await links.request(node_id, 0, code, 0, body, ANSWER_SECONDS)
             if answer.status is not Status.RESULT:
                 return False
             said = orjson.loads(answer.body)

@@ -17,7 +17,8 @@ from typing import TYPE_CHECKING, Any
 
 import orjson
 
-from stator_core.features.triggers.trigger import Json, definition_of
+from stator_core.features.triggers.trigger import definition_of
+from stator_core.json_types import Json
 from stator_core.model.feeds.stream import STAMPS
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode

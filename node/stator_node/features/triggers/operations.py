@@ -12,7 +12,8 @@ from typing import Final
 import orjson
 
 from stator_core.features.triggers import mappings, members, progress
-from stator_core.features.triggers.trigger import HAS_NO_WINDOWS, NEEDS_NEW_IMAGES, Json, Trigger
+from stator_core.features.triggers.trigger import HAS_NO_WINDOWS, NEEDS_NEW_IMAGES, Trigger
+from stator_core.json_types import Json
 from stator_core.model.feeds.stream import NEW_IMAGES
 from stator_core.model.tables.arn import region_in_arns, region_of, table_arn
 from stator_core.requests.members.constraints import table_name_of

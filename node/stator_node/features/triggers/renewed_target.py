@@ -1,4 +1,4 @@
-"""A target whose credentials are read anew, since tokens expire and mounted Secrets change."""
+"""A target whose credentials are read again, since tokens expire and mounted Secrets change."""
 
 from __future__ import annotations
 

@@ -52,7 +52,7 @@ INCOMPLETE: Final = "A partition of the table has no leader that answers, so its
 LOSSES: Final = {
     progress.MISSED: "have left the stream undelivered",
     progress.DROPPED: "were dropped: its table of dead letters is full",
-    progress.UNREPORTED: "were given up, and the OnFailure destination could not be told",
+    progress.UNREPORTED: "were given up, and the OnFailure destination could not be notified",
     progress.SKIPPED: "were skipped: Kinesis takes none over 1 MiB",
 }
 

@@ -1,4 +1,4 @@
-"""The saved graphs of a process, in `vectors/` of its folder. All may be deleted at any time.
+"""The saved graphs of a process, in `vectors/` of its directory. All may be deleted at any time.
 
 A file is named after the index's identifier and the hashes that it covers. It is replaced
 atomically. All of this blocks, and runs in the thread that builds graphs.
@@ -55,7 +55,7 @@ class GraphFiles:
         except FileNotFoundError:
             return None
         except OSError as error:
-            logger.warning("a saved graph cannot be read, and is built anew: %s", error)
+            logger.warning("a saved graph cannot be read, and is rebuilt: %s", error)
             return None
 
     def write(self, hashes: Hashes, content: bytes) -> None:
@@ -64,10 +64,10 @@ class GraphFiles:
         try:
             # An older file of the graph gives no room, because it stays until this one is whole.
             if len(content) > self._room_bytes():
-                raise OSError("the disk has too little room beside its reserve")
+                raise OSError("the disk has too little room above its reserve")
             write_atomically(self._folder / hashes.file_name, content, replace=True, mode=0o600)
         except OSError as error:
-            logger.warning("a graph is not saved, so a restart builds it anew: %s", error)
+            logger.warning("a graph is not saved, so a restart rebuilds it: %s", error)
 
     def keep_only(self, held: Sequence[Hashes]) -> None:
         """Delete what is not of these, nor of one HASH value within them, or is unfinished."""

@@ -1,7 +1,7 @@
 """The partitions of vector indexes on a storage node. Any replica answers SEARCH_VECTORS.
 
 Each follows what its replica applies. A split divides what is in memory, so both halves answer at
-once. After a merge or a snapshot the entries are loaded anew; meanwhile other replicas answer.
+once. After a merge or a snapshot the entries are loaded again; meanwhile other replicas answer.
 """
 
 from __future__ import annotations

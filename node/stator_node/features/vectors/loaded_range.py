@@ -224,7 +224,7 @@ class LoadedRange:
             return None if content is None else links.decode(content)
         except links.LinksDamaged as error:
             name = self.hashes.file_name
-            logger.warning("the saved graph vectors/%s is built anew: %s", name, error)
+            logger.warning("the saved graph vectors/%s is rebuilt: %s", name, error)
             return None
 
     def _save(self, part: Part) -> None:

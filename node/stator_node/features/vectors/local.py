@@ -19,7 +19,6 @@ from stator_node.features.vectors.graph_files import Hashes
 from stator_node.features.vectors.held_index import HeldIndex
 from stator_node.features.vectors.memory import VectorMemory
 from stator_node.interfaces import Operation
-from stator_node.pending import wait
 from stator_node.roles.control import ControlRole, LocalData
 
 LOOK_SECONDS: Final = 1.0
@@ -54,7 +53,7 @@ class LocalIndexes:
                 return [results()]
             if commit.syncing is None:
                 raise InternalServerError(STORAGE_FAILED)
-            return [await wait(commit.read_after(commit.syncing, results))]
+            return [await commit.read_after(commit.syncing, results)]
         except STORAGE_ERRORS as error:
             raise for_client(error, (table,)) from None
 

@@ -19,7 +19,7 @@ from stator_core.model.tables.table import Index, Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
 from stator_node.interfaces import Caller
-from stator_node.pending import Pending, Tasks, wait
+from stator_node.pending import Pending, Tasks
 
 CONDITIONS = "vector_conditions"  # in the report of every node that takes more than equalities
 OLDER_NODES = "A search takes only = and AND until all storage nodes run this release."
@@ -69,7 +69,7 @@ def in_partitions(calls: PartitionCalls) -> Find:
         places, code = (search.start, search.end - 1), OperationCode.SEARCH_VECTORS
         call = calls.send(index.identifier, places, code, search.encode(), eventual=True)
         try:
-            return [await wait(call)]
+            return [await call]
         except Scattered:
             return await find(table, index, search)
 

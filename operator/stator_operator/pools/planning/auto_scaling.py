@@ -6,7 +6,7 @@ Out: the next record, which `plan.py` then follows as it follows `podsPerZone`, 
 Invariants: a zone gets no further pod while its last one is awaited; one pod leaves at a time, and
 only while all is whole; what is left then is well below the targets, for longer than any growth
 looks back; the condition names no figure that moves, so nothing is written at rest. An operator
-that remembers nothing waits anew, which is slow and never wrong.
+that remembers nothing waits again, which is slow and never wrong.
 """
 
 from __future__ import annotations
@@ -240,7 +240,7 @@ class _Rules:
         if self.surplus is not None and (why := self._shrink_obstacle(self.surplus[0])):
             return _waits(f"a pod is to leave zone {self.surplus[0]}: {why}")
         if (old := without_cores(self.observed)) is not None:
-            text = f"pod {old} does not report its processor time: none leaves until it is upgraded"
+            text = f"pod {old} does not report its CPU time: none leaves until it is upgraded"
             return Condition(CONDITION, None, "LoadUnknown", text)
         heard = {each.zone for each in self.observed.nodes if each.is_heard}
         if silent := [zone for zone in self.pods if zone not in heard]:

@@ -19,7 +19,7 @@ SAMPLE_SECONDS: Final = 15.0  # how often a pool that sizes itself is looked at
 SAMPLE_SECONDS_MIN: Final = 4.0
 SAMPLE_SECONDS_MAX: Final = 30.0  # no sample stands for longer
 GAP_SECONDS_MAX: Final = 120.0  # a supervisor is replaced in less
-# An idle pod takes about the processor time of so many operations a second.
+# An idle pod takes about the CPU time of so many operations a second.
 IDLE_OPERATIONS: Final = 100.0
 # So much of its nodes' files must show on a shared disk. Their sizes are up to a minute old.
 SHARED_FILES_MIN: Final = 0.75
@@ -108,7 +108,7 @@ def sampled(history: History, pool: Pool, observed: ObservedPool, now: float) ->
 
 
 def without_cores(observed: ObservedPool) -> str | None:
-    """A pod that does not say how much processor it takes: one of an earlier release."""
+    """A pod that does not say how much CPU it takes: one of an earlier release."""
     nodes = observed.nodes or ()
     return min((each.pod for each in nodes if each.is_heard and each.cores is None), default=None)
 
@@ -141,7 +141,7 @@ def _disk(scaling: AutoScaling, zone: str, fullness: list[float]) -> Demand:
 def shared_disks(nodes: Iterable[ObservedNode]) -> list[list[ObservedNode]]:
     """The groups of nodes whose volumes take from the same free space, as on kind.
 
-    Folders with quotas lie on one file system too. But each of them sees only its own files as
+    Directories with quotas lie on one file system too. But each of them sees only its own files as
     used, whereas a disk that is really shared shows everybody's.
     """
     by_disk = defaultdict(list)

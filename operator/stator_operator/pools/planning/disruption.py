@@ -19,12 +19,12 @@ RECOVERY_SECONDS = 300.0
 
 
 def absence(pool: Pool, observed: ObservedPool, *besides: str) -> str | None:
-    """Which pod is away, or about to lose its volume, apart from those of these names."""
+    """Which pod is unavailable, or about to lose its volume, apart from those of these names."""
     return absence_of_pods(pool, observed, *besides) or volume_that_goes(observed, *besides)
 
 
 def absence_of_pods(pool: Pool, observed: ObservedPool, *besides: str) -> str | None:
-    """Which pod is away, apart from those of these names."""
+    """Which pod is unavailable, apart from those of these names."""
     for zone in pool.zones:
         present, due = observed.set_of(zone), _pods_due(pool, zone, observed)
         if due and (present is None or present.is_ending):
@@ -68,7 +68,8 @@ def unsettled(pool: Pool, observed: ObservedPool) -> str | None:
 def pods_to_stay(pool: Pool, observed: ObservedPool) -> int:
     """How many storage pods must still serve after an eviction.
 
-    Those that are about to come or go count too: none of them stands in for one that is away.
+    Those that are about to come or go count too: none of them stands in for one that is
+    unavailable.
     """
     names = {each.name for each in observed.pods}
     for zone in pool.zones:
@@ -79,10 +80,11 @@ def pods_to_stay(pool: Pool, observed: ObservedPool) -> int:
 def _evictable(pool: Pool, observed: ObservedPool) -> int:
     """How many storage pods may be evicted by whoever drains machines: one, or none.
 
-    None while a pod is away, so that none may go either when it is back with an empty volume:
-    it is ready then, and what was on its volume has not been copied yet. A pod whose volume is to
-    go may: the operator evicts it. While nobody can say what is lacking, pods that are ready count
-    alone: a drain that took the supervisor first would wait for it, and it for the drain's end.
+    None while a pod is unavailable, so that none may go either when it is back with an empty
+    volume: it is ready then, and what was on its volume has not been copied yet. A pod whose volume
+    is to go may: the operator evicts it. While nobody can say what is lacking, pods that are ready
+    count alone: a drain that took the supervisor first would wait for it, and it for the drain's
+    end.
     """
     is_lacking = observed.lacking is not None and observed.lacking > 0
     return 0 if is_lacking or absence_of_pods(pool, observed) is not None else 1

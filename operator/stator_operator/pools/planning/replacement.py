@@ -112,7 +112,7 @@ def _obstacle(pool: Pool, claim: ObservedClaim, observed: ObservedPool) -> str |
     elif not (pod.is_to_be_replaced or claim.is_ending):
         away = _just_failed(observed) or (_unseen(observed) if pod.damage else None)
     elif pod.lost_seconds is not None:
-        away = None  # It has gone already, and a person knows what else is away.
+        away = None  # It has gone already, and a person knows what else is unavailable.
     if away is not None:
         return away
     if observed.nodes is None:

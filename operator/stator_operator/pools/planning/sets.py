@@ -33,7 +33,7 @@ from stator_operator.pools.planning.volumes import differs, is_outdated, shrink_
 from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool import Pool
 
-SMALLEST_VOLUME = "1Gi"  # that the definition allows
+SMALLEST_VOLUME = "1Gi"  # that the CRD allows
 
 
 def is_foreign(pool: Pool, present: ObservedSet | None) -> bool:

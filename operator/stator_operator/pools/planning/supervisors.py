@@ -63,7 +63,7 @@ def _plan_set(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
 
 
 def _needs_new_folder(pod: ObservedPod) -> bool:
-    """A new pod has an empty folder, and loads its copy of the records from the storage pods."""
+    """A new pod has an empty directory, and loads its copy of the records from the storage pods."""
     return pod.is_to_be_replaced or (bool(pod.damage) and not pod.is_in_maintenance)
 
 
@@ -122,6 +122,6 @@ def _obstacle(pool: Pool, pod: ObservedPod, observed: ObservedPool) -> str | Non
     serving = {zone: [e.serves for e in observed.pods if e.zone == zone] for zone in pool.zones}
     away = [zone for zone, pods in serving.items() if not pods or not all(pods)]
     if len(away) > 1:
-        return f"storage pods of zones {', '.join(away)} do not serve, and could not tell it all"
+        return f"storage pods of zones {', '.join(away)} do not serve, and could not report all"
     # One that has gone has nobody to wait for: without it no volume of a storage pod goes either.
     return volume_that_goes(observed, pod.name) if pod.serves else None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from stator_operator.resources.schema import Rule, Structure, Text, object_name
 
-# Fixed, so that whoever may make a pool cannot have any other folder of a machine mounted.
+# Fixed, so that whoever may make a pool cannot have any other directory of a machine mounted.
 KMS_PATH = "/var/run/stator-kms"
 
 ENCRYPTION = Structure(

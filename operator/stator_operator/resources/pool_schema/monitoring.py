@@ -8,7 +8,7 @@ from stator_operator.resources.pool_schema.targets import URL_PATTERN
 from stator_operator.resources.schema import ListOf, Number, Structure, Text
 
 TELEMETRY = Structure(
-    "Where the pods push metrics and traces. A change starts the pods anew, one by one.",
+    "Where the pods push metrics and traces. A change restarts the pods, one by one.",
     {
         "otlpEndpoint": Text(
             "The collector that takes OTLP over HTTP, such as http://collector.monitoring:4318.",
@@ -23,8 +23,8 @@ TELEMETRY = Structure(
 )
 TABLE_NAME = Text("The name of a table.", 255, 3, "^[a-zA-Z0-9_.-]+$")
 AUDIT = Structure(
-    "Gateways put management acts on record, by default on their standard output. A change starts"
-    " them anew, one by one.",
+    "Gateways audit management events, by default on their standard output. A change restarts"
+    " them, one by one.",
     {
         "table": replace(TABLE_NAME, description="The table that takes the records. It is made."),
         "data": ListOf(

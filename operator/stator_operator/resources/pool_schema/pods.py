@@ -94,7 +94,7 @@ POD_FIELDS: dict[str, Field] = {
     **metadata_fields("all pods"),
     "env": ListOf("Further environment variables of all pods.", _VARIABLE, 32, keys=("name",)),
     "caBundle": Structure(
-        "Certificate authorities in PEM that pods trust beside the image's, such as that of the"
+        "Certificate authorities in PEM that pods trust besides the image's, such as that of the"
         " object store. Pods read them when they start.",
         {
             "configMapName": object_name("The ConfigMap that has them."),

@@ -10,7 +10,7 @@ def resources(description: str, cpu: str, memory: str) -> Structure:
 
     def amounts(what: str, cpu: str | None, memory: str | None) -> Structure:
         fields = {
-            "cpu": quantity("Processor time, in cores.", default=cpu),
+            "cpu": quantity("CPU time, in cores.", default=cpu),
             "memory": quantity("Memory.", default=memory),
         }
         return Structure(what, fields, default={} if cpu else None)

@@ -12,7 +12,7 @@ SCALE_OUT_WINDOWS = 3
 DISK_PERCENT_MAX = 70
 
 _CPU_PERCENT = Integer(
-    "What a pod is to take of the processor that it requests, or of one core if that is less."
+    "What a pod is to take of the CPU that it requests, or of one core if that is less."
     " Over 100, pods are expected to get more than they request.",
     10,
     10_000,

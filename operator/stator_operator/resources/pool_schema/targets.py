@@ -18,7 +18,7 @@ QUEUE_PATTERN = f"^{_QUEUE}$"
 TARGET_PATTERN = rf"^((opensearch|sns|sqs)\+https?|s3)://{_HOST}(/[-\w.=/]*)?"  # no query yet
 FUNCTIONS = ListOf(
     "Functions that mappings of Lambda's API and alarms' actions may call. Trigger objects need"
-    " none. A change starts the supervisors anew.",
+    " none. A change restarts the supervisors.",
     Structure(
         "A function.",
         {
@@ -56,7 +56,7 @@ ALLOWED_TARGETS = ListOf(
     is_set=True,
 )
 KINESIS = Structure(
-    "The Kinesis that tables' destinations send to. A change starts the supervisors anew.",
+    "The Kinesis that tables' destinations send to. A change restarts the supervisors.",
     {
         "endpoint": Text(
             "Its URL, such as https://kinesis.us-east-1.amazonaws.com.",

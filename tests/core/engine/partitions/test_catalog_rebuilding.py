@@ -164,7 +164,7 @@ def test_what_was_thrown_away_elsewhere_is_no_table() -> None:
     assert catalog.tables == (INDEXED,)
     assert catalog.next_partition_id == 80 + NUMBERS_MARGIN
     assert catalog.next_identifier == 70 + NUMBERS_MARGIN
-    assert catalog.left_alone == ("partition 80 was thrown away elsewhere",)
+    assert catalog.left_alone == ("partition 80 was discarded elsewhere",)
 
 
 def test_two_lost_volumes_do_not_look_like_a_deletion() -> None:

@@ -131,7 +131,7 @@ def test_a_change_that_needs_a_new_table_is_refused_before_anything_is_made(appl
 
     said = apply(text=table(name="Beside") + other_key.removeprefix("Resources:\n"), code=1)
 
-    assert "template.yaml, line 8: table Keyed would have to be made anew" in said
+    assert "template.yaml, line 8: table Keyed would have to be recreated" in said
     assert "Beside" not in call("ListTables")["TableNames"]
 
 

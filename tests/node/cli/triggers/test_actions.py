@@ -47,7 +47,7 @@ def test_the_list_says_what_each_waits_for_and_has_lost(run):
     assert out.splitlines()[1:] == [
         "u     Music  f       Enabled  1.5s  1,200      0         0       0",
         "",
-        "u: tells nobody of failures: no flag has bound arn:q",
+        "u: reports failures to nobody: no flag has bound arn:q",
         r"u: waits: a\x1b[2J\nb\u202e",
         "u: 2 records missed: not delivered within 24 hours",
     ]

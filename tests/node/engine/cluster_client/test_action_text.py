@@ -39,7 +39,7 @@ LINES: dict[Action, str] = {
     ),
     MergePartitions(7, 1, EPOCHS, 8, EPOCHS): "partition 7 takes over 8",
     DeletePartition(7, 1, NODES[:2]): "partition 7 is deleted from aaaaaaaa, bbbbbbbb",
-    DeleteStray(7, 1, NODES[0], 2): "aaaaaaaa throws away the old replica 2 of 7",
+    DeleteStray(7, 1, NODES[0], 2): "aaaaaaaa discards the old replica 2 of 7",
     MarkTableActive(1): "table 1 is whole",
     MarkTableDeleted(1): "table 1 has gone",
     RemoveNode(NODES[0]): "node aaaaaaaa holds nothing",

@@ -34,7 +34,7 @@ from stator_node.engine.cluster_client.partition_call import (
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, Status
 from stator_node.engine.transport.links import Address, Answer
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.engine.scripted_links import (
     NODES,
     OK,
@@ -103,7 +103,7 @@ def at_gateway(main: Callable[[Gateway], Awaitable[Any]]) -> Any:
 def test_the_leader_is_asked_and_its_answer_is_the_answer() -> None:
     async def main(gateway: Gateway) -> None:
         gateway.say(Answer(Status.RESULT, b'{"a": 1}'))
-        assert await wait(gateway.put()) == b'{"a": 1}'
+        assert await gateway.put() == b'{"a": 1}'
         (asked,) = gateway.links.asked
         assert (asked.node_id, asked.partition_id, asked.flags) == ("n2", 1, 0)
         assert asked.timeout_seconds <= REQUEST_SECONDS_MAX
@@ -114,7 +114,7 @@ def test_the_leader_is_asked_and_its_answer_is_the_answer() -> None:
 def test_an_eventual_read_goes_to_the_nearest_zone_first_and_then_elsewhere() -> None:
     async def main(gateway: Gateway) -> None:
         gateway.say(UNAVAILABLE, UNKNOWN, OK)
-        assert await wait(gateway.get(eventual=True)) == b"{}"
+        assert await gateway.get(eventual=True) == b"{}"
         assert gateway.asked[0] == "n3"
         assert len(set(gateway.asked)) == 3
         assert all(asked.flags == EVENTUAL | CURRENT for asked in gateway.links.asked)
@@ -129,7 +129,7 @@ def test_a_slow_answer_is_waited_for_and_nobody_else_is_asked_meanwhile() -> Non
         await asyncio.sleep(REQUEST_SECONDS_MAX * 0.9)
         assert gateway.asked == ["n2"]
         gateway.say(OK)
-        assert await wait(answer) == b"{}"
+        assert await answer == b"{}"
 
     at_gateway(main)
 
@@ -138,7 +138,7 @@ def test_an_eventual_read_asks_a_second_replica_when_the_first_is_slow() -> None
     async def main(gateway: Gateway) -> None:
         began = asyncio.get_running_loop().time()
         gateway.say(None, OK)
-        assert await wait(gateway.get(eventual=True)) == b"{}"
+        assert await gateway.get(eventual=True) == b"{}"
         assert len(gateway.asked) == len(set(gateway.asked)) == 2
         took = asyncio.get_running_loop().time() - began
         assert HEDGE_SECONDS <= took <= HEDGE_SECONDS + 2 * HEDGE_LOOK_SECONDS
@@ -152,7 +152,7 @@ def test_an_eventual_read_asks_a_second_replica_when_the_first_is_slow() -> None
 def test_of_two_replicas_that_were_asked_the_first_result_counts(late: Answer) -> None:
     async def main(gateway: Gateway) -> None:
         gateway.say(None, UNAVAILABLE, late, OK)
-        assert await wait(gateway.get(eventual=True)) == b"{}"
+        assert await gateway.get(eventual=True) == b"{}"
 
     at_gateway(main)
 
@@ -164,7 +164,7 @@ def test_a_read_that_pauses_between_tries_asks_no_second_replica() -> None:
         for eventual in (False, True):
             gateway.links.asked.clear()
             with pytest.raises(ServiceUnavailable):
-                await wait(gateway.get(eventual=eventual))
+                await gateway.get(eventual=eventual)
             tries.append(len(gateway.asked))
         assert tries[0] == tries[1]
 
@@ -187,10 +187,10 @@ def test_a_redirect_is_followed_at_once_to_the_leader_that_it_names() -> None:
     async def main(gateway: Gateway) -> None:
         began = asyncio.get_running_loop().time()
         gateway.say(redirect(partition(TABLE), "n1", term=6), OK)
-        await wait(gateway.put())
+        await gateway.put()
         assert gateway.asked == ["n2", "n1"]
         assert asyncio.get_running_loop().time() == began
-        await wait(gateway.put())
+        await gateway.put()
         assert gateway.asked == ["n2", "n1", "n1"]
 
     at_gateway(main)
@@ -204,7 +204,7 @@ def test_replicas_that_redirect_in_a_circle_are_not_asked_without_a_pause() -> N
 
         gateway.links.answer = answer
         with pytest.raises(ServiceUnavailable):
-            await wait(gateway.put())
+            await gateway.put()
         assert len(gateway.asked) < 100
 
     at_gateway(main)
@@ -215,7 +215,7 @@ def test_what_was_not_begun_is_tried_until_the_time_is_up() -> None:
         began = asyncio.get_running_loop().time()
         gateway.say(UNAVAILABLE)
         with pytest.raises(ServiceUnavailable):
-            await wait(gateway.put())
+            await gateway.put()
         passed = asyncio.get_running_loop().time() - began
         assert TOTAL_SECONDS_MAX <= passed < TOTAL_SECONDS_MAX + 1.0
         assert set(gateway.asked) == set(NODES)
@@ -228,10 +228,10 @@ def test_a_write_with_an_unknown_outcome_is_never_sent_again() -> None:
     async def main(gateway: Gateway) -> None:
         gateway.say(UNKNOWN)
         with pytest.raises(InternalServerError, match="may or may not"):
-            await wait(gateway.put())
+            await gateway.put()
         assert gateway.asked == ["n2"]
         gateway.say(OK)
-        await wait(gateway.put())
+        await gateway.put()
         assert gateway.asked[1] != "n2" or gateway.view.leader(partition(TABLE)) is None
 
     at_gateway(main)
@@ -242,7 +242,7 @@ def test_a_write_that_nobody_answers_ends_as_unknown_in_bounded_time() -> None:
         gateway.say(None)
         began = asyncio.get_running_loop().time()
         with pytest.raises(InternalServerError):
-            await wait(gateway.put())
+            await gateway.put()
         assert asyncio.get_running_loop().time() - began <= REQUEST_SECONDS_MAX + 0.1
         assert gateway.asked == ["n2"]
 
@@ -252,7 +252,7 @@ def test_a_write_that_nobody_answers_ends_as_unknown_in_bounded_time() -> None:
 def test_a_read_with_an_unknown_outcome_is_asked_elsewhere() -> None:
     async def main(gateway: Gateway) -> None:
         gateway.say(UNKNOWN, OK)
-        assert await wait(gateway.get()) == b"{}"
+        assert await gateway.get() == b"{}"
         assert len(gateway.asked) == 2
 
     at_gateway(main)
@@ -263,7 +263,7 @@ def test_reads_that_nobody_answers_end_in_bounded_time() -> None:
         gateway.say(None)
         began = asyncio.get_running_loop().time()
         with pytest.raises(ServiceUnavailable):
-            await wait(gateway.get())
+            await gateway.get()
         assert asyncio.get_running_loop().time() - began < TOTAL_SECONDS_MAX + 1.0
 
     at_gateway(main)
@@ -277,10 +277,10 @@ def test_a_table_without_partitions_is_waited_for() -> None:
         await asyncio.sleep(1.0)
         assert not answer.done
         gateway.view.maps = maps
-        assert await wait(answer) == b"{}"
+        assert await answer == b"{}"
         gateway.view.maps = {}
         with pytest.raises(ServiceUnavailable):
-            await wait(gateway.put())
+            await gateway.put()
 
     at_gateway(main)
 
@@ -290,9 +290,9 @@ def test_a_call_for_several_places_is_not_sent_where_one_of_them_is_not_held() -
         left = partition(TABLE, 1, 0, HALF, range_epoch=2)
         gateway.say(redirect(left, "n2", term=5), OK)
         with pytest.raises(Scattered):
-            await wait(gateway.put(7, HALF + 7))
+            await gateway.put(7, HALF + 7)
         assert gateway.asked == ["n2"]
-        await wait(gateway.put(7, 8))
+        await gateway.put(7, 8)
         assert gateway.asked == ["n2", "n2"]
 
     at_gateway(main)
@@ -303,7 +303,7 @@ def test_an_error_of_the_partition_is_the_answer() -> None:
         refused = ConditionalCheckFailedException("no", Item={"pk": {"S": "a"}})
         gateway.say(Answer(Status.REFUSED, refusal(refused)))
         with pytest.raises(ConditionalCheckFailedException) as raised:
-            await wait(gateway.put())
+            await gateway.put()
         assert raised.value.body() == refused.body()
         assert gateway.asked == ["n2"]
 
@@ -348,7 +348,7 @@ def aged(milliseconds: int) -> Answer:
 def test_a_replica_that_may_be_old_is_passed_over_for_the_leader() -> None:
     async def main(gateway: Gateway) -> None:
         gateway.say(aged(9_000), OK)
-        await wait(gateway.get(eventual=True))
+        await gateway.get(eventual=True)
         assert (gateway.asked, gateway.view.old_reads) == (["n3", "n2"], 0)
 
     at_gateway(main)
@@ -357,7 +357,7 @@ def test_a_replica_that_may_be_old_is_passed_over_for_the_leader() -> None:
 def test_without_a_current_replica_the_least_old_one_is_read_and_counted() -> None:
     async def main(gateway: Gateway) -> None:
         gateway.say(aged(9_000), UNAVAILABLE, aged(4_000), OK)
-        await wait(gateway.get(eventual=True))
+        await gateway.get(eventual=True)
         assert (gateway.asked, gateway.view.old_reads) == (["n3", "n2", "n1", "n1"], 1)
         assert gateway.links.asked[-1].flags == EVENTUAL
 

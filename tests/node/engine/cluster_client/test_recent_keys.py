@@ -16,7 +16,6 @@ from stator_node.engine.cluster_client.recent_keys import (
     Route,
 )
 from stator_node.engine.routing.router import ClusterRouter
-from stator_node.pending import wait
 from stator_node.processes.gateway import cluster_router
 from support.small_cluster import CALLER, QuietCluster
 from support.table_bodies import index
@@ -119,14 +118,14 @@ async def test_no_older_item_follows_a_newer_one_that_another_gateway_wrote():
         await cluster.execute("PutItem", **put(0))
         ends_at = cluster.clock.monotonic() + RECENT_SECONDS
         await asyncio.sleep(RECENT_SECONDS - 0.003)
-        await wait(other.execute("PutItem", put(1), CALLER))
+        await other.execute("PutItem", put(1), CALLER)
         assert cluster.clock.monotonic() < ends_at
         while cluster.clock.monotonic() < ends_at + 0.01:
             assert await read(cluster) == 1
 
         await asyncio.sleep(2 * BEHIND_SECONDS)
         assert await read(cluster) == 1
-        await wait(other.execute("PutItem", put(2), CALLER))
+        await other.execute("PutItem", put(2), CALLER)
         assert await read(cluster) == 1, "reads are back at the nearest replica"
         assert await read(cluster, ConsistentRead=True) == await read(cluster, "Scan") == 2
 

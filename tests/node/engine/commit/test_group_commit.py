@@ -11,7 +11,7 @@ import pytest
 from stator_core.errors import ConditionalCheckFailedException, InternalServerError
 from stator_node.engine.commit.group_commit import REOPEN_SECONDS, GroupCommit
 from stator_node.memory import ManualClock, MemoryItemStore
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.storage.slow_disk import LoopSyncs, SlowDisk
 from support.virtual_time import run
 
@@ -52,7 +52,7 @@ async def until_syncing(writer: Writer) -> None:
 
 async def refused(pending: Pending[bytes]) -> str | None:
     with pytest.raises(InternalServerError) as caught:
-        await wait(pending)
+        await pending
     return caught.value.message
 
 
@@ -60,7 +60,7 @@ def test_writes_of_one_turn_are_one_batch_and_one_sync_in_their_order() -> None:
     async def story() -> None:
         writer = Writer()
         answers = [writer.put(name) for name in "abc"]
-        assert [await wait(answer) for answer in answers] == [OK] * 3
+        assert [await answer for answer in answers] == [OK] * 3
 
         assert writer.store.done == [("write", [key("a"), key("b"), key("c")], False), ("sync",)]
 
@@ -84,7 +84,7 @@ def test_beside_another_table_a_lone_write_does_not_hold_up_the_loop() -> None:
     async def story() -> None:
         writer = Writer()
         writer.commit.is_shared = lambda: True
-        assert await wait(writer.put("a")) == OK
+        assert await writer.put("a") == OK
 
         assert writer.store.done == [("write", [key("a")], False), ("sync",)]
 
@@ -95,12 +95,12 @@ def test_on_a_slow_disk_even_a_lone_write_is_synced_in_the_thread() -> None:
     async def story() -> None:
         writer = Writer()
         writer.store.on_write = lambda: writer.clock.advance(1.0)
-        await wait(writer.put("slow"))
+        await writer.put("slow")
         writer.store.done.clear()
         answer = writer.put("a")
         await turns()
         assert writer.commit.syncing is not None
-        assert await wait(answer) == OK
+        assert await answer == OK
 
         assert writer.store.done == [("write", [key("a")], False), ("sync",)]
 
@@ -117,7 +117,7 @@ def test_what_arrives_during_a_sync_is_the_next_group_and_waits_for_its_own_sync
         assert not any(answer.done for answer in late)
         assert ("write", [key("c"), key("d")], False) not in writer.store.done
         writer.store.release()
-        assert [await wait(answer) for answer in late] == [OK, OK]
+        assert [await answer for answer in late] == [OK, OK]
 
         assert [what[0] for what in writer.store.done] == ["write", "sync", "write", "sync"]
 
@@ -146,7 +146,7 @@ def test_entries_alone_leave_with_the_group_behind_all_that_came_before() -> Non
         writer = Writer()
         writer.put("a")
         group = writer.commit.stage_beside([("expiries", b"e", b"v"), ("expiries", b"f", None)])
-        await wait(writer.commit.answer_after(group, OK))
+        await writer.commit.answer_after(group, OK)
 
         assert writer.store.get(key("a")) == b"v"
         assert writer.store.get_from("expiries", b"e") == b"v"
@@ -182,7 +182,7 @@ def test_a_refusal_waits_for_the_write_that_it_reveals() -> None:
         assert not refusal.done
         writer.store.release()
         with pytest.raises(ConditionalCheckFailedException):
-            await wait(refusal)
+            await refusal
 
     run(story())
 
@@ -202,7 +202,7 @@ def test_reads_that_waited_run_before_the_next_group_is_written() -> None:
         writer.put("third")
         writer.store.release()
 
-        assert await wait(read) == b"v"
+        assert await read == b"v"
         await writer.commit.drain()
         assert writer.store.get(key("first")) == b"newer"
 
@@ -212,7 +212,7 @@ def test_reads_that_waited_run_before_the_next_group_is_written() -> None:
 def test_a_failed_write_refuses_its_group_and_what_follows_while_reads_go_on() -> None:
     async def story() -> None:
         writer = Writer()
-        await wait(writer.put("old"))
+        await writer.put("old")
         writer.store.fail_with = "No space left on device"
         answers = [writer.put("a"), writer.put("b")]
         for answer in answers:
@@ -258,7 +258,7 @@ def test_once_the_disk_has_room_the_store_is_reopened_and_serves_again() -> None
         await refused(writer.put("b"))
         writer.store.fail_with = None
         await asyncio.sleep(REOPEN_SECONDS)
-        assert await wait(writer.put("c")) == OK
+        assert await writer.put("c") == OK
 
         assert writer.commit.failed is None
         assert writer.store.done[0] == ("reopen",)
@@ -283,7 +283,7 @@ def test_a_store_is_not_reopened_under_a_running_sync() -> None:
         await asyncio.sleep(3 * REOPEN_SECONDS)
 
         assert ("reopen",) in writer.store.done
-        assert await wait(writer.put("d")) == OK
+        assert await writer.put("d") == OK
 
     run(story())
 
@@ -340,7 +340,7 @@ def test_one_listener_that_fails_does_not_leave_the_others_waiting() -> None:
         writer = Writer()
         first, second = writer.put("a"), writer.put("b")
         first.listen(lambda _: 1 // 0)
-        assert await wait(second) == OK
+        assert await second == OK
 
     run(story())
 
@@ -359,7 +359,7 @@ def test_a_thousand_answers_that_each_bring_a_write_do_not_pile_up() -> None:
                 writer.put(f"{number}").listen(lambda _: next_write(number + 1))
 
         next_write(0)
-        assert await wait(done) == OK
+        assert await done == OK
 
     run(story())
 
@@ -422,7 +422,7 @@ def test_a_reopening_is_tried_again_whatever_it_died_of() -> None:
         writer.store.on_write = lambda: 1 // 0
         await refused(writer.put("a"))
         await asyncio.sleep(3.5 * REOPEN_SECONDS)
-        assert await wait(writer.put("b")) == OK
+        assert await writer.put("b") == OK
 
     run(story())
 
@@ -441,7 +441,7 @@ def test_while_the_store_is_behind_the_group_stays_open_and_unanswered(sync: boo
         assert (writer.commit.item(key("a")), writer.store.get(key("a"))) == (b"v", None)
         writer.store.is_behind = False
 
-        assert [await wait(first), await wait(second)] == [OK, OK]
+        assert [await first, await second] == [OK, OK]
         assert writer.store.done[0] == ("write", [key("a"), key("b"), b"stamps"], False)
 
     run(story())

@@ -12,7 +12,7 @@ from stator_core.errors import ConditionalCheckFailedException, InternalServerEr
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
 from stator_node.engine.commit.item_executor import SLICE_ENTRIES
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.one_node import Node, item, key, table_body
 from support.storage.slow_disk import SlowDisk
 from support.storage.slow_reads import SlowReads
@@ -60,7 +60,7 @@ def test_a_read_of_an_item_whose_sync_is_under_way_waits_for_it() -> None:
         assert isinstance(read, Pending)
         assert not read.done
         node.store.release()
-        assert orjson.loads(await wait(read))["Item"]["v"] == {"S": "new"}
+        assert orjson.loads(await read)["Item"]["v"] == {"S": "new"}
 
     run(story())
 
@@ -94,7 +94,7 @@ def test_a_read_of_a_range_waits_for_writes_under_it(operation: str) -> None:
         assert isinstance(read, Pending)
         assert not read.done
         node.store.release()
-        assert (await wait(read)).count(b'"new"') == 2
+        assert (await read).count(b'"new"') == 2
 
     run(story())
 
@@ -107,11 +107,11 @@ def test_a_read_that_waited_does_not_see_the_next_group_before_its_sync() -> Non
         assert isinstance(read, Pending)
         later = [put(node, Item=item("a", sk, v="later")) for sk in ("1", "3")]
         node.store.release()
-        found = await wait(read)
+        found = await read
         assert b"later" not in found
         assert found.count(b'"new"') == 2
         for answer in later:
-            await wait(answer)
+            await answer
 
     run(story())
 
@@ -129,7 +129,7 @@ def test_a_read_that_waited_fails_if_the_sync_does() -> None:
         for pending in (*writes, *reads):
             assert isinstance(pending, Pending)
             with pytest.raises(InternalServerError):
-                await wait(pending)
+                await pending
         for operation, members in (("GetItem", {"Key": key()}), ("Scan", {})):
             with pytest.raises(InternalServerError):
                 node.send(operation, {"TableName": "Music", **members})
@@ -143,9 +143,9 @@ def test_conditions_are_evaluated_on_what_is_in_flight() -> None:
         condition = {"ConditionExpression": "attribute_not_exists(pk)"}
         first = put(node, Item=item(), **condition)
         second = put(node, Item=item(), **condition)
-        assert await wait(first) == b"{}"
+        assert await first == b"{}"
         with pytest.raises(ConditionalCheckFailedException):
-            await wait(second)
+            await second
 
     run(story())
 
@@ -159,7 +159,7 @@ def test_a_refusal_leaves_no_sooner_than_what_it_tells_is_durable() -> None:
         assert not refusal.done
         node.store.release()
         with pytest.raises(ConditionalCheckFailedException):
-            await wait(refusal)
+            await refusal
 
     run(story())
 
@@ -173,7 +173,7 @@ def test_deleting_what_is_not_there_waits_for_the_delete_before_it() -> None:
         answers = [node.send("DeleteItem", dict(body)) for _ in range(2)]
         assert not any(isinstance(answer, Pending) and answer.done for answer in answers)
         node.store.release()
-        first, second = [await wait(a) for a in answers if isinstance(a, Pending)]
+        first, second = [await a for a in answers if isinstance(a, Pending)]
         assert b"new" in first
         assert second == b"{}"
         assert await node.call("DeleteItem", **body) == {}
@@ -193,7 +193,7 @@ def test_counters_in_one_group_add_up() -> None:
         answers = [node.send("UpdateItem", orjson.loads(orjson.dumps(body))) for _ in range(50)]
         for answer in answers:
             assert isinstance(answer, Pending)
-            await wait(answer)
+            await answer
         read = await node.call("GetItem", TableName="Music", Key=key())
         assert read["Item"]["n"] == {"N": "50"}
 
@@ -207,7 +207,7 @@ def test_a_page_of_many_slices_is_of_one_moment() -> None:
         page = node.send("Scan", {"TableName": "Music"})
         assert isinstance(page, Pending)
         put(node, Item=item("a", "1", v="later"))
-        found = await wait(page)
+        found = await page
         assert b"later" not in found
         assert orjson.loads(found)["Count"] == 3 * SLICE_ENTRIES
 
@@ -303,9 +303,9 @@ def test_a_page_that_fetches_items_later_waits_for_their_sync() -> None:
         assert node.commit.syncing is not None
         assert not page.done, "it would show what is not durable"
         node.store.release()
-        assert b'"new"' in await wait(page)
+        assert b'"new"' in await page
         for write in writes:
-            await wait(write)
+            await write
 
     run(story())
 
@@ -322,7 +322,7 @@ def test_a_page_survives_the_deletion_of_its_table() -> None:
             node.store.delete_range(family, b"", b"\xff" * 9)
         for page in pages:
             assert isinstance(page, Pending)
-            await wait(page)
+            await page
 
     run(story())
 
@@ -363,7 +363,7 @@ def test_a_batch_is_answered_when_all_of_it_is_durable() -> None:
             await asyncio.sleep(0)
         assert not answer.done
         node.store.release()
-        assert orjson.loads(await wait(answer)) == {"UnprocessedItems": {}}
+        assert orjson.loads(await answer) == {"UnprocessedItems": {}}
         assert (await node.call("Scan", TableName="Music"))["Count"] == 25
 
     run(story())
@@ -404,7 +404,7 @@ async def put_many(node: Node, count: int, **more: Any) -> None:
     """Items 00000, 00001, … under the partition key a."""
     answers = [put(node, Item=item("a", f"{number:05}", **more)) for number in range(count)]
     for answer in answers:
-        await wait(answer)
+        await answer
 
 
 def test_a_small_query_is_answered_at_once_and_a_scan_gives_way_to_other_requests() -> None:
@@ -416,6 +416,6 @@ def test_a_small_query_is_answered_at_once_and_a_scan_gives_way_to_other_request
 
         page = node.send("Scan", {"TableName": "Music"})
         assert isinstance(page, Pending)
-        assert orjson.loads(await wait(page))["Count"] == SLICE_ENTRIES - 1
+        assert orjson.loads(await page)["Count"] == SLICE_ENTRIES - 1
 
     run(story())

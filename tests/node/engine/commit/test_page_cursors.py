@@ -3,7 +3,6 @@
 import orjson
 import pytest
 
-from stator_node.pending import wait
 from support.one_node import Node, item, table_body
 from support.storage.counted_reads import CountedReads
 from support.table_bodies import index
@@ -90,7 +89,7 @@ def test_an_item_that_moves_in_a_local_index_amid_a_page_is_not_shown_in_its_old
         reading = node.send("Query", query)
         await node.call("PutItem", TableName="Music", Item=item(sk="899", b=5))
 
-        found = orjson.loads(await wait(reading))["Items"]
+        found = orjson.loads(await reading)["Items"]
         assert [int(each["b"]["N"]) for each in found] == [*range(899)]
 
     run(story())

@@ -7,7 +7,7 @@ import pytest
 
 from stator_core.errors import ResourceNotFoundException
 from stator_node.engine.commit.request_steps import portions
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.one_node import Node, item, key, table_body
 from support.storage.counted_reads import CountedReads
 from support.table_bodies import index
@@ -66,7 +66,7 @@ def test_a_later_step_of_a_batch_shows_no_write_before_it_is_durable():
         await asyncio.sleep(1)
         assert not reading.done
         node.store.release()
-        await wait(reading)
+        await reading
 
     run(story())
 
@@ -80,7 +80,7 @@ def test_a_read_that_outlasts_its_table_does_not_answer_with_what_is_left(operat
         reading = node.send(operation, body)
         node.catalog.withdraw("Music")
         with pytest.raises(ResourceNotFoundException):
-            await wait(reading)
+            await reading
 
     run(story())
 
@@ -94,7 +94,7 @@ def test_a_transaction_projects_large_items_in_later_steps():
         ]
         answer = node.send("TransactGetItems", {"TransactItems": gets})
         assert isinstance(answer, Pending)
-        assert [each["Item"] for each in orjson.loads(await wait(answer))["Responses"]] == KEYS
+        assert [each["Item"] for each in orjson.loads(await answer)["Responses"]] == KEYS
 
     run(story())
 
@@ -107,7 +107,7 @@ def test_a_long_filter_and_a_wide_select_list_get_shorter_steps():
         body |= {"FilterExpression": longest, "ExpressionAttributeValues": {":a": {"S": "a"}}}
         answer = node.send("Query", body)
         assert reads.entries < 20
-        assert orjson.loads(await wait(answer))["ScannedCount"] == 60
+        assert orjson.loads(await answer)["ScannedCount"] == 60
         columns = ", ".join(f"m.c{n}" for n in range(100))
         rows = await node.call("ExecuteStatement", Statement=f"SELECT sk, {columns} FROM Music")
         assert [each["sk"]["S"] for each in rows["Items"]] == sorted(map(str, range(60)))

@@ -14,7 +14,6 @@ from stator_core.raft.settings import Settings
 from stator_node.engine.commit import sync_watch
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.supervisor.requests import NotPossible, SupervisorRequests
-from stator_node.pending import wait
 from stator_node.problems import Problems
 from support import virtual_hosts, virtual_time
 from support.engine.scripted_links import LoopClock
@@ -154,7 +153,7 @@ def test_without_peers_a_sync_that_does_not_return_is_a_problem_until_syncs_are_
         ]
 
         disk.release()
-        await wait(writes[0])
+        await writes[0]
         await asyncio.sleep(6)
         assert not list(problems)
         looking.cancel()

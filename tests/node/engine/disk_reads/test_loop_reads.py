@@ -29,7 +29,7 @@ from stator_node.features.vectors import threads
 from stator_node.features.vectors.local import LocalIndexes
 from stator_node.features.vectors.searches import Searches, in_partitions
 from stator_node.memory import MemoryItemStore
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from support import bulk_putting, virtual_hosts
 from support.backups.memory_store import MemoryStore
 from support.encrypted_stores import Encryption
@@ -232,7 +232,7 @@ async def test_a_write_that_is_answered_once_and_the_sweep_of_its_memo(server):
     process, caller = server.process, replace(CALLER, invocation="1")
     for _ in range(2):
         body = MUSIC | {"Key": KEY} | COUNT
-        await wait(as_pending(process.router.execute("UpdateItem", body, caller)))
+        await as_pending(process.router.execute("UpdateItem", body, caller))
         await server.forget()
     store = process.leader().store if server.is_cluster else process.store
     assert bulk_putting.memos_in(store)
@@ -333,9 +333,7 @@ async def test_vectors_are_loaded_and_searched(server):
         data = SimpleNamespace(commit=process.commit, folder=None, volume=Volume(None))
         find = LocalIndexes(role, data, 1 << 30).find
     for _ in range(2):
-        found = await wait(
-            Searches(process.catalog.serving, find)(search(1, 2, 3, **MUSIC), CALLER)
-        )
+        found = await Searches(process.catalog.serving, find)(search(1, 2, 3, **MUSIC), CALLER)
         assert found.count(b'"Score"') == 8
         await server.forget()
 

@@ -13,7 +13,7 @@ from stator_core.errors import (
     ServiceUnavailable,
 )
 from stator_node.engine.local.table_work import LocalTableWork
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from support import virtual_hosts
 from support.capacity.metered import Cluster, OneProcess
 from support.global_tables.virtual_regions import Region, linked, until
@@ -96,7 +96,7 @@ def test_a_write_that_has_waited_is_done_and_charged_once_and_its_repeat_is_reco
             cold.served.totals()
             for _ in range(2):
                 body, caller = MUSIC | {"Key": KEY} | COUNT, replace(CALLER, invocation="1")
-                await wait(as_pending(cold.served.router.execute("UpdateItem", body, caller)))
+                await as_pending(cold.served.router.execute("UpdateItem", body, caller))
                 cold.forget()
 
             assert cold.served.totals()["ConsumedWriteCapacityUnits"] == 1

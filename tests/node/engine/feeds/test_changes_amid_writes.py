@@ -25,7 +25,6 @@ from stator_core.requests.transactions.actions import Action
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.operations.plain import put_body
 from stator_node.engine.transactions.coordinator import AttemptRun
-from stator_node.pending import wait
 from support.backups.restoring import LATEST, Restoring
 from support.one_node import Node, item, key, table_body
 from support.small_cluster import QuietCluster
@@ -255,7 +254,7 @@ async def test_plain_puts_of_a_gateway_with_the_old_description_follow_the_new_o
         await music.add_index()
         put = put_action(old, song("a", 1))
         body, code = put_body(put.key, put.request), OperationCode.PLAIN_PUT
-        await wait(cluster.partition_calls.send(old.identifier, [hash_of(put.key)], code, body))
+        await cluster.partition_calls.send(old.identifier, [hash_of(put.key)], code, body)
         cluster.view.tables["Music"] = old
         puts = [{"PutRequest": {"Item": song(name, n)}} for n, name in enumerate("bc", 2)]
         await music.call("BatchWriteItem", RequestItems={"Music": puts})
@@ -275,7 +274,7 @@ async def test_an_index_is_right_though_a_leader_of_an_older_release_left_out_im
         await music.until(lambda: hosted.state.table.global_indexes)
         executor = leader.node.items._of(hosted)[3]
         for number, name in enumerate("aabbbcc"):
-            await wait(executor.write(old, put_action(old, song(name, number)).request))
+            await executor.write(old, put_action(old, song(name, number)).request)
         await music.call("PutItem", TableName="Music", Item=song("c", 9))
 
         host.on_feed_changed = wake_consumers

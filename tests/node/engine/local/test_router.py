@@ -14,7 +14,6 @@ from stator_core.errors import (
     UnknownOperationException,
 )
 from stator_node.engine.commit.group_commit import COLLECTED_BYTES_MAX
-from stator_node.pending import wait
 from support.one_node import CALLER, Node, item, key, table_body
 from support.virtual_time import run
 
@@ -107,7 +106,7 @@ def test_statements_that_write_wait_for_room_and_those_that_read_do_not(operatio
 
         assert -400_000 < node.commit.room_bytes < 0
         assert isinstance(node.send(operation, body("SELECT n FROM Music")), bytes)
-        await asyncio.gather(*map(wait, sent))
+        await asyncio.gather(*sent)
         assert (await node.call("GetItem", TableName="Music", Key=key()))["Item"]["n"]["N"] == "60"
 
     run(story())
@@ -164,7 +163,7 @@ def test_a_projected_page_of_tiny_items_takes_little_memory() -> None:
 
         tracemalloc.start()
         try:
-            await wait(node.send("Scan", {"TableName": "Music", "ProjectionExpression": "sk"}))
+            await node.send("Scan", {"TableName": "Music", "ProjectionExpression": "sk"})
             assert tracemalloc.get_traced_memory()[1] < 1_200_000
         finally:
             tracemalloc.stop()

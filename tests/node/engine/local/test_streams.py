@@ -19,7 +19,7 @@ from stator_core.model.feeds import stream_shards
 from stator_core.model.formats import change_format
 from stator_node.engine.local.streams import STREAM_END, STREAM_PREFIX, read_feeds
 from stator_node.interfaces import StorageFailed
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.one_node import Node, item, key, table_body
 from support.storage.noted_ranges import RangeNotingStore
 from support.storage.slow_disk import SlowDisk
@@ -168,8 +168,8 @@ def test_writes_on_their_way_to_the_disk_are_read_from_a_shard_that_closed_meanw
         assert isinstance(answer, Pending)
         assert not answer.done
         disk.release()
-        await asyncio.gather(*(wait(each) for each in writes if isinstance(each, Pending)))
-        await wait(answer)
+        await asyncio.gather(*((each) for each in writes if isinstance(each, Pending)))
+        await answer
         node.clock.advance(-0.0)
         assert await records(node, arn) == ["0", "1", "2"]
         assert start != fresh
@@ -190,7 +190,7 @@ def test_a_closed_shard_does_not_end_while_a_write_to_it_waits_for_its_sync() ->
 
         first = orjson.loads(node.send("GetRecords", {"ShardIterator": start}))
 
-        await wait(write)
+        await write
         last = await node.call("GetRecords", ShardIterator=first["NextShardIterator"])
         assert (first["Records"], len(last["Records"])) == ([], 1)
         assert "NextShardIterator" not in last

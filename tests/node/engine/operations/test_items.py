@@ -20,7 +20,7 @@ from stator_node.engine.operations.items import (
     merge_metrics,
 )
 from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.engine.scripted_links import music
 from support.one_node import Node, item, table_body
 from support.virtual_time import run
@@ -123,7 +123,7 @@ class HalfOfANode:
 
     async def call(self, operation: str, **body: Any) -> Any:
         answer = self.operations[operation]({"TableName": "Music", **body})
-        return orjson.loads(await wait(answer) if isinstance(answer, Pending) else answer)
+        return orjson.loads(await answer if isinstance(answer, Pending) else answer)
 
 
 async def half() -> tuple[HalfOfANode, int]:

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from stator_core.engine.partitions.descriptor import range_between
+from stator_core.engine.partitions.descriptor import new_partition, range_between
 from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats.transaction_format import lock_write
 from stator_node.engine.commit.open_records import ItemsLocked, LockCheck
@@ -79,7 +79,8 @@ def test_a_read_of_a_local_index_minds_its_whole_collection_and_every_key_counts
 
 def test_a_part_of_an_index_passes_only_its_own_keys_of_a_hash():
     noted = []
-    guard = IndexGuard(lambda: range_between((5, b"c"), (5, b"m")), noted.append)
+    part = new_partition(1, "Music/by-genre", 3, range_between((5, b"c"), (5, b"m")), ("n1",))
+    guard = IndexGuard(lambda: part, noted.append)
     b, c, k, m, n = (place_key(3, 5) + each for each in (b"b", b"c", b"k", b"m", b"n"))
 
     guard.check(c)

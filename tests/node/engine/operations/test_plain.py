@@ -15,7 +15,6 @@ from stator_node.engine.cluster_client.partition_call import refused_error
 from stator_node.engine.operations.plain import is_plain_get, is_plain_put, put_body
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answer
-from stator_node.pending import wait
 from support import virtual_hosts
 from support.engine.two_tables import on_two_tables
 from support.small_cluster import SmallCluster
@@ -132,7 +131,7 @@ def put_of(table: Table, number: int) -> bytes:
 
 async def sent(cluster: SmallCluster, code: OperationCode, body: bytes) -> Answer:
     leader = cluster.leader().node_id
-    return await wait(cluster.links.request(leader, 1, code, 0, body, 5.0))
+    return await cluster.links.request(leader, 1, code, 0, body, 5.0)
 
 
 @on_two_tables

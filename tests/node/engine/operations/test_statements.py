@@ -13,7 +13,7 @@ import pytest
 from fuzz.world import CALLER, World, run
 from stator_core.errors import ServiceUnavailable, TransactionConflictException
 from stator_node.engine.operations.statements import StatementOperations
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.engine.two_tables import on_two_tables
 from support.requests.statements import asked, serving
 from support.requests.transaction_bodies import item
@@ -70,7 +70,7 @@ async def test_an_sdks_repeat_of_a_batch_counts_each_item_once(cluster):
             {"Statements": [asked(add, n) for n in "ab"]},
             replace(CALLER, invocation=call),
         )
-        await wait(cluster.router.execute("BatchExecuteStatement", body, caller))
+        await cluster.router.execute("BatchExecuteStatement", body, caller)
 
     assert [await cluster.count("Home", name) for name in "ab"] == [2, 2]
 

@@ -21,7 +21,7 @@ from stator_core.requests.streams.get_records import PAGE_RECORDS, FeedPage
 from stator_node.engine.operations.streams import StreamOperations
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.requests.small_stream import ARN, NOW, STREAM_ARN, change, music, music_stream
 from support.virtual_time import run
 
@@ -176,7 +176,7 @@ def test_a_long_answer_is_put_together_in_several_turns_of_the_loop() -> None:
         answer = world.operations["GetRecords"](body, CALLER)
         assert isinstance(answer, Pending)
         assert len(world.source.asked) == 1
-        page = orjson.loads(await wait(answer))
+        page = orjson.loads(await answer)
         assert len(page["Records"]) == 2 * PAGE_RECORDS + 30
         numbers = [record["dynamodb"]["SequenceNumber"] for record in page["Records"]]
         assert numbers == sorted(set(numbers))

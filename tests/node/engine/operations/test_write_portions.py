@@ -4,7 +4,6 @@ import orjson
 import pytest
 
 from stator_core.engine.full_disk import Space
-from stator_node.pending import wait
 from support.one_node import Node, item, table_body
 from support.table_bodies import index
 from support.virtual_time import run
@@ -35,7 +34,7 @@ def test_the_portions_after_the_disk_has_filled_up_are_unprocessed():
         await node.create(table_body())
         writing = node.send("BatchWriteItem", batch(100_000))
         node.commit.on_written.append(lambda _: setattr(node.commit, "space", max(Space)))
-        left = orjson.loads(await wait(writing))["UnprocessedItems"]["Music"]
+        left = orjson.loads(await writing)["UnprocessedItems"]["Music"]
         assert [int(each["PutRequest"]["Item"]["sk"]["S"]) for each in left] == [*range(3, 25)]
 
     run(story())

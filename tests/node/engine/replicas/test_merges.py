@@ -18,7 +18,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.log_store import read_replica, stored_partitions
 from stator_node.engine.transport.frame_format import Status
-from stator_node.pending import Tasks, wait
+from stator_node.pending import Tasks
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 
@@ -136,7 +136,7 @@ def test_a_scan_by_an_old_map_sees_every_item_once(monkeypatch) -> None:
             async def after_merge(*given: Any, **more: Any) -> bytes:
                 await merge(cluster)
                 await merged(cluster)
-                return await wait(send(*given, **more))
+                return await send(*given, **more)
 
             def first_then_merged(*given: Any, span: Any) -> Any:
                 asked.append(span.low[0])

@@ -109,7 +109,7 @@ def test_a_table_file_is_taken_only_if_it_is_sealed_alike(monkeypatch, caplog, i
             if not is_alike:
                 patch.setattr(FileWanted, "suits", lambda *_: True)  # The sources are mistaken.
             await story.begin()
-            await story.cluster.until(lambda: story.ingested or "not sealed as" in caplog.text)
+            await story.cluster.until(lambda: story.ingested or "sealed unlike" in caplog.text)
             assert bool(story.ingested) == is_alike
         await story.end()
 

@@ -7,13 +7,13 @@ from stator_node.engine.routing.change_queue import CHANGES_AT_ONCE
 from stator_node.engine.routing.own_tables import waiting_for_store
 from stator_node.engine.routing.remote_tables import COMING_SECONDS_MAX
 from stator_node.engine.system_partition.client import StoreAway
-from stator_node.pending import Tasks, failed, wait
+from stator_node.pending import Tasks, failed
 from support.virtual_hosts import in_virtual_time
 
 
 def burst(create):
     operation = waiting_for_store({"CreateTable": create})["CreateTable"]
-    return asyncio.gather(*(wait(operation({}, None)) for _ in range(200)), return_exceptions=True)
+    return asyncio.gather(*((operation({}, None)) for _ in range(200)), return_exceptions=True)
 
 
 @in_virtual_time

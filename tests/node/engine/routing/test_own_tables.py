@@ -6,7 +6,7 @@ from stator_core.errors import ServiceUnavailable
 from stator_node.engine.routing.own_tables import waiting_for_store
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.interfaces import StorageFailed
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.virtual_time import run
 
 
@@ -20,7 +20,7 @@ async def answer_after(*errors):
         failed.fail(left.pop(0))
         return failed
 
-    return await wait(waiting_for_store({"it": operation})["it"]({}, None))
+    return await waiting_for_store({"it": operation})["it"]({}, None)
 
 
 def test_a_store_that_is_away_is_waited_for_but_not_for_ever():

@@ -9,7 +9,7 @@ import pytest
 from stator_core.model.expressions.translated import BYTES_BEFORE, END_PLACE, START_PLACE
 from stator_core.model.keys.bounds import FIRST_BOUND, bound_text
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.pending import Tasks, wait
+from stator_node.pending import Tasks
 from support.cache.caching import CachedCluster
 from support.engine.split_indexes import NAME, Orders, order, query, times
 from support.small_cluster import QuietCluster
@@ -194,7 +194,7 @@ async def test_nothing_is_lost_or_repeated_by_what_happens_amid_a_page(
 
         async def late(*given, **more):
             await fault(orders)
-            return await wait(send(*given, **more))
+            return await send(*given, **more)
 
         def second_is_late(*given, **more):
             asked.append(given)

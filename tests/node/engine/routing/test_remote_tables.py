@@ -25,7 +25,7 @@ from stator_node.engine.tables.lifecycle import OPERATIONS
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer
 from stator_node.memory import ManualClock
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support import virtual_time
 from support.one_node import CALLER, Node
 from support.table_bodies import active, create_body
@@ -90,7 +90,7 @@ def ask(
         body = {"TableName": "Music"}
         answer = remote.operations()[operation](body, CALLER)
         assert isinstance(answer, Pending)
-        return await wait(answer), looks
+        return await answer, looks
 
     return virtual_time.run(run())
 
@@ -189,7 +189,7 @@ def test_while_the_supervisor_is_away_tables_are_described_as_the_pods_say(statu
 
 
 def test_of_a_table_that_no_pod_speaks_of_it_is_not_said_that_there_is_none() -> None:
-    with pytest.raises(ServiceUnavailable, match="supervisor is away"):
+    with pytest.raises(ServiceUnavailable, match="supervisor is unavailable"):
         ask(AnsweringLinks(Answer(Status.UNAVAILABLE, b"")), "DescribeTable", "Films")
 
 

@@ -111,7 +111,7 @@ def test_a_database_without_format_is_not_taken_over(tmp_path: Path) -> None:
 def test_somebody_elses_folder_is_left_as_it_is(tmp_path: Path) -> None:
     (tmp_path / "letters.txt").write_text("mine")
     assert "not empty (it holds letters.txt)" in refusal(tmp_path)
-    assert "not a Stator data folder" in refusal(tmp_path, create=False)
+    assert "not a Stator data directory" in refusal(tmp_path, create=False)
     assert [path.name for path in tmp_path.iterdir()] == ["letters.txt"]
 
 
@@ -124,7 +124,7 @@ def test_the_root_of_a_file_system_and_a_beginning_of_ours_count_as_empty(tmp_pa
 
 
 def test_looking_makes_nothing(tmp_path: Path) -> None:
-    assert "there is no data folder" in refusal(tmp_path / "none", create=False)
+    assert "there is no data directory" in refusal(tmp_path / "none", create=False)
     assert list(tmp_path.iterdir()) == []
 
 

@@ -12,7 +12,7 @@ from stator_node.engine.system_partition.folder_copy import FolderCopy
 from stator_node.engine.system_partition.leadership import Unconfirmed
 from stator_node.engine.system_partition.replicated_leadership import ReplicatedLeadership
 from stator_node.memory import MemoryItemStore
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.engine.scripted_system import ScriptedSystem
 from support.virtual_hosts import in_virtual_time
 
@@ -44,16 +44,16 @@ async def test_a_write_and_a_refusal_that_reveals_it_are_answered_after_its_comm
 
     written = asked(leadership, writes=True)
     with pytest.raises(ResourceInUseException):
-        await wait(asked(leadership, error=ResourceInUseException("it exists")))
+        await asked(leadership, error=ResourceInUseException("it exists"))
 
     assert leadership.store.is_committed and system.records == {b"job/1": b"value"}
-    assert await wait(written) == b"done"
+    assert await written == b"done"
 
 
 @in_virtual_time
 async def test_only_an_operation_that_has_written_has_an_unknown_outcome():
     system, leadership = await leading()
-    await wait(asked(leadership, writes=True))
+    await asked(leadership, writes=True)
     system.let_another_claim()
 
     read, write = asked(leadership), asked(leadership, writes=True)
@@ -130,7 +130,7 @@ async def test_a_slow_operations_outcome_is_unknown_only_if_it_has_written(write
         leadership.store.sync()
     slow.resolve(b"done")
     with pytest.raises(error):
-        await wait(answer)
+        await answer
     with pytest.raises(StoreAway):
         asked(leadership)
 
@@ -141,9 +141,9 @@ async def test_without_rivals_reads_go_on_while_the_store_is_away_and_failures_n
     system.has_majority = lambda: False
     answer = leadership.confirmed(lambda *_: slow)({}, None)
     slow.resolve(b"done")
-    assert await wait(answer) == b"done"
+    assert await answer == b"done"
     with pytest.raises(StoreAway):
-        await wait(asked(leadership, error=InternalServerError("it failed")))
+        await asked(leadership, error=InternalServerError("it failed"))
 
 
 @pytest.mark.parametrize("is_away", [True, False])

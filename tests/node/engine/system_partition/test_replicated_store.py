@@ -45,7 +45,7 @@ from stator_node.engine.transport.links import Address
 from stator_node.features.cache.clusters import Clusters
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from support import virtual_hosts
 from support.backups.memory_store import MemoryStore
 from support.cache.dax_clusters import NEW
@@ -189,7 +189,7 @@ def test_a_replaced_supervisor_writes_answers_and_removes_nothing():
         answer = setting(old)({"name": b"stale"}, CALLER)
         old.start()
         with pytest.raises(Unconfirmed):
-            await wait(answer)
+            await answer
         assert old.ended.is_set()
         with pytest.raises(StoreAway):
             setting(old)({}, CALLER)
@@ -216,7 +216,7 @@ def test_a_command_waits_for_the_writes_before_it_but_units_do_not():
         await asyncio.sleep(0.1)
         assert (destroy.done, units.result().status) == (False, Status.RESULT)
         nodes.go_on()
-        assert (await wait(destroy)).status is Status.RESULT
+        assert (await destroy).status is Status.RESULT
         assert leadership.store.is_committed
 
     story(tell)
@@ -231,11 +231,11 @@ def test_alone_it_reads_while_two_zones_are_away_and_refuses_to_write():
         await asyncio.sleep(0.1)
         assert operation({}, CALLER) == b"done"
         with pytest.raises(ServiceUnavailable, match="Nothing was done, for the control store"):
-            await wait(as_pending(operation({"name": b"refused"}, CALLER)))
+            await as_pending(operation({"name": b"refused"}, CALLER))
 
         waiting = operation({"name": b"in time"}, CALLER)
         await nodes.pods[1].start()
-        assert await wait(waiting) == b"done"
+        assert await waiting == b"done"
         after = (await nodes.lead()).store
         assert [after.get_from("meta", name) for name in (b"refused", b"in time")] == [
             None,
@@ -278,7 +278,7 @@ def test_a_copy_is_refused_among_nodes_that_hold_nothing(monkeypatch):
         put(await nodes.lead(folder), b"account/kept")
 
     async def second(nodes):
-        with pytest.raises(RecordRefused, match="Put their folders back"):
+        with pytest.raises(RecordRefused, match="Put their directories back"):
             await nodes.lead(folder)
         assert not any(pod.partitions for pod in nodes.pods)
 
@@ -297,7 +297,7 @@ def test_a_cache_cluster_that_was_answered_survives_the_zone_of_its_supervisor()
         first = await nodes.lead()
         old = clusters(nodes, first)
         create = first.confirmed(lambda *asked: old.answer("CreateCluster", *asked))
-        await wait(as_pending(create(NEW, CALLER)))
+        await as_pending(create(NEW, CALLER))
         shown = old.answer("DescribeClusters", {}, CALLER)
         nodes.links[0].close()
         await nodes.pods[0].kill()
@@ -331,7 +331,7 @@ def test_a_replaced_supervisor_that_only_reads_is_not_confirmed_and_ends():
         old.start()
 
         with pytest.raises(StoreAway, match="another supervisor leads"):
-            await wait(as_pending(setting(old)({}, CALLER)))
+            await as_pending(setting(old)({}, CALLER))
         await asyncio.sleep(0)
         assert old.ended.is_set()
 
@@ -343,7 +343,7 @@ def test_a_replaced_supervisor_ends_when_a_node_reports_a_later_epoch():
 
     async def tell(nodes):
         old, _ = await replaced_while_frozen(nodes)
-        await wait(nodes.links[1].request("n0", 0, OperationCode.CLAIM_UNITS, 0, b"true", 1.0))
+        await nodes.links[1].request("n0", 0, OperationCode.CLAIM_UNITS, 0, b"true", 1.0)
         nodes.stall()
         await asyncio.sleep(0.5)
         old.start()
@@ -365,7 +365,7 @@ def test_a_node_that_has_seen_a_later_epoch_refuses_the_replaced_supervisors_com
         old, new = nodes.links
         asked = "n0", 0, OperationCode.CLAIM_UNITS, 0, b"true", 1.0
 
-        statuses = [(await wait(each.request(*asked))).status for each in (old, new, old)]
+        statuses = [(await each.request(*asked)).status for each in (old, new, old)]
 
         assert statuses == [Status.RESULT, Status.RESULT, Status.UNAVAILABLE]
 

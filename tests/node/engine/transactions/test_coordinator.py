@@ -32,7 +32,7 @@ from stator_node.engine.transactions.coordinator import (
     UPGRADING,
     Coordinator,
 )
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.engine.scripted_calls import ScriptedCalls, key_in
 from support.engine.two_tables import AWAY, BOTH, HOME, add, codes_of, on_two_tables, put
 from support.virtual_hosts import in_virtual_time
@@ -229,7 +229,7 @@ async def steps_with(errors):
         )
         for each in (2, 1)
     ]
-    await asyncio.gather(wait(Coordinator(calls).write(actions, None)), return_exceptions=True)
+    await asyncio.gather((Coordinator(calls).write(actions, None)), return_exceptions=True)
     await asyncio.sleep(1)
     return calls.sent
 
@@ -278,7 +278,7 @@ async def test_an_idle_gateway_ends_its_locks_without_waiting_for_other_commits(
             )
             for each in tables
         ]
-        await wait(coordinator.write(actions, None))
+        await coordinator.write(actions, None)
     await asyncio.sleep(2 * PIGGYBACK_SECONDS_MIN)
 
     assert [code for code, _, _ in calls.sent] == [PREPARE, DECIDE, FINISH] * 2
@@ -290,19 +290,17 @@ async def test_two_gateways_that_begin_at_one_moment_have_attempts_of_their_own(
     for chance in (0.25, 0.5):
         calls = ScriptedCalls(lambda *_: orjson.dumps(Verdict(Outcome.DONE, COMMIT_TIME, [{}])))
         calls.chance, calls.clock.now = lambda chance=chance: chance, float
-        await wait(
-            Coordinator(calls).write(
-                [
-                    SimpleNamespace(
-                        table=SimpleNamespace(indexes=()),
-                        request=None,
-                        key=key_in(1),
-                        sent={},
-                        size=0,
-                    )
-                ],
-                None,
-            )
+        await Coordinator(calls).write(
+            [
+                SimpleNamespace(
+                    table=SimpleNamespace(indexes=()),
+                    request=None,
+                    key=key_in(1),
+                    sent={},
+                    size=0,
+                )
+            ],
+            None,
         )
         attempts.add(orjson.loads(calls.sent[0][2])["attempt"][0])
 
@@ -342,7 +340,7 @@ def voting(*outcomes):
 @in_virtual_time
 async def test_each_verdict_is_followed_by_its_step(outcomes, sent, is_replayed):
     calls = voting(*outcomes)
-    written = await wait(Coordinator(calls).write(TWO_ITEMS, None))
+    written = await Coordinator(calls).write(TWO_ITEMS, None)
     assert ([each[:2] for each in calls.sent], written.replayed) == (sent, is_replayed)
 
 
@@ -350,7 +348,7 @@ async def test_each_verdict_is_followed_by_its_step(outcomes, sent, is_replayed)
 async def test_an_attempt_carries_the_clients_token_the_time_and_its_chance():
     calls, token = voting(), (b"t" * 16, b"f" * 16)
     calls.chance, began = lambda: 0.5, stamp_at(int(calls.clock.now() * 1000))
-    await wait(Coordinator(calls).write(TWO_ITEMS, token))
+    await Coordinator(calls).write(TWO_ITEMS, token)
     sent = Attempt(*map(bytes.fromhex, orjson.loads(calls.sent[0][2])["attempt"]))
     assert sent == (steps.attempt_id(began, 2**52, 1), key_in(1)[:12], *token)
 
@@ -362,7 +360,7 @@ async def test_steps_get_the_time_that_is_left_and_no_attempt_begins_after_it():
     calls.clock = SimpleNamespace(now=float, monotonic=lambda: len(allowed) * TOTAL_SECONDS_MAX / 2)
     calls.send = lambda *given, **named: allowed.append(named["seconds"]) or send(*given, **named)
     with pytest.raises(ServiceUnavailable, match=TOO_SLOW):
-        await wait(Coordinator(calls).write(TWO_ITEMS[:1], None))
+        await Coordinator(calls).write(TWO_ITEMS[:1], None)
     assert allowed == [TOTAL_SECONDS_MAX, TOTAL_SECONDS_MAX / 2]
 
 
@@ -384,7 +382,7 @@ async def test_a_quick_commit_is_finished_soon_though_another_is_under_way():
     coordinator.write(TWO_ITEMS, None)
     await asyncio.sleep(0.01)
     calls.answer = answer
-    await wait(coordinator.write(TWO_ITEMS, None))
+    await coordinator.write(TWO_ITEMS, None)
     await asyncio.sleep(2 * PIGGYBACK_SECONDS_MIN)
     assert calls.sent[-1][0] is FINISH
 
@@ -392,5 +390,5 @@ async def test_a_quick_commit_is_finished_soon_though_another_is_under_way():
 @in_virtual_time
 async def test_a_vote_that_lacks_an_actions_answer_commits_nothing():
     calls = ScriptedCalls(lambda *_: orjson.dumps(Verdict(Outcome.DONE, 5, [])))
-    await asyncio.gather(wait(Coordinator(calls).write(TWO_ITEMS, None)), return_exceptions=True)
+    await asyncio.gather((Coordinator(calls).write(TWO_ITEMS, None)), return_exceptions=True)
     assert [each[0] for each in calls.sent] == [PREPARE]

@@ -18,7 +18,6 @@ from stator_core.errors import (
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions.deduplication import Repeatable
 from stator_node.engine.transport.frame_format import Status
-from stator_node.pending import wait
 from support.engine.held_executor import HeldExecutor
 from support.engine.lone_pod import HIGH, LOW, TABLE, on_lone_pod, settled, status, stored_key
 from support.engine.two_tables import AWAY, BOTH, add, on_two_tables
@@ -28,7 +27,7 @@ from support.small_cluster import CALLER
 async def update(cluster, invocation, access_key="key", **members):
     caller = replace(CALLER, invocation=invocation, access_key=access_key)
     body = add(AWAY, ReturnValues="ALL_NEW", **members)["Update"]
-    answer = await wait(cluster.router.execute("UpdateItem", body, caller))
+    answer = await cluster.router.execute("UpdateItem", body, caller)
     return int(orjson.loads(answer)["Attributes"]["n"]["N"])
 
 

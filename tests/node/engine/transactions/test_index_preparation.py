@@ -7,7 +7,6 @@ import asyncio
 import pytest
 
 from stator_core.errors import ResourceNotFoundException, TransactionCanceledException
-from stator_node.pending import wait
 from support.one_node import Node, item, table_body
 from support.virtual_hosts import in_virtual_time
 
@@ -53,7 +52,7 @@ async def test_it_is_one_batch_charged_once_and_replaces_what_was_written_meanwh
     node.commit.on_written.append(lambda group: batches.append(len(group.values)))
     assert await indexed(node) == ["between"] * others
 
-    await asyncio.gather(wait(written), wait(again))
+    await asyncio.gather((written), (again))
 
     assert batches[0] == 11 * COUNT + 10 * others
     assert await indexed(node) == ["new"] * COUNT
@@ -67,7 +66,7 @@ async def test_a_condition_that_has_become_false_cancels_it():
     await node.call("PutItem", TableName="Music", Item=item(sk="0", g="between"))
 
     with pytest.raises(TransactionCanceledException):
-        await wait(written)
+        await written
     assert await indexed(node) == ["between"]
 
 
@@ -83,7 +82,7 @@ async def test_an_index_that_is_created_meanwhile_gets_its_entries():
         AttributeDefinitions=[{"AttributeName": "g", "AttributeType": "S"}],
     )
 
-    await wait(written)
+    await written
     await node.rest()
     assert max(sizes) == 12 * COUNT
     assert await indexed(node, "late") == ["new"] * COUNT
@@ -95,4 +94,4 @@ async def test_a_table_that_is_deleted_meanwhile_gets_nothing():
     node.router._engine._serving = Node().catalog.serving  # DeleteTable would take too long.
 
     with pytest.raises(ResourceNotFoundException):
-        await wait(written)
+        await written

@@ -9,7 +9,6 @@ from stator_core.errors import ServiceUnavailable
 from stator_core.model.formats.transaction_format import Attempt
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions.lock_resolver import LockResolver
-from stator_node.pending import wait
 from support.engine.held_commit import lock_on
 from support.engine.scripted_calls import ScriptedCalls, key_in
 from support.virtual_hosts import in_virtual_time
@@ -46,7 +45,7 @@ def finished(calls):
 async def test_a_lock_is_settled_only_by_its_primarys_answer(resolution, silent, is_settled, ends):
     resolver = LockResolver(calls := calls_with(resolution, silent))
 
-    assert await wait(resolver.settle([LOCK])) is is_settled
+    assert await resolver.settle([LOCK]) is is_settled
 
     assert (calls.sent[0][:2], finished(calls)) == ((OperationCode.FATE, PRIMARY), ends)
     assert resolver.missed == {silent} - {None}
@@ -55,12 +54,12 @@ async def test_a_lock_is_settled_only_by_its_primarys_answer(resolution, silent,
 @in_virtual_time
 async def test_a_lock_is_aborted_without_its_primary_only_once_that_table_is_gone():
     resolver = LockResolver(calls := calls_with(COMMIT_TIME, silent=PRIMARY))
-    assert not await wait(resolver.settle([LOCK], abort=True))
+    assert not await resolver.settle([LOCK], abort=True)
     assert [code for code, _, _ in calls.sent] == [OperationCode.ABORT]
 
     resolver.note_gone([PRIMARY])
 
-    assert await wait(resolver.settle([LOCK]))
+    assert await resolver.settle([LOCK])
     assert (finished(calls), resolver.missed) == ([ABORTED], set())
 
 
@@ -69,7 +68,7 @@ async def test_a_silent_table_is_looked_for_and_stays_missed_while_others_answer
     resolver, polls = LockResolver(calls := calls_with(COMMIT_TIME, silent=PRIMARY)), []
     calls.view.poll = lambda eagerly: asyncio.sleep(0, polls.append(eagerly))
 
-    await wait(resolver.settle([LOCK]))
+    await resolver.settle([LOCK])
     await resolver.finish([Finish(key_in(OWN)[:12], bytes(16), ABORTED)])
 
     assert (resolver.missed, polls) == ({PRIMARY}, [True])

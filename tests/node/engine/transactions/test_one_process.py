@@ -16,7 +16,6 @@ from stator_core.errors import (
 from stator_core.model.formats.transaction_format import MEMO, bounds
 from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.transactions.one_process import PRIMARY, OneProcess
-from stator_node.pending import wait
 from support import virtual_time
 from support.engine.held_executor import HeldExecutor, put_action
 from support.engine.scripted_links import music
@@ -43,14 +42,14 @@ def test_items_and_token_are_one_synced_batch_and_the_token_lasts_ten_minutes():
     async def run():
         node = await started()
         node.store.done.clear()
-        await wait(write(node))
+        await write(node)
         ((_, _, synced),) = node.store.done
         assert synced
 
         node = Node(await node.crash())
         for seconds, count in ((599, 1), (2, 2)):
             node.clock.advance(seconds)
-            await wait(write(node))
+            await write(node)
             assert await counts(node) == [count, count]
 
     virtual_time.run(run())
@@ -68,7 +67,7 @@ def test_a_replay_and_a_read_wait_for_the_sync():
         assert not any(each.done for each in calls)
 
         node.store.release()
-        answers = [orjson.loads(await wait(each)) for each in calls]
+        answers = [orjson.loads(await each) for each in calls]
         assert answers == [{}, {}, {}, {"Responses": [{"Item": item(n=1)}]}]
 
     virtual_time.run(run())
@@ -79,12 +78,12 @@ def test_a_full_disk_leaves_neither_items_nor_token():
         node = await started()
         node.store.fail_with = "No space left on device"
         with pytest.raises(InternalServerError):
-            await wait(write(node))
+            await write(node)
         assert await counts(node) == []
 
         node.store.fail_with = None
         await asyncio.sleep(2)
-        await wait(write(node))
+        await write(node)
         assert await counts(node) == [1, 1]
 
     virtual_time.run(run())
@@ -99,7 +98,7 @@ def test_tokens_leave_the_disk_when_their_time_is_over(monkeypatch):
         kept = []
         for tokens in ("abcde", "f", "", "g", ""):
             for token in tokens:
-                await wait(write(node, token))
+                await write(node, token)
             node.clock.advance(400)
             await asyncio.sleep(memo_sweep.ROUND_SECONDS + 1)
             kept.append(len(list(node.store.cursor("transactions", *bounds(MEMO)))))

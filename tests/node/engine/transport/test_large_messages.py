@@ -10,7 +10,6 @@ from stator_core.model.sizes import MESSAGE_BYTES_MAX, STEP_BYTES_MAX
 from stator_node.engine.cluster_client.partition_call import refused_error
 from stator_node.engine.transport.frame_format import FRAME_BYTES_MAX, FrameRefused, Kind, Status
 from stator_node.engine.transport.large_messages import PROBLEM_SECONDS, compress, decompress
-from stator_node.pending import wait
 from support.engine.frame_peers import Pod, until
 from support.engine.linked_pods import LinkedPods
 from support.virtual_hosts import in_virtual_time
@@ -52,7 +51,7 @@ async def test_what_an_older_release_cannot_take_is_refused_at_once_and_is_a_pro
     new.answering, asked = False, old.ask("new")
     await until(lambda: new.requests)
     new.requests[0].answer(Status.RESULT, large())
-    assert refused_error((await wait(asked)).body).http_status == 500
+    assert refused_error((await asked).body).http_status == 500
     assert "cannot be sent to node old" in problems_of(new)[0]
     assert new.news == [("up", "old")]
     await asyncio.gather(new.stop(), old.stop())

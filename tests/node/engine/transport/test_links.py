@@ -17,7 +17,7 @@ from stator_node.engine.transport import links as links_module
 from stator_node.engine.transport import peer_warnings
 from stator_node.engine.transport.frame_format import ANSWER_HEADER, Kind, Status
 from stator_node.engine.transport.links import LOST, NOT_SENT, Answer
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.blackbox import free_port
 from support.engine.frame_peers import (
     CLUSTER,
@@ -46,7 +46,7 @@ def test_raft_messages_and_requests_arrive_in_order_and_answers_come_back() -> N
         for number in range(100):
             assert a.links.send_raft("b", number, b"message")
         answers = [a.ask("b", str(number).encode()) for number in range(100)]
-        assert [(await wait(answer)).body for answer in answers] == [
+        assert [(await answer).body for answer in answers] == [
             str(number).encode() for number in range(100)
         ]
         assert b.raft == [("a", number, b"message") for number in range(100)]
@@ -76,7 +76,7 @@ def test_a_request_past_its_deadline_is_unknown_and_its_late_answer_is_nobody_s(
         b.answering = False
         began = time.monotonic()
         late = a.ask("b", seconds=0.2)
-        assert await wait(late) == LOST
+        assert await late == LOST
         assert 0.15 < time.monotonic() - began < 2.0
         b.requests[0].answer(Status.RESULT, b"late")
         b.requests[0].answer(Status.RESULT, b"twice")

@@ -8,7 +8,7 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_node.engine.operations.items import OwnScan
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from support.capacity.metered import (
     ABSENT,
     NAMES,
@@ -160,7 +160,7 @@ async def test_only_the_services_own_scan_is_free(served):
     await use_up_reads(served)
     served.totals()
 
-    await wait(as_pending(served.router.execute("Scan", OwnScan(TableName=TABLE), CALLER)))
+    await as_pending(served.router.execute("Scan", OwnScan(TableName=TABLE), CALLER))
 
     assert served.totals() == {}
     await reason_of(served.call("Scan", TableName=TABLE, StatorIsOwn=True))

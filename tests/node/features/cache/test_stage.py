@@ -16,7 +16,7 @@ from stator_node.features.cache.counters import Counters
 from stator_node.features.cache.stage import CacheStage
 from stator_node.interfaces import Origin
 from stator_node.memory import ManualClock
-from stator_node.pending import failed, wait
+from stator_node.pending import failed
 from support.cache.caching import CALLER
 from support.virtual_hosts import in_virtual_time
 
@@ -43,6 +43,6 @@ async def test_a_failure_counts_by_its_kind_and_only_on_the_caches_ports(fail, e
 
     for caller in (CALLER, replace(CALLER, origin=Origin())):
         with pytest.raises(type(error)):
-            await wait(stage.execute("TransactGetItems", {}, caller))
+            await stage.execute("TransactGetItems", {}, caller)
 
     assert counters == Counters(requests={"TransactGetItems": 1}, **counted)

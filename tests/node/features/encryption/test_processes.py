@@ -203,7 +203,7 @@ def test_a_plain_folder_is_switched_on_and_rotated_with_its_tables_and_backups(
     rotated = [hashlib.sha256(new).hexdigest()[:16]]
     wait_for(lambda: versions(server) == rotated or None, "the rotation")
     key.write_text(new.hex())
-    wait_for(lambda: "folder is encrypted" in server.written or None, "the bring-over")
+    wait_for(lambda: "directory is encrypted" in server.written or None, "the bring-over")
     server.kill()
 
     assert not is_on_disk(data, WORD.encode()) and not is_on_disk(data, archive_key)

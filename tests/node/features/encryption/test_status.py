@@ -24,7 +24,7 @@ def test_each_folder_that_is_behind_is_named():
     }
 
     assert facts(folders) == {
-        "away": ["the key orders is away for 1 of 4 pods; s: no file"],
+        "away": ["the key orders is unavailable for 1 of 4 pods; s: no file"],
         "left": [
             "p runs without a key",
             "q has plain entries, and items of 2 tables",

@@ -16,7 +16,7 @@ from stator_node.features.global_tables.region_health import (
     faults_of_cluster,
     faults_of_process,
 )
-from stator_node.pending import Pending, as_pending, wait
+from stator_node.pending import Pending, as_pending
 from stator_node.problems import Problems
 from support.global_tables.virtual_regions import in_regions, linked, strongly_linked
 from support.one_node import item, table_body
@@ -41,7 +41,7 @@ def start_gateway(region):
 
 
 async def said(region):
-    answer = await wait(as_pending(region.health.answer(b"GET", b"")))
+    answer = await as_pending(region.health.answer(b"GET", b""))
     text = answer.body.decode()
     assert answer.status == (200 if text == "Serving\n" else 503) and "Music" not in text
     return " ".join(line.partition(":")[0] for line in text.splitlines())

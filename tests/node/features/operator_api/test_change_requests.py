@@ -23,7 +23,7 @@ from stator_node.features.operator_api.change_requests import (
     ChangeRequest,
     ChangeRequests,
 )
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support.one_node import CALLER, Node
 from support.table_bodies import create_body
 from support.virtual_time import run
@@ -56,7 +56,7 @@ class Asked:
         """The answer to a request that the operator takes up at once."""
         pending = self.waits(operation, **body)
         self.asks.accept((await self.one()).change_request_id)
-        content = await wait(pending)
+        content = await pending
         await self.node.rest()
         return orjson.loads(content) if content else None
 
@@ -77,7 +77,7 @@ def test_a_table_is_made_when_the_operator_accepts_and_not_before() -> None:
         assert asked.node.catalog.tables == {}
 
         asked.asks.accept(ask.change_request_id)
-        shown = orjson.loads(await wait(pending))["TableDescription"]
+        shown = orjson.loads(await pending)["TableDescription"]
         assert shown["TableStatus"] == "CREATING"
         await asked.node.rest()
         assert await asked.node.status() == "ACTIVE"
@@ -106,7 +106,7 @@ def test_a_change_request_says_what_changes_and_the_answer_is_the_requests_own()
         ask = await asked.one()
         assert ask.after is None
         asked.asks.accept(ask.change_request_id)
-        status = orjson.loads(await wait(pending))["TableDescription"]["TableStatus"]
+        status = orjson.loads(await pending)["TableDescription"]["TableStatus"]
         assert status == "DELETING"
 
     story(tell)
@@ -176,7 +176,7 @@ def test_without_the_operators_answer_a_client_is_answered_in_time_and_nothing_i
         error = InternalServerError if told else ServiceUnavailable
         begun = asyncio.get_running_loop().time()
         with pytest.raises(error):
-            await wait(pending)
+            await pending
         assert (
             asyncio.get_running_loop().time() - begun == PENDING_SECONDS_MAX < REQUEST_SECONDS_MAX
         )
@@ -191,7 +191,7 @@ def test_an_answer_that_comes_too_late_or_twice_does_nothing() -> None:
         pending = asked.waits("CreateTable", **create_body())
         ask = await asked.one()
         with pytest.raises(InternalServerError):
-            await wait(pending)
+            await pending
         asked.asks.accept(ask.change_request_id)
         asked.asks.refuse(ask.change_request_id, "ValidationException", "no")
         assert asked.node.catalog.tables == {}
@@ -207,7 +207,7 @@ def test_a_refusal_reaches_the_client_as_the_error_that_the_operator_names() -> 
             ask.change_request_id, "ResourceInUseException", "Table already exists: Music"
         )
         with pytest.raises(ResourceInUseException, match="Table already exists: Music"):
-            await wait(pending)
+            await pending
 
     story(tell)
 

@@ -11,8 +11,9 @@ from pathlib import Path
 import orjson
 import pytest
 
+from stator_core.json_types import Members
 from stator_node.engine.transport.tls_files import for_connecting, for_listening
-from stator_node.features.operator_api.http_messages import Members, OperatorRequest, Refused
+from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
 from stator_node.features.operator_api.server import CONNECTIONS_MAX, HEAD_BYTES_MAX, OperatorServer
 from support.machine.certificates import Authority, laid
 

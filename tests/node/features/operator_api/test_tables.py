@@ -18,7 +18,7 @@ from stator_node.features.operator_api.http_messages import OperatorRequest, Ref
 from stator_node.features.operator_api.requests import OperatorRequests
 from stator_node.features.operator_api.table_specs import TableSpecs
 from stator_node.features.operator_api.tables import OperatorTables
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 from support import virtual_hosts
 from support.small_cluster import CALLER, CLUSTER, SmallCluster
 from support.table_bodies import UNITS, attributes, create_body, index
@@ -134,7 +134,7 @@ def test_a_clients_request_is_answered_when_its_object_is_there() -> None:
         given = {"uid": "u1", "generation": 1, "table": ask["after"]}
         await operator("PUT", "tables/Music", **given)
         await operator("PUT", "tables/Music", **given, ask=ask["id"])
-        answer = orjson.loads(await wait(pending))["TableDescription"]
+        answer = orjson.loads(await pending)["TableDescription"]
         assert answer["TableStatus"] == "CREATING"
         entry = await operator.settled()
         assert entry["description"]["TableId"] == answer["TableId"]
@@ -142,14 +142,14 @@ def test_a_clients_request_is_answered_when_its_object_is_there() -> None:
         pending = operator.client("TagResource", ResourceArn=answer["TableArn"], Tags=TAGS)
         (ask,) = (await operator("GET", "asks"))["asks"]
         await operator("PUT", "tables/Music", **wish(2, Tags=TAGS), ask=ask["id"])
-        assert await wait(pending) == b""
+        assert await pending == b""
         assert body_of(operator.cluster.catalog.tables["Music"])["Tags"] == TAGS
 
         pending = operator.client("DeleteTable", TableName="Music")
         (ask,) = (await operator("GET", "asks"))["asks"]
         assert (ask["operation"], ask["after"]) == ("DeleteTable", None)
         await operator("DELETE", "tables/Music", uid="u1", ask=ask["id"])
-        status = orjson.loads(await wait(pending))["TableDescription"]["TableStatus"]
+        status = orjson.loads(await pending)["TableDescription"]["TableStatus"]
         assert status == "DELETING"
         assert (await operator.settled())["description"] is None
 
@@ -164,7 +164,7 @@ def test_a_clients_request_that_no_object_takes_up_is_refused() -> None:
             "DELETE", f"asks/{ask['id']}", error="ResourceInUseException", message="taken"
         )
         with pytest.raises(ResourceInUseException, match="taken"):
-            await wait(pending)
+            await pending
         assert await operator("GET", "asks") == {"asks": []}
         assert operator.cluster.catalog.tables == {}
 

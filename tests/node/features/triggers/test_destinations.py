@@ -13,7 +13,6 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.triggers import destinations
 from stator_node.features.triggers.targets.posts import Answer
 from stator_node.interfaces import StorageFailed
-from stator_node.pending import wait
 from support.one_node import item
 from support.triggers.kinesis_destination import ARN, story_of
 
@@ -169,7 +168,7 @@ async def test_what_kinesis_refuses_waits_and_so_a_redrive_has_nothing_to_send(m
     assert music.status.counts["Errors"] > 10 and [*music.process.catalog.tables] == ["Music"]
 
     answer = music.role.operations["StatorRedriveDeadLetters"]({"UUID": music.trigger.uuid}, None)
-    assert orjson.loads(await wait(answer)) == {"Delivered": 0}
+    assert orjson.loads(await answer) == {"Delivered": 0}
     del music.function.post
     await music.has_taken(1)
 

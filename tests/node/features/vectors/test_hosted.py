@@ -18,7 +18,6 @@ from stator_node.features.vectors import feature, loaded_range, memory, threads
 from stator_node.features.vectors.arrays import parts
 from stator_node.features.vectors.graph_files import GraphFiles
 from stator_node.features.vectors.searches import CONDITIONS, Searches, in_partitions
-from stator_node.pending import wait
 from support import small_cluster, virtual_hosts
 from support.api.control_plane import attributes
 from support.small_cluster import CALLER, CONFIGURATION, QUIET, QuietCluster
@@ -81,7 +80,7 @@ class Things(QuietCluster):
         await self.write(gone | random_vectors(20, 4, seed))
 
     async def search(self, **members):
-        answer = await wait(self._search(search(*QUERY, TableName="Music", **members), CALLER))
+        answer = await self._search(search(*QUERY, TableName="Music", **members), CALLER)
         return keys_of(orjson.loads(answer))
 
     async def check(self):

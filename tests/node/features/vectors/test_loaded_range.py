@@ -84,4 +84,4 @@ async def test_a_restart_uses_the_saved_graph_or_else_builds_one(
     assert await replica.search() == by_hand(vectors | later)
     assert len(added) == (507 if harm else 7)
     warnings = [each.getMessage() for each in caplog.records if each.levelno == logging.WARNING]
-    assert any("built anew" in each for each in warnings) == bool(harm)
+    assert any("rebuilt" in each for each in warnings) == bool(harm)

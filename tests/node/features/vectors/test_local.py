@@ -14,7 +14,6 @@ from stator_node.engine.commit.group_commit import REOPEN_SECONDS
 from stator_node.engine.storage.volume import Volume
 from stator_node.features.vectors.local import LocalIndexes
 from stator_node.features.vectors.searches import Searches
-from stator_node.pending import wait
 from support import virtual_hosts
 from support.backups.archived_pool import in_virtual_time
 from support.one_node import CALLER, Node
@@ -44,7 +43,7 @@ class Things(Node):
         self.vectors = {name: it for name, it in (self.vectors | vectors).items() if it}
 
     async def check(self):
-        answer = await wait(self._search(search(*QUERY, top_k=100, TableName="Things"), CALLER))
+        answer = await self._search(search(*QUERY, top_k=100, TableName="Things"), CALLER)
         assert keys_of(orjson.loads(answer)) == nearest_by_hand(
             "EUCLIDEAN", self.vectors, QUERY, 100
         )

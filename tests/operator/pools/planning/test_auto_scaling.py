@@ -210,7 +210,7 @@ def test_pods_of_a_release_grow_by_their_data_and_never_shrink() -> None:
     world.run(3 * HOUR)
 
     assert (world.pods, world.reasons) == ([2, 2, 2], ["ScaledOut"])
-    assert "default-zone-1-0 does not report its processor time" in said(world)[1]
+    assert "default-zone-1-0 does not report its CPU time" in said(world)[1]
 
 
 @pytest.mark.parametrize("member", ["is_suspended", "is_in_maintenance"])

@@ -25,12 +25,12 @@ from stator_core.features.access.accounts.entities import (
     Holder,
     Key,
     ManagedPolicy,
-    Members,
     Provider,
     Role,
     User,
     entity_of,
 )
+from stator_core.json_types import Members
 from stator_core.model.policies.documents import ALLOW_ALL, parse
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
 from stator_core.model.policies.principal import Named, Principal, PrincipalType

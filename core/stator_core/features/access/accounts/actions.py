@@ -14,11 +14,11 @@ from stator_core.features.access.accounts.entities import (
     Group,
     Holder,
     ManagedPolicy,
-    Members,
     Provider,
     Role,
     User,
 )
+from stator_core.json_types import Members
 from stator_core.model.policies import context as keys
 from stator_core.model.policies.context import Value
 from stator_core.model.policies.decisions import AccessRequest

@@ -8,8 +8,9 @@ from stator_core.features.access.accounts import rules
 from stator_core.features.access.accounts.actions import TITLES
 from stator_core.features.access.accounts.calls import Call, check_changeable, checked, page
 from stator_core.features.access.accounts.descriptions import encoded, policy_arn
-from stator_core.features.access.accounts.entities import BUILT_IN, Holder, ManagedPolicy, Members
+from stator_core.features.access.accounts.entities import BUILT_IN, Holder, ManagedPolicy
 from stator_core.features.access.accounts.rules import over_quota, refused
+from stator_core.json_types import Members
 from stator_core.model.policies.policy import Kind
 
 

@@ -13,15 +13,10 @@ from stator_core.errors import ValidationException
 from stator_core.features.access.accounts import rules
 from stator_core.features.access.accounts.account import Account, E
 from stator_core.features.access.accounts.actions import find
-from stator_core.features.access.accounts.entities import (
-    BUILT_IN,
-    Entity,
-    ManagedPolicy,
-    Members,
-    Provider,
-)
+from stator_core.features.access.accounts.entities import BUILT_IN, Entity, ManagedPolicy, Provider
 from stator_core.features.access.accounts.references import References
 from stator_core.features.access.accounts.rules import over_quota, refused
+from stator_core.json_types import Members
 from stator_core.model.policies import ineffective
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused, PolicyTooLarge

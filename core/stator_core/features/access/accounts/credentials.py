@@ -8,9 +8,10 @@ from typing import NoReturn
 
 from stator_core.features.access.accounts import rules
 from stator_core.features.access.accounts.calls import Call, check_changeable, page_of
-from stator_core.features.access.accounts.entities import Key, Members, User, identifier
+from stator_core.features.access.accounts.entities import Key, User, identifier
 from stator_core.features.access.accounts.identities import keys_of
 from stator_core.features.access.accounts.rules import over_quota, refused
+from stator_core.json_types import Members
 from stator_core.services import ServiceError
 
 

@@ -40,11 +40,11 @@ from stator_core.features.access.accounts.entities import (
     Holder,
     Key,
     ManagedPolicy,
-    Members,
     User,
     entity_of,
     identifier,
 )
+from stator_core.json_types import Members
 from stator_core.model.policies import managed
 from stator_core.model.policies.documents import MANAGED_MAX, parse
 from stator_core.model.policies.policy import Kind, PolicyRefused

@@ -11,10 +11,10 @@ from stator_core.features.access.accounts.entities import (
     Entity,
     Holder,
     ManagedPolicy,
-    Members,
     Role,
 )
 from stator_core.features.access.accounts.references import References
+from stator_core.json_types import Members
 
 _UNRESERVED: Final = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~"
 _ENCODED: Final = [chr(byte) if byte in _UNRESERVED else f"%{byte:02X}" for byte in range(256)]

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import Any, ClassVar, Final
 
-Members = dict[str, Any]
+from stator_core.json_types import Members
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -18,12 +18,12 @@ from stator_core.features.access.accounts.entities import (
     Holder,
     Key,
     ManagedPolicy,
-    Members,
     Role,
     User,
     identifier,
 )
 from stator_core.features.access.accounts.rules import over_quota, refused
+from stator_core.json_types import Members
 from stator_core.model.policies.documents import SIZE_MAX
 from stator_core.model.policies.policy import Kind
 

@@ -10,7 +10,8 @@ from typing import Final
 
 from stator_core.features.access.accounts import rules
 from stator_core.features.access.accounts.actions import MAKING, SUBJECTS, TITLES
-from stator_core.features.access.accounts.entities import ManagedPolicy, Members, Provider
+from stator_core.features.access.accounts.entities import ManagedPolicy, Provider
+from stator_core.json_types import Members
 from stator_core.requests.members.constraints import Violations, match_pattern, path_name
 from stator_core.requests.members.shapes import (
     BOOLEAN,

@@ -20,15 +20,9 @@ from stator_core.features.access.accounts import (
 )
 from stator_core.features.access.accounts.actions import SUBJECTS, TITLES, subject_of
 from stator_core.features.access.accounts.calls import Call
-from stator_core.features.access.accounts.entities import (
-    Group,
-    ManagedPolicy,
-    Members,
-    Provider,
-    Role,
-    User,
-)
+from stator_core.features.access.accounts.entities import Group, ManagedPolicy, Provider, Role, User
 from stator_core.features.access.accounts.members import check_members
+from stator_core.json_types import Members
 from stator_core.model.policies.principal import root_arn
 
 OnEntity = Callable[[Call, Members, Any], Members | None]

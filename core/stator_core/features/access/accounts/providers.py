@@ -7,8 +7,9 @@ from dataclasses import replace
 from stator_core.features.access.accounts import rules, tagging
 from stator_core.features.access.accounts.calls import Call
 from stator_core.features.access.accounts.descriptions import tags_of
-from stator_core.features.access.accounts.entities import Members, Provider
+from stator_core.features.access.accounts.entities import Provider
 from stator_core.features.access.accounts.rules import over_quota, refused
+from stator_core.json_types import Members
 
 
 def create(call: Call, body: Members) -> Members:

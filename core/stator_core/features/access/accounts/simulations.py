@@ -11,8 +11,9 @@ from typing import Any, Final
 
 from stator_core.errors import ValidationException
 from stator_core.features.access.accounts.account import Account, principal_of
-from stator_core.features.access.accounts.entities import Group, Members, Role, User
+from stator_core.features.access.accounts.entities import Group, Role, User
 from stator_core.features.access.accounts.rules import refused
+from stator_core.json_types import Members
 from stator_core.model.policies.context import Value
 from stator_core.model.policies.decisions import AccessRequest, Match, Part, statements
 from stator_core.model.policies.documents import parse

@@ -7,8 +7,9 @@ from dataclasses import replace
 from stator_core.features.access.accounts import rules
 from stator_core.features.access.accounts.calls import Call, page
 from stator_core.features.access.accounts.descriptions import tags_of
-from stator_core.features.access.accounts.entities import Entity, Members
+from stator_core.features.access.accounts.entities import Entity
 from stator_core.features.access.accounts.rules import refused
+from stator_core.json_types import Members
 
 
 def given(body: Members) -> dict[str, str]:

@@ -12,13 +12,13 @@ from stator_core.features.access.accounts.descriptions import usage
 from stator_core.features.access.accounts.entities import (
     Group,
     ManagedPolicy,
-    Members,
     Role,
     User,
     identifier,
 )
 from stator_core.features.access.accounts.references import How
 from stator_core.features.access.accounts.rules import over_quota, refused
+from stator_core.json_types import Members
 from stator_core.model.policies.documents import MANAGED_MAX
 from stator_core.model.policies.policy import Kind
 

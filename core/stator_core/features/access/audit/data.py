@@ -11,8 +11,9 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any, Final
 
-from stator_core.features.access.audit.event_selection import Body, table_named
+from stator_core.features.access.audit.event_selection import table_named
 from stator_core.features.access.audit.statements import REDACTED, seen
+from stator_core.json_types import Body
 from stator_core.requests.references.members import PARTS_MAX, structures
 
 _PLAIN_NAMES: Final = """

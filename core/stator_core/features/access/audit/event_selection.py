@@ -7,10 +7,9 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from stator_core.features.access.audit import statements
+from stator_core.json_types import Body
 from stator_core.requests.references import members
 from stator_core.services import STS
-
-Body = dict[str, Any]
 
 OF_STREAMS: Final = frozenset(("GetRecords", "GetShardIterator"))
 READS: Final = OF_STREAMS.union(

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from stator_core.features.access.audit.data import lowered
-from stator_core.features.access.audit.event_selection import Body
+from stator_core.json_types import Body
 
 _DEPTH_MAX: Final = 12
 _OF_TABLES: Final = """

@@ -10,8 +10,8 @@ import orjson
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.access.audit import data, event_selection, management
-from stator_core.features.access.audit.event_selection import Body
 from stator_core.features.access.audit.statements import REDACTED
+from stator_core.json_types import Body
 from stator_core.model.policies.context import TOKEN_ISSUE_TIME
 from stator_core.model.policies.principal import Principal, PrincipalType, root_arn
 from stator_core.model.tables.arn import table_arn

@@ -8,7 +8,6 @@ from typing import Final
 from stator_core.features.access.authorization.required import (
     EVERY,
     ON_ITEMS,
-    Body,
     Permission,
     Reader,
     TableLookup,
@@ -21,6 +20,7 @@ from stator_core.features.backups.bulk_put import requests as bulk_put
 from stator_core.features.backups.requests import backup, recovery, restore, restore_all
 from stator_core.features.backups.transfers import export_table, import_table, lookups
 from stator_core.features.backups.transfers.members import table_name_in
+from stator_core.json_types import Body
 from stator_core.model.policies.context import RETURN_VALUES
 from stator_core.model.tables.arn import region_of
 from stator_core.requests.members.return_values import ALL_OLD, NONE

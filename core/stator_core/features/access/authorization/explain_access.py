@@ -20,12 +20,8 @@ from stator_core.features.access.authorization.operations import (
     OF_THE_ACCOUNT,
     permissions_in_account,
 )
-from stator_core.features.access.authorization.required import (
-    Body,
-    Permission,
-    Readers,
-    TableLookup,
-)
+from stator_core.features.access.authorization.required import Permission, Readers, TableLookup
+from stator_core.json_types import Body
 from stator_core.model.policies import context as keys
 from stator_core.model.policies import vocabulary
 from stator_core.model.policies.context import Context, Value

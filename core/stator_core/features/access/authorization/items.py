@@ -10,7 +10,6 @@ from functools import partial
 from typing import Final
 
 from stator_core.features.access.authorization.required import (
-    Body,
     Keys,
     Permission,
     Reader,
@@ -18,6 +17,7 @@ from stator_core.features.access.authorization.required import (
     copied,
     key_texts,
 )
+from stator_core.json_types import Body
 from stator_core.model.expressions.evaluate import Condition
 from stator_core.model.expressions.projection import Projection
 from stator_core.model.policies.context import (

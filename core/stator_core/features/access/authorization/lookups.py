@@ -70,8 +70,9 @@ def completed(
 ) -> Iterator[Permission]:
     """The needs with what was looked up. `account` and `region` are the server's.
 
-    Raises ServiceUnavailable for a Region that the request names and that is away. A replica that
-    only follows the request is then not asked: units must be raised just when a Region is lost.
+    Raises ServiceUnavailable for a Region that the request names and that is unavailable. A replica
+    that only follows the request is then not asked: units must be raised just when a Region is
+    lost.
     """
     for need in needs:
         resources = None if need.lookup is None else found.get(need.lookup)

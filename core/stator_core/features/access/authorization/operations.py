@@ -18,7 +18,8 @@ from stator_core.features.access.authorization import (
     tables,
     triggers,
 )
-from stator_core.features.access.authorization.required import Body, Permission, Reader
+from stator_core.features.access.authorization.required import Permission, Reader
+from stator_core.json_types import Body
 from stator_core.services import STS, named
 
 # A role's trust policy decides these, where sessions are granted. The others need no permission.

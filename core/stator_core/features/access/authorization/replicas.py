@@ -11,7 +11,6 @@ from typing import Final
 
 from stator_core.features.access.authorization.required import (
     ON_ITEMS,
-    Body,
     Permission,
     Reader,
     TableLookup,
@@ -20,6 +19,7 @@ from stator_core.features.access.authorization.required import (
 )
 from stator_core.features.capacity.scaling import replica_requests
 from stator_core.features.global_tables import legacy_requests as legacy
+from stator_core.json_types import Body
 from stator_core.requests.tables import time_to_live, update_table
 from stator_core.requests.tables.replica_updates import ReplicaUpdate
 

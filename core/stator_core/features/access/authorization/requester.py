@@ -14,7 +14,7 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from stator_core.errors import ValidationException
-from stator_core.features.access.authorization.required import Body
+from stator_core.json_types import Body
 from stator_core.model.policies.context import Context, Value
 from stator_core.model.policies.decisions import IN_DOUBT, AccessRequest, decide
 from stator_core.model.policies.documents import parse

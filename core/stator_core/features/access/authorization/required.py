@@ -9,11 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 import orjson
 
 from stator_core.errors import ResourceNotFoundException
+from stator_core.json_types import Body
 from stator_core.model.policies.context import REQUEST_TAG, TAG_KEYS, Value, tag_keys
 from stator_core.model.tables.arn import index_arn, table_arn
 from stator_core.model.tables.table import Table
@@ -24,7 +25,6 @@ from stator_core.requests.references.resolver import is_foreign
 if TYPE_CHECKING:
     from stator_core.requests.partiql.plans import Plans
 
-Body: TypeAlias = dict[str, Any]
 Keys: TypeAlias = dict[str, Value]
 Tags: TypeAlias = tuple[tuple[str, str], ...]
 

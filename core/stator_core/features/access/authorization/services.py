@@ -12,7 +12,6 @@ from typing import Final
 from stator_core.features.access.authorization.required import (
     ALARM,
     TARGET,
-    Body,
     Permission,
     Reader,
     TableLookup,
@@ -20,6 +19,7 @@ from stator_core.features.access.authorization.required import (
 )
 from stator_core.features.capacity.scaling import members as scaling
 from stator_core.features.monitoring.cloudwatch import members as monitoring
+from stator_core.json_types import Body
 from stator_core.model.policies.context import ALARM_ACTIONS, SCALABLE_DIMENSION, SERVICE_NAMESPACE
 from stator_core.model.tables import encryption
 from stator_core.model.tables.arn import kms_key_arn

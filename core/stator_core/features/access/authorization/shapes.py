@@ -11,7 +11,8 @@ from collections.abc import Hashable
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.access.authorization.items import READERS
-from stator_core.features.access.authorization.required import Body, Keys, TableLookup, copied
+from stator_core.features.access.authorization.required import Keys, TableLookup, copied
+from stator_core.json_types import Body
 from stator_core.model.expressions.cache import ExpressionCache
 from stator_core.model.policies.context import LEADING_KEYS
 

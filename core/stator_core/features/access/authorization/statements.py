@@ -13,7 +13,6 @@ from typing import Final
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.features.access.authorization.items import name_items, returning, selection
 from stator_core.features.access.authorization.required import (
-    Body,
     Keys,
     Permission,
     Reader,
@@ -21,6 +20,7 @@ from stator_core.features.access.authorization.required import (
     copied,
     key_texts,
 )
+from stator_core.json_types import Body
 from stator_core.model.expressions.syntax import Path, walk
 from stator_core.model.policies.context import (
     ENCLOSING_OPERATION,

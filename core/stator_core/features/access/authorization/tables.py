@@ -7,7 +7,6 @@ from typing import Final
 
 from stator_core.features.access.authorization.replicas import of_steering
 from stator_core.features.access.authorization.required import (
-    Body,
     Keys,
     Permission,
     Reader,
@@ -17,6 +16,7 @@ from stator_core.features.access.authorization.required import (
 )
 from stator_core.features.capacity.cost import request as cost
 from stator_core.features.monitoring.insights import hot_keys
+from stator_core.json_types import Body
 from stator_core.model.policies.context import TAG_KEYS
 from stator_core.model.tables.arn import ResourceArn, stream_arn
 from stator_core.requests.members.shapes import STRING, Structure, check

@@ -19,7 +19,6 @@ from stator_core.features.access.authorization.required import (
     TRIGGER_ITEMS,
     TRIGGER_STREAM,
     TRIGGER_TABLE,
-    Body,
     Keys,
     Permission,
     Reader,
@@ -31,6 +30,7 @@ from stator_core.features.access.authorization.required import (
 from stator_core.features.access.authorization.tables import on_named_or_each
 from stator_core.features.triggers import mappings, members
 from stator_core.features.triggers.trigger import MESSAGE_PROTOCOLS
+from stator_core.json_types import Body
 from stator_core.model.policies.context import FUNCTION_ARN
 from stator_core.model.tables.arn import stream_arn
 from stator_core.services import LAMBDA

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from stator_core.features.access.accounts import declared, rules
-from stator_core.features.access.accounts.entities import DENY_ALL, AccountPolicy, Members
+from stator_core.features.access.accounts.entities import DENY_ALL, AccountPolicy
 from stator_core.features.access.manifests.manifest import (
     GROUP,
     KEY,
@@ -25,6 +25,7 @@ from stator_core.features.access.manifests.manifest import (
     Path,
 )
 from stator_core.features.access.manifests.specs import Cluster, bounds_account, flaw_of, members_of
+from stator_core.json_types import Members
 from stator_core.model.policies import managed
 from stator_core.model.policies.mistakes import hint
 
@@ -146,7 +147,7 @@ def _lack(
             text = f"there is no {kind} {name}, so it is refused everything{near}"
             return Flaw("DependencyUnknown", text, path)
         if found in flaws:
-            text = f"it is refused everything until {found} is mended"
+            text = f"it is refused everything until {found} is fixed"
             return Flaw("DependencyInvalid", text, path)
     return None
 

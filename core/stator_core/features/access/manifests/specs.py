@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from stator_core.features.access.accounts.entities import Members, Provider
+from stator_core.features.access.accounts.entities import Provider
 from stator_core.features.access.manifests.manifest import (
     GROUP,
     KEY,
@@ -25,6 +25,7 @@ from stator_core.features.access.manifests.manifest import (
     Manifest,
     Path,
 )
+from stator_core.json_types import Members
 from stator_core.model.policies import ineffective
 from stator_core.model.policies.documents import MANAGED_MAX, parse
 from stator_core.model.policies.mistakes import hint, quoted

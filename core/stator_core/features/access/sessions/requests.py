@@ -10,9 +10,9 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from stator_core.errors import AccessDeniedException, ValidationException
-from stator_core.features.access.accounts.entities import Members
 from stator_core.features.access.accounts.rules import TAGS_MAX
 from stator_core.features.access.sessions.session import Terms
+from stator_core.json_types import Members
 from stator_core.limits import TAG_KEY_CHARACTERS_MAX, TAG_VALUE_CHARACTERS_MAX
 from stator_core.requests.members.constraints import Violations, match_pattern, path_name
 from stator_core.requests.members.shapes import (

@@ -32,7 +32,7 @@ RETAINED_POINTS: Final = "pins/"
 
 
 class Slice(NamedTuple):
-    """The items with keys in [start, end), as they were at some stamp during their base."""
+    """The items with keys in [start, end), as they were at some timestamp during their base."""
 
     name: str
     start: bytes

@@ -26,7 +26,7 @@ RECORDS: Final = "records/"
 
 @dataclass(frozen=True, slots=True)
 class PoolRecord:
-    """A pool's tables and control records as of a stamp.
+    """A pool's tables and control records as of a timestamp.
 
     `parts` has each feature's JSON by kind, sealed if it is secret. If the pool has stored no
     record, `stamp` is 0 and `tables` are taken from its timelines and backups.
@@ -53,13 +53,13 @@ def watermark_name(owner: str) -> str:
 
 
 def stamps_in(names: Iterable[str]) -> list[int]:
-    """Return the stamps in the names of records, sorted. Other names are ignored."""
+    """Return the timestamps in the names of records, sorted. Other names are ignored."""
     ends = (name.rpartition("/")[2] for name in names)
     return sorted(int(e, 16) for e in ends if len(e) == 16 and not e.strip("0123456789abcdef"))
 
 
 def outdated(stamps: Sequence[int], horizon: int) -> list[int]:
-    """Return those of the sorted stamps whose record was replaced at or before the horizon."""
+    """Return those of the sorted timestamps whose record was replaced at or before the horizon."""
     return [stamp for stamp, following in pairwise(stamps) if following <= horizon]
 
 

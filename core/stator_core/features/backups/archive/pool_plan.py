@@ -1,8 +1,8 @@
 """Decides the instant of a whole pool's restore, and where each table's items come from.
 
 All changes of a transaction carry its commit time, in whichever table they are, and a window ends
-below every lock that was open. So one stamp within all windows tears no transaction. Invariant: a
-table that is not restored as of that stamp has a `message` that says so.
+below every lock that was open. So one timestamp within all windows tears no transaction. Invariant:
+a table that is not restored as of that timestamp has a `message` that says so.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ class TablePlan(NamedTuple):
 
 
 class PoolPlan(NamedTuple):
-    """How to restore a pool. `record` is the stamp of the `PoolRecord` with its settings."""
+    """How to restore a pool. `record` is the timestamp of the `PoolRecord` with its settings."""
 
     owner: str
     record: int
@@ -61,7 +61,7 @@ class PoolPlan(NamedTuple):
 
 
 def stamp_of(seconds: float) -> int:
-    """Return the last stamp of the millisecond that contains this time."""
+    """Return the last timestamp of the millisecond that contains this time."""
     return last_stamp_at(in_milliseconds(seconds))
 
 

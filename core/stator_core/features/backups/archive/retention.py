@@ -12,13 +12,13 @@ from typing import Final
 
 Base = tuple[int, int]  # began, ended
 Segment = tuple[int, int]  # partition, after
-Stretch = tuple[int, int]  # its first stamp and its last
+Stretch = tuple[int, int]  # its first timestamp and its last
 FOREVER: Final = 2**64
 LAST_STAMP: Final = FOREVER - 1
 
 
 def base_for(bases: Iterable[Base], stamp: int) -> Base | None:
-    """Return the base from which a stamp is restored: the newest that had ended by then.
+    """Return the base from which a timestamp is restored: the newest that had ended by then.
 
     If none had ended, return the first that had begun. The reader undoes its later changes.
     """
@@ -27,10 +27,10 @@ def base_for(bases: Iterable[Base], stamp: int) -> Base | None:
 
 
 def stretches(bases: Sequence[Base], kept: Iterable[Stretch]) -> list[Stretch]:
-    """Return the ranges of stamps that restores need, sorted and without overlap.
+    """Return the ranges of timestamps that restores need, sorted and without overlap.
 
-    `kept` has, for the window and each retained point, its first moment and the last stamp that it
-    needs. Each range is extended back to the beginning of its base. A base is needed if it began
+    `kept` has, for the window and each retained point, its first moment and the last timestamp that
+    it needs. Each range is extended back to the beginning of its base. A base is needed if it began
     within a range.
     """
     found: list[Stretch] = []

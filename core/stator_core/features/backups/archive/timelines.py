@@ -1,4 +1,4 @@
-"""Timelines, moments in them, and retained points. All times are stamps of `clock.py`.
+"""Timelines, moments in them, and retained points. All times are timestamps of `clock.py`.
 
 A timeline is named `OWNER/NAME`. Each cluster picks its owner at random, so two clusters in one
 bucket never write or remove each other's objects.
@@ -14,16 +14,16 @@ from stator_core.model.tables.table import Table
 
 
 class Moment(NamedTuple):
-    """A table with all changes up to and including this stamp."""
+    """A table with all changes up to and including this timestamp."""
 
     timeline: str
     stamp: int
 
 
 class Window(NamedTuple):
-    """The first and the last stamp that can be restored.
+    """The first and the last timestamp that can be restored.
 
-    `present` is the clock's stamp if `latest` is ahead of it, and else 0.
+    `present` is the clock's timestamp if `latest` is ahead of it, and else 0.
     """
 
     timeline: str
@@ -55,7 +55,8 @@ class Timeline:
 class RetainedPoint:
     """Keeps every moment from `since` to `moment` restorable. `note` is JSON for its creator.
 
-    `whole_at` is 0 until the store has all that the point needs, and then the last stamp needed.
+    `whole_at` is 0 until the store has all that the point needs, and then the last timestamp
+    needed.
     """
 
     name: str

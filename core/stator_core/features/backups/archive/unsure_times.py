@@ -1,9 +1,10 @@
-"""Finds the times of a timeline that its stamps cannot be trusted for.
+"""Finds the times of a timeline that its timestamps cannot be trusted for.
 
-Stamps never go back. Once a clock has been ahead, or has been set back, writes are stamped just
-above the newest stamp until the clock reaches it. Their stamps keep their order, but no longer say
-when they were made, so a restore to a time among them would be wrong. Such a span is recorded, and
-restores to a time in it are refused. Backups and the latest state need only the order.
+Timestamps never go back. Once a clock has been ahead, or has been set back, writes are stamped just
+above the newest timestamp until the clock reaches it. Their timestamps keep their order, but no
+longer say when they were made, so a restore to a time among them would be wrong. Such a span is
+recorded, and restores to a time in it are refused. Backups and the latest state need only the
+order.
 """
 
 from __future__ import annotations
@@ -20,9 +21,9 @@ SMALL_STEP_UNDONE_SECONDS: Final = 300.0  # Only so soon does another step count
 
 
 class Unsure(NamedTuple):
-    """Moments after `since` and before `until` cannot be restored. All three times are stamps.
+    """Moments after `since` and before `until` cannot be restored. All three times are timestamps.
 
-    `noticed` is when stamps were first seen ahead of the clock. `since` is 0 until it is found
+    `noticed` is when timestamps were first seen ahead of the clock. `since` is 0 until it is found
     from the changes before that. A span `is_open`, and has no end, until the clock has caught up.
     """
 
@@ -40,7 +41,7 @@ def span_around(spans: Iterable[Unsure], stamp: int) -> Unsure | None:
 
 
 def with_future(spans: Spans, newest: int, now: int) -> Spans:
-    """Return the spans, with an open one up to `newest` if that stamp is ahead of the clock."""
+    """Return the spans, with an open one up to `newest` if that timestamp is ahead of the clock."""
     if newest <= now + TOLERANCE:
         return spans
     until = last_stamp_at(milliseconds_of(newest))
@@ -82,7 +83,7 @@ class _Step(NamedTuple):
 
 
 class ClockWatch:
-    """Watches one timeline's newest stamp, and the steps of the clock."""
+    """Watches one timeline's newest timestamp, and the steps of the clock."""
 
     def __init__(self, now: int, monotonic: float) -> None:
         self._now, self._monotonic = now, monotonic
@@ -103,7 +104,8 @@ class ClockWatch:
         """A step that undoes the last one shows that the clock was wrong between the two.
 
         A step forwards alone is taken as true: a machine that was paused makes one. A small step
-        back misdates only the seconds that the clock shows twice, unless stamps are further ahead.
+        back misdates only the seconds that the clock shows twice, unless timestamps are further
+        ahead.
         """
         earlier, self._last_step = self._last_step, step
         if earlier.is_undone_by(step):
@@ -118,10 +120,10 @@ class ClockWatch:
 
 
 class SureUntil:
-    """Finds the last stamp that can be trusted, from the changes after a trusted stamp.
+    """Finds the last timestamp that can be trusted, from the changes after a trusted timestamp.
 
-    A change with a stamp from the future may have been made at any time after its partition's last
-    correctly stamped change. So the result is the earliest of those last changes.
+    A change with a timestamp from the future may have been made at any time after its partition's
+    last correctly stamped change. So the result is the earliest of those last changes.
     """
 
     def __init__(self, sure: int, noticed: int) -> None:

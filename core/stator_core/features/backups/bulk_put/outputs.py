@@ -13,7 +13,7 @@ import orjson
 
 from stator_core.features.backups.bulk_put.requests import CONDITION_CHECK_FAILURE, ERROR
 from stator_core.features.backups.bulk_put.writes import TABLE, VECTORS, Outcome
-from stator_core.features.backups.requests.members import Members
+from stator_core.json_types import Members
 from stator_core.requests.members.return_values import CONDITION_FAILED
 
 REMAINDER: Final = "Remainder of the file will not be processed"

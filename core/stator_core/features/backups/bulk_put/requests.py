@@ -13,7 +13,7 @@ from stator_core.errors import (
     ResourceInUseException,
     ValidationException,
 )
-from stator_core.features.backups.requests.members import Members, invalid, required_arn
+from stator_core.features.backups.requests.members import invalid, required_arn
 from stator_core.features.backups.transfers.lookups import check_page, page
 from stator_core.features.backups.transfers.members import (
     PREFIX_CHARACTERS_MAX,
@@ -21,6 +21,7 @@ from stator_core.features.backups.transfers.members import (
     collect_token,
     known,
 )
+from stator_core.json_types import Members
 from stator_core.model.tables import status
 from stator_core.model.tables.arn import DatedArn, parse_dated_arn
 from stator_core.model.tables.table import Table

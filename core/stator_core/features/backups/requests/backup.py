@@ -15,13 +15,8 @@ from xxhash import xxh3_128_hexdigest
 
 from stator_core.errors import AccessDeniedException, BackupNotFoundException, ValidationException
 from stator_core.features.backups.archive.timelines import RetainedPoint
-from stator_core.features.backups.requests.members import (
-    Members,
-    invalid,
-    only,
-    required_arn,
-    shown_time,
-)
+from stator_core.features.backups.requests.members import invalid, only, required_arn, shown_time
+from stator_core.json_types import Members
 from stator_core.limits import SYSTEM_BACKUP_SECONDS
 from stator_core.model.tables.arn import dated_arn, parse_dated_arn
 from stator_core.model.tables.description import (

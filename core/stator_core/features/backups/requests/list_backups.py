@@ -6,12 +6,8 @@ from collections.abc import Iterable
 
 from stator_core.errors import ValidationException
 from stator_core.features.backups.requests.backup import Backup
-from stator_core.features.backups.requests.members import (
-    LAST_SECOND,
-    Members,
-    in_milliseconds,
-    invalid,
-)
+from stator_core.features.backups.requests.members import LAST_SECOND, in_milliseconds, invalid
+from stator_core.json_types import Members
 from stator_core.limits import (
     BACKUP_ARN_CHARACTERS_MAX,
     BACKUP_ARN_CHARACTERS_MIN,

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
-from typing import Any
 
 from stator_core.errors import TableNotFoundException, ValidationException
+from stator_core.json_types import Members
 from stator_core.limits import BACKUP_ARN_CHARACTERS_MAX, BACKUP_ARN_CHARACTERS_MIN
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations, path_name
 from stator_core.times import time_text
 
-Members = dict[str, Any]
 LAST_SECOND = 253_402_300_799  # of the year 9999
 _EPOCH = datetime.fromtimestamp(0, UTC)
 

@@ -7,7 +7,8 @@ class and policy are not restored.
 from __future__ import annotations
 
 from stator_core.features.backups.requests.backup import features_of, throughput_of
-from stator_core.features.backups.requests.members import Members, invalid, only
+from stator_core.features.backups.requests.members import invalid, only
+from stator_core.json_types import Members
 from stator_core.model.tables.description import description
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import BILLING_MODE, Violations

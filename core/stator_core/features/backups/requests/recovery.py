@@ -10,12 +10,8 @@ from stator_core.clock import last_stamp_at, milliseconds_of
 from stator_core.errors import InvalidRestoreTimeException, PointInTimeRecoveryUnavailableException
 from stator_core.features.backups.archive.timelines import Moment, Window
 from stator_core.features.backups.archive.unsure_times import span_around
-from stator_core.features.backups.requests.members import (
-    Members,
-    in_milliseconds,
-    invalid,
-    shown_time,
-)
+from stator_core.features.backups.requests.members import in_milliseconds, invalid, shown_time
+from stator_core.json_types import Members
 from stator_core.limits import RECOVERY_DAYS_MAX
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, INTEGER, STRING, Structure, check

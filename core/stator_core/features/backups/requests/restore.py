@@ -11,7 +11,8 @@ from stator_core.errors import (
     TableInUseException,
 )
 from stator_core.features.backups.requests import backup, overrides
-from stator_core.features.backups.requests.members import Members, invalid
+from stator_core.features.backups.requests.members import invalid
+from stator_core.json_types import Members
 from stator_core.limits import RESTORES_MAX, TABLE_ARN_CHARACTERS_MAX
 from stator_core.model.tables.arn import parse_resource_arn
 from stator_core.model.tables.table import Table

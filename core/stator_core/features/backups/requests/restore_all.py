@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass, replace
 
-from stator_core.features.backups.requests.members import Members, invalid
+from stator_core.features.backups.requests.members import invalid
+from stator_core.json_types import Members
 from stator_core.model.tables.description import stream_label
 from stator_core.model.tables.table import ResourcePolicy, Table, TimeToLive
 from stator_core.requests.members.shapes import BOOLEAN, DOUBLE, STRING, Structure, check

@@ -13,7 +13,7 @@ from typing import Final
 from stator_core.clock import MILLISECONDS_MAX, milliseconds_of, stamp_at
 from stator_core.errors import InvalidExportTimeException, ValidationException
 from stator_core.features.backups.archive.timelines import Moment, Window
-from stator_core.features.backups.requests.members import Members, invalid
+from stator_core.features.backups.requests.members import invalid
 from stator_core.features.backups.requests.recovery import required_window, why_unsure
 from stator_core.features.backups.transfers.members import (
     PREFIX_CHARACTERS_MAX,
@@ -21,6 +21,7 @@ from stator_core.features.backups.transfers.members import (
     collect_token,
     known,
 )
+from stator_core.json_types import Members
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item
 from stator_core.requests.members.constraints import Violations
@@ -138,7 +139,7 @@ def description(asked: Members, table: Table, now: float) -> Members:
 
 
 def needed(shown: Members, table: Table, window: Window | None) -> tuple[Moment, int]:
-    """A description's moment, and the stamp after which its changes count; 0: a full export."""
+    """A description's moment, and the timestamp after which its changes count; 0: a full export."""
     window = required_window(window, table.name)
     period = shown.get(PERIOD)
     first = _milliseconds(period["ExportFromTime"] if period else shown["ExportTime"])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stator_core.features.backups.requests.members import Members, invalid
+from stator_core.features.backups.requests.members import invalid
 from stator_core.features.backups.transfers.members import (
     PREFIX_CHARACTERS_MAX,
     collect_bucket,
@@ -12,6 +12,7 @@ from stator_core.features.backups.transfers.members import (
     collect_token,
     known,
 )
+from stator_core.json_types import Members
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import STRING, STRING_LIST, Structure, check
 from stator_core.requests.tables import create_table

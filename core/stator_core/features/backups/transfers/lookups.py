@@ -12,8 +12,9 @@ from typing import Final
 from xxhash import xxh3_64_digest
 
 from stator_core.errors import AccessDeniedException, ValidationException
-from stator_core.features.backups.requests.members import Members, invalid, only, required_arn
+from stator_core.features.backups.requests.members import invalid, only, required_arn
 from stator_core.features.backups.transfers.members import collect_pattern, table_name_in
+from stator_core.json_types import Members
 from stator_core.model.tables.arn import parse_dated_arn
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations, table_name_of

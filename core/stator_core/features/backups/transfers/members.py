@@ -6,7 +6,8 @@ import re
 from typing import Any, Final
 
 from stator_core.errors import AccessDeniedException, ValidationException
-from stator_core.features.backups.requests.members import Members, invalid
+from stator_core.features.backups.requests.members import invalid
+from stator_core.json_types import Members
 from stator_core.limits import TABLE_ARN_CHARACTERS_MAX
 from stator_core.requests.members.constraints import TABLE_ARN, Violations, match_pattern
 from stator_core.requests.members.shapes import List, Shape, Structure

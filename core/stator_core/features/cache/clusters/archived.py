@@ -11,10 +11,10 @@ from dataclasses import replace
 from typing import Final
 
 from stator_core.features.cache.clusters.changes import change
-from stator_core.features.cache.clusters.members import Json
 from stator_core.features.cache.clusters.records import CLUSTER, Cluster, Draft
 from stator_core.features.cache.clusters.site import Site
 from stator_core.features.cache.rules import cache_arn
+from stator_core.json_types import Json
 
 VERSION: Final = 1
 

@@ -12,13 +12,7 @@ from stator_core.errors import ValidationException
 from stator_core.features.cache.clusters import group_operations as groups
 from stator_core.features.cache.clusters.changes import change
 from stator_core.features.cache.clusters.descriptions import described
-from stator_core.features.cache.clusters.members import (
-    Json,
-    cluster_names,
-    contradictory,
-    invalid,
-    page,
-)
+from stator_core.features.cache.clusters.members import cluster_names, contradictory, invalid, page
 from stator_core.features.cache.clusters.records import (
     CLUSTER,
     DEFAULT_PARAMETERS,
@@ -36,6 +30,7 @@ from stator_core.features.cache.clusters.site import (
     memory_of,
 )
 from stator_core.features.cache.rules import cache_arn, is_cache_name
+from stator_core.json_types import Json
 from stator_core.limits import TAGS_PER_RESOURCE_MAX
 from stator_core.requests.tables.tags import tags_of
 from stator_core.services import ServiceError

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from stator_core.features.cache.clusters.members import Json
 from stator_core.features.cache.clusters.records import Cluster, Node
 from stator_core.features.cache.clusters.site import Site, node_type_of
 from stator_core.features.cache.rules import DAX_PORT, DAX_TLS_PORT
+from stator_core.json_types import Json
 
 MAINTENANCE_WINDOW: Final = "sun:05:00-sun:06:00"
 UNAVAILABLE: Final = "unavailable"  # the process was started again without its port

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Final
 
 from stator_core.features.cache.clusters.changes import change
-from stator_core.features.cache.clusters.members import Json, contradictory, invalid, page
+from stator_core.features.cache.clusters.members import contradictory, invalid, page
 from stator_core.features.cache.clusters.records import (
     DEFAULT_PARAMETERS,
     DEFAULT_SUBNETS,
@@ -24,6 +24,7 @@ from stator_core.features.cache.clusters.records import (
     SubnetGroup,
 )
 from stator_core.features.cache.clusters.site import TTL_MILLIS_MAX, Site
+from stator_core.json_types import Json
 from stator_core.services import ServiceError
 
 Operation = Callable[[Draft, Site, Json], Json]

@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from stator_core.features.cache.rules import is_cache_name
+from stator_core.json_types import Json
 from stator_core.requests.members.shapes import (
     BOOLEAN,
     DOUBLE,
@@ -24,8 +25,6 @@ from stator_core.requests.members.shapes import (
     check,
 )
 from stator_core.services import DAX, ServiceError, named
-
-Json = dict[str, Any]
 
 PAGE_MAX: Final = 100
 TEXT_CHARACTERS_MAX: Final = 1_024

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 
-from stator_core.features.cache.clusters.members import TEXT_CHARACTERS_MAX, Json
+from stator_core.features.cache.clusters.members import TEXT_CHARACTERS_MAX
 from stator_core.features.cache.clusters.records import (
     CLUSTER,
     Cluster,
@@ -21,6 +21,7 @@ from stator_core.features.cache.clusters.records import (
 )
 from stator_core.features.cache.clusters.site import Site
 from stator_core.features.cache.rules import cache_arn
+from stator_core.json_types import Json
 
 
 @dataclass(frozen=True, slots=True)

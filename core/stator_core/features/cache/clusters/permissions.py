@@ -11,7 +11,6 @@ from typing import Final
 
 from stator_core.features.access.authorization.required import (
     EVERY,
-    Body,
     Permission,
     Reader,
     TableLookup,
@@ -21,6 +20,7 @@ from stator_core.features.access.authorization.required import (
 )
 from stator_core.features.cache.clusters import cluster_operations, group_operations, members
 from stator_core.features.cache.rules import cache_arn
+from stator_core.json_types import Body
 from stator_core.model.tables.arn import region_in_arns
 from stator_core.services import DAX
 

@@ -11,8 +11,8 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any, Final
 
-from stator_core.features.cache.clusters.members import Json
 from stator_core.features.cache.rules import TTL_SECONDS
+from stator_core.json_types import Json
 
 CLUSTER, PARAMETER_GROUP, SUBNET_GROUP = "CLUSTER", "PARAMETER_GROUP", "SUBNET_GROUP"
 DEFAULT_PARAMETERS: Final = "default.dax1.0"

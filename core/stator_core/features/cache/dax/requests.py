@@ -19,10 +19,10 @@ from stator_core.features.cache.dax.expressions import Paths, Printer
 from stator_core.features.cache.dax.keys import MISMATCH, read_key
 from stator_core.features.cache.dax.stream import SERVICE, Method, Request
 from stator_core.features.cache.dax.values import read_value
+from stator_core.json_types import Body
 from stator_core.model.tables.table import KeySchema
 from stator_core.model.values.item import Item
 
-Body = dict[str, Any]
 SchemaOf = Callable[[str], KeySchema]  # by a table's name. Raises DynamoDBError.
 
 _PROJECTION, _START_KEY = 0, 9  # options
@@ -75,7 +75,7 @@ _OPTIONS: Final[dict[int, tuple[str, Callable[[Any], Any]]]] = {
 class Dialect(Enum):
     """Go's client says ALL_ATTRIBUTES where its caller gave no Select, and the other way round.
 
-    A later version may mend that. Then its silence must not be taken for ALL_ATTRIBUTES.
+    A later version may fix that. Then its silence must not be taken for ALL_ATTRIBUTES.
     """
 
     PLAIN = "plain"

@@ -13,9 +13,10 @@ from stator_core.features.cache.dax import cbor
 from stator_core.features.cache.dax.attribute_lists import Lookup
 from stator_core.features.cache.dax.expressions import pick
 from stator_core.features.cache.dax.keys import write_key
-from stator_core.features.cache.dax.requests import Body, Call, Shape
+from stator_core.features.cache.dax.requests import Call, Shape
 from stator_core.features.cache.dax.values import write_value
 from stator_core.features.cache.rules import CacheNode
+from stator_core.json_types import Body
 from stator_core.model.values.item import Item
 
 SUCCESS: Final = cbor.array([])  # the codes of no error

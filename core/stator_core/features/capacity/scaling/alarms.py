@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from stator_core.features.capacity.scaling import descriptions, tracking
-from stator_core.features.capacity.scaling.targets import Members, Target
+from stator_core.features.capacity.scaling.targets import Target
+from stator_core.json_types import Members
 from stator_core.model import samples
 
 WARNING = "DO NOT EDIT OR DELETE. For TargetTrackingScaling policy"

@@ -13,7 +13,8 @@ from stator_core.errors import ValidationException
 from stator_core.features.capacity.scaling import descriptions, settings
 from stator_core.features.capacity.scaling.members import SUSPENSIONS, TRACKING, tracking_of
 from stator_core.features.capacity.scaling.settings import Setting
-from stator_core.features.capacity.scaling.targets import Given, Key, Members, Plan, Target
+from stator_core.features.capacity.scaling.targets import Given, Key, Plan, Target
+from stator_core.json_types import Members
 from stator_core.limits import TAGS_PER_RESOURCE_MAX
 from stator_core.model.tables.table import Table
 from stator_core.requests.tables.tags import RESERVED_PREFIX

@@ -17,14 +17,8 @@ from stator_core.features.capacity.scaling.members import (
     present,
     tracking_members,
 )
-from stator_core.features.capacity.scaling.targets import (
-    Action,
-    Activity,
-    Key,
-    Members,
-    Target,
-    role_arn,
-)
+from stator_core.features.capacity.scaling.targets import Action, Activity, Key, Target, role_arn
+from stator_core.json_types import Members
 from stator_core.services import ServiceError
 
 PAGE_ENTRIES_MAX, PAGE_POLICIES_MAX = 50, 10

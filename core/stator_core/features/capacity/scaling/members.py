@@ -9,7 +9,8 @@ import re
 from collections.abc import Container
 
 from stator_core.errors import ValidationException
-from stator_core.features.capacity.scaling.targets import DIRECTIONS, Key, Members, Tracking
+from stator_core.features.capacity.scaling.targets import DIRECTIONS, Key, Tracking
+from stator_core.json_types import Members
 from stator_core.limits import (
     TAG_KEY_CHARACTERS_MAX,
     TAG_VALUE_CHARACTERS_MAX,

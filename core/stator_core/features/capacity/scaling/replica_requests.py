@@ -17,8 +17,9 @@ from stator_core.features.capacity.scaling.members import (
     tracking_of,
 )
 from stator_core.features.capacity.scaling.settings import Setting
-from stator_core.features.capacity.scaling.targets import DIRECTIONS, Key, Members, role_arn
+from stator_core.features.capacity.scaling.targets import DIRECTIONS, Key, role_arn
 from stator_core.features.global_tables.membership.membership import replica_status
+from stator_core.json_types import Members
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.tables.table import Table
 from stator_core.model.values.rules import INVALID

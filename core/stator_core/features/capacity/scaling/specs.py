@@ -13,14 +13,8 @@ from stator_core.errors import ValidationException
 from stator_core.features.capacity.scaling import settings
 from stator_core.features.capacity.scaling.members import BOUNDS, TRACKING_MEMBERS, tracking_of
 from stator_core.features.capacity.scaling.settings import Setting
-from stator_core.features.capacity.scaling.targets import (
-    DIRECTIONS,
-    Given,
-    Key,
-    Members,
-    Plan,
-    Target,
-)
+from stator_core.features.capacity.scaling.targets import DIRECTIONS, Given, Key, Plan, Target
+from stator_core.json_types import Members
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.shapes import STRING, List, Structure, check
 

@@ -8,14 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import asdict, astuple, dataclass
-from typing import Any
 
 from xxhash import xxh3_128_hexdigest
 
 from stator_core.features.capacity.scaling.schedules import Zones
+from stator_core.json_types import Members
 from stator_core.model.tables.table import Table, Throughput
-
-Members = dict[str, Any]
 
 DIRECTIONS = ("read", "write")
 

@@ -14,14 +14,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from stator_core.errors import LimitExceededException
-from stator_core.features.capacity.scaling.targets import (
-    Activity,
-    Change,
-    Given,
-    Key,
-    Members,
-    Target,
-)
+from stator_core.features.capacity.scaling.targets import Activity, Change, Given, Key, Target
+from stator_core.json_types import Members
 from stator_core.model.tables.table import Throughput
 from stator_core.requests.tables.throughput import Units, changed_throughput
 

@@ -2,7 +2,7 @@
 
     message 0x81 | head length u16 | head, JSON | notes
     note    type u8 | length u32 | a Raft message, a request or a reply
-    request kind u8 | based on u64 | stamp u64 | origin u8 | life u32 | number u64 | term u64
+    request kind u8 | based on u64 | timestamp u64 | origin u8 | life u32 | number u64 | term u64
             | key length u16 | key | item, JSON
     reply   life u32 | number u64 | index u64
 

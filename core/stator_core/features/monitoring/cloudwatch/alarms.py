@@ -16,7 +16,7 @@ import orjson
 from stator_core.errors import ValidationException
 from stator_core.features.monitoring.cloudwatch import members
 from stator_core.features.monitoring.cloudwatch.computing import DAY, Computing, Work
-from stator_core.features.monitoring.cloudwatch.members import ACTIONS, Members, invalid_value
+from stator_core.features.monitoring.cloudwatch.members import ACTIONS, invalid_value
 from stator_core.features.monitoring.cloudwatch.queries import Found, Queries
 from stator_core.features.monitoring.cloudwatch.statistics import (
     MINUTE,
@@ -24,6 +24,7 @@ from stator_core.features.monitoring.cloudwatch.statistics import (
     Metric,
     check_percentile,
 )
+from stator_core.json_types import Members
 from stator_core.model.tables.arn import table_arn
 from stator_core.services import ServiceError
 

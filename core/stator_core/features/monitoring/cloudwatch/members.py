@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import orjson
 
+from stator_core.json_types import Members
 from stator_core.requests.members.constraints import Violations, path_name
 from stator_core.requests.members.shapes import (
     BOOLEAN,
@@ -25,8 +26,6 @@ from stator_core.requests.members.shapes import (
     check,
 )
 from stator_core.services import ServiceError
-
-Members = dict[str, Any]
 
 STATISTICS: Final = ("SampleCount", "Average", "Sum", "Minimum", "Maximum")
 STATES: Final = ("OK", "ALARM", "INSUFFICIENT_DATA")

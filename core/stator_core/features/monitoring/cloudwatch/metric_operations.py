@@ -14,10 +14,11 @@ from stator_core.features.monitoring.cloudwatch.computing import (
     TooMuch,
     Work,
 )
-from stator_core.features.monitoring.cloudwatch.members import Members, invalid_combination
+from stator_core.features.monitoring.cloudwatch.members import invalid_combination
 from stator_core.features.monitoring.cloudwatch.metric_math import Line
 from stator_core.features.monitoring.cloudwatch.queries import Queries, Query
 from stator_core.features.monitoring.cloudwatch.statistics import Metric, namespace_of, statistic
+from stator_core.json_types import Members
 from stator_core.model.samples import Point, Series
 
 STATISTICS_POINTS_MAX: Final = 1_440

@@ -17,7 +17,7 @@ from typing import Final
 from stator_core.errors import ValidationException
 from stator_core.features.monitoring.cloudwatch import formulas, metric_math, search
 from stator_core.features.monitoring.cloudwatch.formulas import Call, Reference
-from stator_core.features.monitoring.cloudwatch.members import STATISTICS, Members
+from stator_core.features.monitoring.cloudwatch.members import STATISTICS
 from stator_core.features.monitoring.cloudwatch.search import Search
 from stator_core.features.monitoring.cloudwatch.statistics import (
     MINUTE,
@@ -25,6 +25,7 @@ from stator_core.features.monitoring.cloudwatch.statistics import (
     check_percentile,
     check_period,
 )
+from stator_core.json_types import Members
 
 QUERIES_MAX: Final = 500
 CHAIN_MAX: Final = 32  # of expressions that name each other

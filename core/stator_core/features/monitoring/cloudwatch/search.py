@@ -11,8 +11,8 @@ import re
 from dataclasses import dataclass
 from typing import Final
 
-from stator_core.features.monitoring.cloudwatch.members import Members
 from stator_core.features.monitoring.cloudwatch.statistics import namespace_of
+from stator_core.json_types import Members
 from stator_core.model.samples import UNLISTED, Series
 
 _VALUE: Final = r'(?:"[^"]*"|[\w./-]+)'

@@ -7,7 +7,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
-from stator_core.features.monitoring.cloudwatch.members import STATISTICS, Members, invalid_value
+from stator_core.features.monitoring.cloudwatch.members import STATISTICS, invalid_value
+from stator_core.json_types import Members
 from stator_core.model.samples import CLUSTER_ID, LATENCY_MILLISECONDS, Point, Series
 
 NAMESPACE: Final = "AWS/DynamoDB"

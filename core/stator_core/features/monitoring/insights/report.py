@@ -11,11 +11,11 @@ from typing import NamedTuple
 
 import orjson
 
-from stator_core.features.monitoring.cloudwatch.members import Members
 from stator_core.features.monitoring.insights.history import MINUTE, History
 from stator_core.features.monitoring.insights.key_counter import Subject
 from stator_core.features.monitoring.insights.rules import Rule
 from stator_core.features.monitoring.insights.sketch import Sketch
+from stator_core.json_types import Members
 from stator_core.model.tables.table import KeyAttribute
 from stator_core.model.values.item import Item
 

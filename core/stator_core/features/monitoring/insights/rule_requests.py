@@ -10,7 +10,6 @@ from collections.abc import Collection, Iterable
 from typing import Final
 
 from stator_core.features.monitoring.cloudwatch.members import (
-    Members,
     checked,
     invalid_value,
     place_of,
@@ -20,6 +19,7 @@ from stator_core.features.monitoring.insights import rules
 from stator_core.features.monitoring.insights.history import KEPT_SECONDS, MINUTE
 from stator_core.features.monitoring.insights.report import Asked
 from stator_core.features.monitoring.insights.sketch import SIZE
+from stator_core.json_types import Members
 from stator_core.requests.tables.contributor_insights import RULE_PREFIX
 from stator_core.services import ServiceError
 

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 import orjson
 
-from stator_core.features.monitoring.cloudwatch.members import Members, invalid_value
+from stator_core.features.monitoring.cloudwatch.members import invalid_value
 from stator_core.features.monitoring.insights.key_counter import (
     ACCESSED,
     THROTTLED,
@@ -22,6 +22,7 @@ from stator_core.features.monitoring.insights.key_counter import (
     Subject,
     Weights,
 )
+from stator_core.json_types import Members
 from stator_core.requests.members.constraints import is_table_name
 from stator_core.requests.tables.contributor_insights import rule_names
 

@@ -16,6 +16,7 @@ from stator_core.errors import ValidationException
 from stator_core.features.capacity.scaling import specs
 from stator_core.features.capacity.scaling.targets import DIRECTIONS, Key
 from stator_core.features.operator_api.specs import settings
+from stator_core.json_types import Members
 from stator_core.model.tables.description import (
     definition_members,
     index_members,
@@ -26,8 +27,6 @@ from stator_core.requests.tables import create_table
 from stator_core.requests.tables.create_table import CreateTable
 from stator_core.requests.tables.throughput import Units
 from stator_core.requests.tables.time_to_live import parse_update_time_to_live
-
-Members = dict[str, Any]
 
 TIME_TO_LIVE = "TimeToLiveSpecification"
 RECOVERY = "PointInTimeRecovery"

@@ -5,7 +5,8 @@ from __future__ import annotations
 from stator_core.features.operator_api.specs import table_steps
 from stator_core.features.operator_api.specs.desired_table import DesiredTable
 from stator_core.features.operator_api.specs.settings import Capacity
-from stator_core.features.operator_api.specs.table_steps import Members, Step, Waiting
+from stator_core.features.operator_api.specs.table_steps import Step, Waiting
+from stator_core.json_types import Members
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.replicas.settings import (
     Settings,

@@ -9,17 +9,16 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Final
 
 from stator_core.errors import ValidationException
+from stator_core.json_types import Members
 from stator_core.model.tables.description import effective_warm_throughput, on_demand_members
 from stator_core.model.tables.encryption import wanted_name
 from stator_core.model.tables.table import Index, Table
 from stator_core.requests.tables import update_table
 from stator_core.requests.tables.settings import STANDARD, encryption_of
 from stator_core.requests.tables.throughput import REMOVE_CAP, WarmUnits
-
-Members = dict[str, Any]
 
 POLICY: Final = "ResourcePolicy"
 KEY: Final = "SSESpecification"

@@ -5,23 +5,21 @@ DynamoDB's own; `Waiting`, while DynamoDB would refuse it because of what is und
 nothing is left to do. Whoever carries the steps out may stop after any of them: the next is found
 from the table alone. Invariants: the core's own checks take each step; from any table to any other
 of the same key the steps come to an end; an index whose definition changes is deleted and made
-anew, since DynamoDB changes none.
+again, since DynamoDB changes none.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
 
 from stator_core.features.operator_api.specs import settings
 from stator_core.features.operator_api.specs.desired_table import DesiredTable
+from stator_core.json_types import Members
 from stator_core.model.tables.description import definition_members
 from stator_core.model.tables.table import Index, IndexProjection, Table, Throughput
 from stator_core.requests.tables.index_definition import IndexDefinition
 from stator_core.requests.tables.throughput import Units
-
-Members = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True)

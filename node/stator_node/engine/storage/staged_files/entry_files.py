@@ -1,8 +1,8 @@
-"""Entry files, version 1: sorted entries on their way to or from an encrypted folder.
+"""Entry files, version 1: sorted entries on their way to or from an encrypted directory.
 
-Where two folders have different secrets for a table, a table file of one is of no use to the other,
-and a plain one must not lie on the disk of either. An entry file has a key of its own, which is
-only ever in memory and on the wire. The receiver makes a table file of it.
+Where two directories have different secrets for a table, a table file of one is of no use to the
+other, and a plain one must not lie on the disk of either. An entry file has a key of its own, which
+is only ever in memory and on the wire. The receiver makes a table file of it.
 
     file    version u8 | blocks ...
     block   length u32 | AES-256-GCM of the content, with the block's number as the nonce

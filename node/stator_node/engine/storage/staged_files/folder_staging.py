@@ -1,4 +1,4 @@
-"""The `staging.Staging` of a data folder: RocksDB's table files, which it takes by moving them.
+"""The `staging.Staging` of a data directory: RocksDB's table files, which it takes by moving them.
 
     FOLDER/staging/N/   the files of one job; all of `staging` is deleted at each start
 
@@ -59,7 +59,7 @@ class Sealer(Protocol):
 
 
 class TableSeal(Protocol):
-    """What encrypts the entries of one table in one folder. It is pickled with its secret."""
+    """What encrypts the entries of one table in one directory. It is pickled with its secret."""
 
     @property
     def name(self) -> str:
@@ -75,13 +75,13 @@ class TableSeal(Protocol):
 
 
 class Sealing(Protocol):
-    """The keys of an encrypted folder."""
+    """The keys of an encrypted directory."""
 
     def seal_of(self, table_identifier: int) -> TableSeal:
         """Raises StorageFailed."""
 
     def opens(self, seal: TableSeal) -> bool:
-        """Whether the folder still has these keys."""
+        """Whether the directory still has these keys."""
 
 
 @dataclass(frozen=True)
@@ -260,6 +260,6 @@ class FolderStaging:
 
 
 def _delete(path: Path) -> None:
-    """Delete a folder twice, because a worker that is being killed may add a file meanwhile."""
+    """Delete a directory twice, because a worker that is being killed may add a file meanwhile."""
     for _ in range(2):
         shutil.rmtree(path, ignore_errors=True)

@@ -46,7 +46,7 @@ class TableWriter(Protocol):
 
 
 class SealedItems(Protocol):
-    """Items as an encrypted folder stores them, in the order of their stored keys."""
+    """Items as an encrypted directory stores them, in the order of their stored keys."""
 
     def take(self, count: int) -> list[tuple[bytes, bytes]]:
         """The next ones; fewer than `count` only at the end. Raises StorageFailed."""
@@ -63,7 +63,7 @@ class Place(Protocol):
 
     @property
     def seal_name(self) -> str:
-        """Names what encrypts its table files, which suit any folder's place of the same name.
+        """Names what encrypts its table files, which suit any directory's place of the same name.
 
         It is empty if they are plain. Otherwise no file here may hold a plain value.
         """
@@ -72,7 +72,7 @@ class Place(Protocol):
         """A file of that name is replaced. `takes_sealed`: what `sealed_items` gives."""
 
     def sealed_items(self, store: ItemStore, walked: KeyRange) -> SealedItems | None:
-        """A range of this folder's store. None: it must be read plain. Raises StorageFailed."""
+        """A range of this directory's store. None: it must be read plain. Raises StorageFailed."""
 
     def open(self, name: str, mode: Mode) -> IO[bytes]:
         """Open a file, which blocks on the disk. Raises OSError."""
@@ -108,9 +108,9 @@ class Staging(Protocol):
         """Move a file into the store, where its entries override all earlier writes.
 
         Returns False if `is_wanted` says no. That is asked last, and nothing is awaited from then
-        until the return. The file is durable on return, perhaps before earlier writes are. A folder
-        that is being encrypted must have no plain entry under one of the file's keys. Raises
-        StorageFailed.
+        until the return. The file is durable on return, perhaps before earlier writes are. A
+        directory that is being encrypted must have no plain entry under one of the file's keys.
+        Raises StorageFailed.
         """
 
 

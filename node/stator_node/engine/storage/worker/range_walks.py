@@ -75,7 +75,7 @@ class Walker:
 
     def __init__(self, store: ItemStore) -> None:
         self.store = store
-        self.staging: Staging = MemoryStaging(store)  # A process with a folder sets its own.
+        self.staging: Staging = MemoryStaging(store)  # A process with a directory sets its own.
 
     def has_worker(self, job_bytes: int) -> bool:
         """Return whether a worker process would run the job, so that it may wait for the disk."""

@@ -28,7 +28,7 @@ BUDGET = MemoryBudget(cache_bytes=8 * MIB, write_buffers_bytes=384 * MIB)
 
 class StillView(RocksItemStore):
     def __init__(self, path: Path, scratch: Path) -> None:
-        """`scratch` is a folder for RocksDB's info log, gone on return. Raises StorageFailed."""
+        """`scratch` is a directory for RocksDB's info log, gone on return. Raises StorageFailed."""
         self._scratch = scratch
         before = log_sizes(path).keys()
         try:

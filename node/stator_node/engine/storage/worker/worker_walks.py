@@ -126,7 +126,7 @@ class _Worker:
 
 
 class WorkerWalker(Walker):
-    """A `Walker` for a process that has a data folder open."""
+    """A `Walker` for a process that has a data directory open."""
 
     def __init__(
         self,

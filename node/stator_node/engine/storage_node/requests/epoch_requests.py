@@ -42,9 +42,9 @@ class EpochRequests:
     def report(self) -> dict[str, Any]:
         """Return what the node's report says about supervisors.
 
-        `is_steered`: a supervisor whose record is still in its folder sends commands. `host`: where
-        the last command came from. Gateways look for the supervisor there too, because a DNS cache
-        may still name only its predecessors.
+        `is_steered`: a supervisor whose record is still in its directory sends commands. `host`:
+        where the last command came from. Gateways look for the supervisor there too, because a DNS
+        cache may still name only its predecessors.
         """
         if self._durable["epoch"]:
             return {"epoch": self._durable["epoch"], "host": self._supervisor_host}

@@ -28,7 +28,7 @@ from typing import Final
 import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
-from stator_core.engine.partitions.descriptor import HashRange
+from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.throttling import refusals
 from stator_core.engine.throttling.allowance import Limit
 from stator_core.engine.transactions.evaluation import ONGOING
@@ -463,9 +463,9 @@ def _may_lack_answered_writes(hosted: HostedReplica) -> bool:
 
 
 def _guard_of(hosted: HostedReplica, loads: PartitionLoads) -> KeyGuard:
-    def held() -> HashRange:
+    def held() -> PartitionDescriptor:
         assert hosted.state is not None
-        return hosted.state.descriptor.range
+        return hosted.state.descriptor
 
     def hashes() -> tuple[int, int]:
         assert hosted.state is not None

@@ -33,13 +33,13 @@ from stator_core.features.access.accounts.entities import (
     KINDS,
     Entity,
     Key,
-    Members,
     Role,
     entity_of,
     identifier,
 )
 from stator_core.features.access.accounts.references import References
 from stator_core.features.access.accounts.rules import refused
+from stator_core.json_types import Members
 from stator_node import maintenance
 from stator_node.engine.storage.records import Record, Records
 from stator_node.features.access.accounts.account_cache import AccountCache, Use

@@ -18,8 +18,9 @@ import orjson
 
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.access.audit import event_selection, records
-from stator_core.features.access.audit.event_selection import Body, EventSelector
+from stator_core.features.access.audit.event_selection import EventSelector
 from stator_core.features.access.audit.records import AuditEvent, Outcome, Record, Recorder, Who
+from stator_core.json_types import Body
 from stator_core.model.tables.table import Table
 from stator_node import machine
 from stator_node.api.request_ids import RequestIds

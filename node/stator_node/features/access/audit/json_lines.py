@@ -77,7 +77,7 @@ class Output:
 
 
 class RotatedFile:
-    """`path`, and `path.1` to `path.7` behind it. One that is moved or deleted is begun anew."""
+    """`path`, and `path.1` to `path.7` behind it. One that is moved or deleted is begun again."""
 
     def __init__(self, path: Path, bytes_max: int = FILE_BYTES_MAX) -> None:
         """Raises OSError."""

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final
 
 import orjson
@@ -19,6 +20,7 @@ from stator_core.features.access.audit.records import Record
 from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
 from stator_core.model.tables.table import Table
 from stator_core.times import time_text
+from stator_node.batch_writes import write_batch
 from stator_node.features.access.audit.record_queue import NotRecorded
 from stator_node.interfaces import Caller, Executor
 from stator_node.pending import answer_to
@@ -122,20 +124,14 @@ class AuditTable:
 
     async def _put(self, records: Sequence[Record]) -> None:
         once = {record.event_id: record for record in records}.values()
-        left = [{"PutRequest": {"Item": item}} for record in once for item in items_of(record)]
+        puts = [{"PutRequest": {"Item": item}} for record in once for item in items_of(record)]
         size, most = BATCH_WRITE_REQUESTS_MAX, BATCH_WRITE_REQUESTS_MAX * CALLS_AT_ONCE
-        while left:
-            now, left = left[:most], left[most:]
-            batches = (self._batch(now[at : at + size]) for at in range(0, len(now), size))
-            for unprocessed in await asyncio.gather(*batches):
-                left += unprocessed
-
-    async def _batch(self, puts: list[Any]) -> list[Any]:
-        answer = await self._call("BatchWriteItem", {"RequestItems": {self._name: puts}})
-        unprocessed: list[Any] = answer.get("UnprocessedItems", {}).get(self._name, [])
-        if unprocessed:
-            await asyncio.sleep(0.1)
-        return unprocessed
+        send = partial(self._call, "BatchWriteItem")
+        for first in range(0, len(puts), most):
+            starts = range(first, min(first + most, len(puts)), size)
+            await asyncio.gather(
+                *(write_batch(send, self._name, puts[at : at + size]) for at in starts)
+            )
 
     async def _ask(self, operation: str, **members: Any) -> Any:
         return await self._call(operation, {"TableName": self._name, **members})

@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from stator_core.features.access.authorization.leading_keys import LeadingKeysReader
-from stator_core.features.access.authorization.required import Body, Keys
+from stator_core.features.access.authorization.required import Keys
+from stator_core.json_types import Body
 from stator_core.model.policies import context as keys
 from stator_core.model.policies.context import LEADING_KEYS
 from stator_core.model.policies.plans import Plan

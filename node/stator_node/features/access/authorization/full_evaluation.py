@@ -34,12 +34,12 @@ from stator_core.features.access.authorization.operations import (
 from stator_core.features.access.authorization.required import (
     TABLE,
     WITH_POLICIES,
-    Body,
     Lookup,
     Permission,
     TableLookup,
 )
 from stator_core.features.access.authorization.shapes import Shapes
+from stator_core.json_types import Body
 from stator_core.model.policies.context import Context
 from stator_core.model.policies.principal import Principal, administrator
 from stator_core.model.tables.arn import region_in_arns, table_arn

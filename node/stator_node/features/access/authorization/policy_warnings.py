@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.accounts.entities import Group, ManagedPolicy, Role, User
+from stator_core.model.policies import ineffective
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import Kind, PolicyRefused
 from stator_core.model.tables.arn import stream_arn
@@ -48,8 +49,6 @@ async def warn_forever(account: Callable[[], Account], tables: Mapping[str, Tabl
 
 
 def _warn(stored: _Stored, number: str) -> None:
-    from stator_core.model.policies import ineffective  # Most starts find no policy.
-
     kind = Kind.IDENTITY if stored.attached_to is None else Kind.RESOURCE
     with suppress(PolicyRefused):  # It refuses everything, which is told elsewhere.
         policy = parse(stored.text, kind, stored=True)

@@ -17,6 +17,7 @@ import orjson
 from stator_core.errors import DynamoDBError
 from stator_core.features.access.authorization.lookups import Resource
 from stator_core.features.access.authorization.required import EVERY, TABLE, Lookup
+from stator_core.json_types import Members
 from stator_core.model.tables.status import is_of_rehearsal
 from stator_core.model.tables.table import ResourcePolicy, Table
 from stator_node.interfaces import AskRegion, Caller
@@ -31,7 +32,6 @@ _OF_REHEARSALS: Final = ResourcePolicy(
     "0",
 )
 
-Members = dict[str, Any]
 Finder = Callable[[str], Iterable[Resource]]
 
 

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
-from stator_core.features.access.accounts.entities import Members
+from stator_core.json_types import Members
 from stator_core.located import FileRefused
 from stator_node.features.access.accounts.account_store import AccountStore
 from stator_node.features.access.manifests.files import files_of, read
@@ -21,11 +21,11 @@ logger = logging.getLogger(__name__)
 
 LOOK_SECONDS: Final = 0.5
 
-_Seen = dict[Path, tuple[int, ...]] | str  # a text: why the folder cannot be read
+_Seen = dict[Path, tuple[int, ...]] | str  # a text: why the directory cannot be read
 
 
 class AccessFiles:
-    """A file or folder. Raises FileRefused. `number`: the 12 digits of the account."""
+    """A file or directory. Raises FileRefused. `number`: the 12 digits of the account."""
 
     def __init__(self, path: Path, number: str) -> None:
         self._path, self._number = path, number
@@ -62,7 +62,7 @@ class AccessFiles:
             refusal = refused
         finally:
             self._last_read, self._seen = self._seen, self._now()
-            # A lack of descriptors ends without a new stamp.
+            # A lack of descriptors ends without a new timestamp.
             self._reads_again = refusal is not None and isinstance(refusal.__cause__, OSError)
         if self._seen != self._last_read:  # It has changed meanwhile, or names other files now.
             self._last_read = None

@@ -1,4 +1,4 @@
-"""Reads access files and folders: Kubernetes manifests, the short form, and policy files.
+"""Reads access files and directories: Kubernetes manifests, the short form, and policy files.
 
     policies, accountPolicies: {NAME: DOCUMENT}
     groups, roles: {NAME: SPEC}
@@ -88,7 +88,7 @@ def read(path: Path, number: str, opened: set[Path]) -> dict[str, Any]:
 
 
 def files_of(path: Path) -> list[Path]:
-    """The file, or those in and below the folder that are not hidden. Raises FileRefused."""
+    """The file, or those in and below the directory that are not hidden. Raises FileRefused."""
     if not os.path.isdir(path):
         return [path]
 
@@ -105,7 +105,7 @@ def files_of(path: Path) -> list[Path]:
             if name.lower().endswith(SUFFIXES) and not name.startswith((".", "~"))
         ]
         if (seen := seen + len(names) + 1) > FILES_MAX:
-            raise FileRefused(Place(str(path)), f"holds more than {FILES_MAX} files and folders")
+            raise FileRefused(Place(str(path)), f"holds over {FILES_MAX} files and directories")
     if not found:
         raise FileRefused(Place(str(path)), f"holds no file that ends in {', '.join(SUFFIXES)}")
     return sorted(found)
@@ -177,7 +177,7 @@ class _Reading:
         elif "Statement" not in document:
             self._take_short(document, file)
         elif not is_in_folder:
-            raise FileRefused(place, "this is a policy; give the file or folder that has its users")
+            raise FileRefused(place, "this is a policy; give the file or directory with its users")
 
     def manifests(self) -> Iterator[Manifest]:
         for kind, name, spec, namespace in self._found:

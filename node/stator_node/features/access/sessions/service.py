@@ -13,9 +13,9 @@ import orjson
 
 from stator_core.errors import AccessDeniedException
 from stator_core.features.access.accounts.account import Account
-from stator_core.features.access.accounts.entities import Members
 from stator_core.features.access.sessions import granting, requests, session_principals
 from stator_core.features.access.sessions.session import Session
+from stator_core.json_types import Members
 from stator_core.model.policies.principal import Principal, administrator
 from stator_core.services import STS, named
 from stator_node.api.access_keys import AccessKey

@@ -16,8 +16,8 @@ Why it holds:
 - A segment is named by the partition's stored cursor and created only if absent, so old and new
   leaders extend one chain. The cursor, which lets the feed be trimmed, moves only past what
   segments hold (`writing/archiver.py`).
-- Each segment and bundle names the hashes and stamps that it covers. A reader returns nothing until
-  the covers leave no gap, whatever splits and merges there were (`reading/walk.py`,
+- Each segment and bundle names the hashes and timestamps that it covers. A reader returns nothing
+  until the covers leave no gap, whatever splits and merges there were (`reading/walk.py`,
   `reading/reader.py`).
 - Bundles only bridge the minutes until the next segments. They are deleted after segments and the
   pool's watermark cover as much (`management/compaction.py`), and no retained point depends on one

@@ -27,7 +27,6 @@ from stator_node.features.backups.archive.partitions import (
     Progress,
 )
 from stator_node.interfaces import Clock
-from stator_node.pending import wait
 
 ARCHIVE = "archive"  # A node with an archive reports under this key the owner that it knows.
 BUNDLES = "archive_bundles"  # A node that writes bundles reports this key too.
@@ -148,7 +147,7 @@ class ClusterPartitions:
         asked = self._partition_calls.send(
             table.identifier, [place], code, body, seconds=CHECKPOINT_SECONDS
         )
-        return orjson.loads(await wait(asked))
+        return orjson.loads(await asked)
 
     async def _ask_all(self, code: OperationCode, asked: object, seconds: float) -> dict[str, Any]:
         """Ask every node that writes bundles. Return the answers by node, None for a failure."""

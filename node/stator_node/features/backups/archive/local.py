@@ -27,7 +27,6 @@ from stator_node.features.backups.archive.writing.archivers import Archivers
 from stator_node.features.backups.archive.writing.checkpoints import take_checkpoint
 from stator_node.features.backups.archive.writing.slices import Slices
 from stator_node.interfaces import Clock, Operation, StorageDamaged
-from stator_node.pending import wait
 
 
 class LocalPartitions:
@@ -58,7 +57,7 @@ class LocalPartitions:
         self.catalog.withdraw(table.name)
 
     async def checkpoint(self, table: Table, above: int) -> Checkpoint:  # All share one commit.
-        return await wait(take_checkpoint(self.commit, self.commit.stamps, self.clock, above))
+        return await take_checkpoint(self.commit, self.commit.stamps, self.clock, above)
 
     def all_bundle(self) -> bool:
         return True
@@ -101,4 +100,4 @@ class LocalPartitions:
         self.archivers.tasks.cancel()
 
     async def _save(self, operation: Operation) -> None:
-        await wait(self.commit.answer_after(self.commit.stage_beside([operation]), b""))
+        await self.commit.answer_after(self.commit.stage_beside([operation]), b"")

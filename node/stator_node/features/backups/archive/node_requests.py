@@ -1,7 +1,7 @@
 """Registers a storage node's archivers, and the JSON requests of `archive/cluster.py`.
 
     ARCHIVE_CUT       [timeline, hash, above]           the checkpoint, and who has a slice
-    ARCHIVE_SLICE     [folder, start, applied, epoch]   the slice, a problem, or null: not here
+    ARCHIVE_SLICE     [directory, start, applied, epoch]   the slice, a problem, or null: not here
     ARCHIVE_PROGRESS  [owner, requests by timeline]     a `Progress` of each archiver
                       [the same, whether to begin]      [those, whether it is no copy]
     ARCHIVE_COVERS    [timelines, above]                [covers, those to ask again, if it is busy]

@@ -17,7 +17,7 @@ CONFIRM_SECONDS = 10.0  # how long `stored_covers` waits for the store
 class Checkpoint(NamedTuple):
     """A point in a partition's feed: all changes up to `stamp` are applied.
 
-    Every later change has a greater stamp, and a commit time above `watermark`.
+    Every later change has a greater timestamp, and a commit time above `watermark`.
     """
 
     stamp: int
@@ -39,7 +39,7 @@ class Progress(NamedTuple):
     last: int
     watermark: int  # that of its segments
     latest: int  # the watermark with its bundles, or the present if it has nothing to store
-    moved: int  # the stamp up to which the table's other partitions should be archived
+    moved: int  # the timestamp up to which the table's other partitions should be archived
     segments: int  # written since the last report
     size: int  # bytes of the changes in those segments
     lag_seconds: float
@@ -92,7 +92,7 @@ class Partitions(Protocol):
         """
 
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
-        """Write a base's next slice. Return it with a stamp at or above all its changes.
+        """Write a base's next slice. Return it with a timestamp at or above all its changes.
 
         Raises DynamoDBError, StoreFailed, and NotRestorable where the only copy is damaged.
         """

@@ -5,9 +5,10 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from stator_core.features.backups.archive.timelines import RetainedPoint, Window
+from stator_core.json_types import Members
 from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.tables.catalog import Catalog
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
     from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 
 LOOK_SECONDS = 1.0
-Members = dict[str, Any]
 # Raises DynamoDBError, StorageFailed or StoreFailed. A gateway waits eight seconds for it.
 Operation = Callable[[Members, Caller], Awaitable[Members]]
 

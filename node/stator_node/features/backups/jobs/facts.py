@@ -10,9 +10,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, NotRequired, TypedDict
 
+from stator_core.json_types import Json
 from stator_node.features.backups.jobs.jobs import Job, Kind
-
-Json = dict[str, Any]
 
 # How often a pool's restore has been begun. Its tables' restores note the try that started them.
 _Try = TypedDict("_Try", {"try": int}, total=False)
@@ -62,7 +61,7 @@ class PoolRestoreFacts(_Try):
     counts: dict[str, int]  # of the control records
     run: str  # in the names of its tables' jobs
     has_records: bool  # The control records have been restored.
-    asked: int | None  # the stamp that the first request named
+    asked: int | None  # the timestamp that the first request named
     tokens: list[str]  # of the requests that it answers
 
 
@@ -110,7 +109,7 @@ class RestoreTaskFacts(TaskFacts):
 
 class ExportTaskFacts(TaskFacts, TransferFacts):
     moment: list[Any]
-    since: int  # the stamp after which an incremental export begins
+    since: int  # the timestamp after which an incremental export begins
     share: Sequence[int]
 
 

@@ -43,7 +43,7 @@ from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads import background
 from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.transactions.step_runner import run_step
-from stator_node.pending import Pending, side_by_side, then, wait
+from stator_node.pending import Pending, side_by_side, then
 
 TASKS = "tasks"  # in the report of every node that answers TASK and LOAD
 BULK_PUTS = "bulk_puts"  # likewise, BULK_PUT
@@ -84,7 +84,7 @@ class LocalSink:
             parsed = (orjson.loads(item) for _, item, _ in items)
             await background.load(self._executor.store, _reads_of(table, parsed))
         check_disk_space(self._free_bytes())
-        await wait(load(self._executor, table, items))
+        await load(self._executor, table, items)
 
     async def is_indexed(self, table: Table) -> bool:
         return True  # One process writes the entries with their item.
@@ -104,7 +104,7 @@ class LocalSink:
         check_disk_space(self._free_bytes())
         if (present := self._serving(table.name)).identifier != table.identifier:
             raise ResourceNotFoundException("Requested resource not found")
-        return bulk_writes.outcomes_of(await wait(put_in_use(self._executor, present, request, 0)))
+        return bulk_writes.outcomes_of(await put_in_use(self._executor, present, request, 0))
 
 
 class ClusterSink:
@@ -115,7 +115,7 @@ class ClusterSink:
         sent = [(part, self._send(table, part)) for part in self._parts(table, items)]
         for part, answer in sent:
             try:
-                await wait(answer)
+                await answer
             except Scattered:
                 await self.write(table, part)
 
@@ -134,7 +134,7 @@ class ClusterSink:
 
         calls, body, place = self._partition_calls, bulk_writes.encode(Request((), marks)), 0
         while place < HASH_SPACE:
-            await wait(calls.send(table.identifier, (place,), OperationCode.BULK_PUT, body))
+            await calls.send(table.identifier, (place,), OperationCode.BULK_PUT, body)
             place = (await partition_holding(calls.view, table.identifier, place)).range.end
 
     async def _put_part(self, table: Table, part: Request, retried: Retried) -> list[Outcome]:
@@ -158,7 +158,7 @@ class ClusterSink:
         )
         sent = self._partition_calls.send(table.identifier, places, OperationCode.BULK_PUT, body)
         try:
-            return bulk_writes.outcomes_of(await wait(sent))
+            return bulk_writes.outcomes_of(await sent)
         except TransactionConflictException:
             if len(request.puts) > 1:
                 raise
@@ -187,7 +187,7 @@ class ClusterSink:
         while place < HASH_SPACE:
             asked = self._partition_calls.send(table.identifier, (place,), code, b"%x" % place)
             try:
-                end = await wait(asked)
+                end = await asked
             except ResourceNotFoundException:
                 return False  # Another supervisor has ended the fill, so this one no longer leads.
             if not end:

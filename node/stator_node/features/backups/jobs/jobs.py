@@ -192,7 +192,7 @@ class Jobs:
     async def end_overdue(self) -> None:
         """Fail the jobs that have waited too long since they last saved something new.
 
-        To be called every few seconds. A restart begins the count anew. Raises StorageFailed.
+        To be called every few seconds. A restart begins the count again. Raises StorageFailed.
         """
         now, seen = self._clock.now(), self._seen_waiting
         waiting = [j for j in self.running() if j.waits_for not in (None, FOR_TURN)]

@@ -10,8 +10,8 @@ from stator_core.features.backups.bulk_put.requests import list_operations
 from stator_core.features.backups.requests import list_backups, recovery
 from stator_core.features.backups.requests.members import source_table
 from stator_core.features.backups.transfers import lookups
+from stator_core.json_types import Members
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.features.backups.jobs.context import Members
 from stator_node.interfaces import Caller
 
 

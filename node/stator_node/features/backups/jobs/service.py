@@ -16,6 +16,7 @@ import orjson
 
 from stator_core.engine.scheduling import Clients
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_core.json_types import Members
 from stator_core.model.tables.status import is_of_rehearsal
 from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.ingestion.file_sinks import FileSink
@@ -25,7 +26,7 @@ from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords
 from stator_node.features.backups.jobs.billed_amounts import billed_amounts
-from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.backups.jobs.operations import OPERATIONS

@@ -11,12 +11,13 @@ from stator_core.errors import (
 from stator_core.features.backups.archive.timelines import RetainedPoint, Window
 from stator_core.features.backups.requests import backup, recovery, restore
 from stator_core.features.backups.requests.members import invalid, only
+from stator_core.json_types import Members
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
 from stator_node import machine
-from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.facts import POOL_RESTORE, REHEARSAL, RESTORE
 from stator_node.features.backups.jobs.jobs import AnyJob
 from stator_node.features.backups.jobs.lookups import Lookups

@@ -15,10 +15,11 @@ from stator_core.errors import BackupInUseException, DynamoDBError
 from stator_core.features.backups.requests import backup, list_backups, recovery
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import not_found, source_table
+from stator_core.json_types import Members
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.table import Table
 from stator_node import machine
-from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.jobs import ARCHIVE_WAIT_SECONDS_MAX, OVERDUE
 from stator_node.interfaces import Caller
 
@@ -185,7 +186,7 @@ class TableBackups:
             await self._archive_manager.refresh_windows([table])
         else:
             await self._archive_manager.set_recovery(table, 0)
-            # This also frees a deletion that waits for a store which is away.
+            # This also frees a deletion that waits for a store which is unavailable.
             if (last := self._last_backup(table)) and not self.is_in_use(last.arn):
                 self._archive_manager.release(last.pin.name)
         return self._recovery_of(table, is_new=not table.recovery_days)

@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING
 import orjson
 
 from stator_core.engine.scheduling import Clients
+from stator_core.json_types import Json
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.reading.reader import Reader
-from stator_node.features.backups.jobs.facts import Json
 from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS, ClusterSink
 from stator_node.features.backups.jobs.tasks import TaskContext, TaskRunner, Work
 from stator_node.interfaces import ItemStore
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger(__name__)
 
-SCRATCH = "archive-scratch"  # in the data folder; emptied at every start
+SCRATCH = "archive-scratch"  # in the data directory; emptied at every start
 
 
 def works() -> dict[str, Work]:

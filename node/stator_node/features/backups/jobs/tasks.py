@@ -19,11 +19,11 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from stator_core.engine.scheduling import Clients
+from stator_core.json_types import Json
 from stator_node.engine.ingestion.file_sinks import FileSink
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.features.backups.archive.reading.reader import Reader
-from stator_node.features.backups.jobs.facts import Json
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import AnyJob, Job, with_retries
 from stator_node.pending import wait_until_set

@@ -17,11 +17,12 @@ from typing import TYPE_CHECKING
 import orjson
 
 from stator_core.engine.full_disk import SPARED_MEBIBYTES
+from stator_core.json_types import Json
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.ingestion import file_sinks
 from stator_node.features.backups.archive.reading.reader import Reader
-from stator_node.features.backups.jobs.facts import Json, TaskFacts
+from stator_node.features.backups.jobs.facts import TaskFacts
 from stator_node.features.backups.jobs.item_sinks import TASKS
 from stator_node.features.backups.jobs.jobs import FOR_TURN, AnyJob
 from stator_node.features.backups.jobs.tasks import ANSWER_SECONDS, Step, TaskRunner
@@ -243,7 +244,7 @@ class _Assignment(_OwnAssignment):
             rebuilding[number] += any(voter.node_id == each.node_id for voter in voters)
             if 2 * rebuilding[number] > len(voters):
                 said = f"Most replicas of partition {number} have lost their data"
-                return {"waits_for": f"{said}: begin anew if that lasts."}
+                return {"waits_for": f"{said}: begin again if that lasts."}
         return None
 
     def _assign(self) -> Json | None:

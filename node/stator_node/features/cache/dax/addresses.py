@@ -71,7 +71,7 @@ class Addresses:
             self._found[name] = min(str(each[4][0]) for each in found)
         except (OSError, ValueError) as error:
             if is_first:
-                logger.warning("DAX's clients cannot be told the address of %s: %s", host, error)
+                logger.warning("DAX's clients cannot be given the address of %s: %s", host, error)
 
 
 def _packed(text: str) -> bytes | None:

@@ -15,7 +15,7 @@ from stator_core.errors import (
     ThrottlingException,
 )
 from stator_core.features.cache.dax.errors import MayBeWritten
-from stator_core.features.cache.dax.requests import Body
+from stator_core.json_types import Body
 from stator_node.pending import Pending, answer_to, doubling_pauses
 
 FIRST_PAUSE_SECONDS: Final = 0.025

@@ -1,6 +1,6 @@
 """The key schemas by which keys are read, and which of them each client has been told.
 
-Clients keep a schema for a minute, and Go's for good. If a table is made anew with other keys, they
+Clients keep a schema for a minute, and Go's for good. If a table is recreated with other keys, they
 go on sending the old encodings, and many of those can be read as keys of the new table. A client is
 known by its address and its user agent: nothing else outlives its connections.
 """
@@ -39,7 +39,7 @@ class Schemas:
         if told is not schema:
             if told != schema:
                 raise ValidationException(
-                    f"The table {table.name} was made anew with other keys, and this client knows "
+                    f"The table {table.name} was recreated with other keys, and this client knows "
                     "the old ones: make a new client."
                 )
             self._told[client, table.name] = schema

@@ -297,7 +297,7 @@ class DaxConnection(asyncio.Protocol):
             except DynamoDBError as error:
                 if error.http_status >= 500:  # The keys cannot be looked up for the moment.
                     raise
-                # Clients answer this by signing anew, perhaps with another key.
+                # Clients answer this by signing again, perhaps with another key.
                 self._unsign(MissingAuthenticationTokenException(error.message))
         elif not self._admits_stranger(size):
             return False

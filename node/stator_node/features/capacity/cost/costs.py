@@ -10,7 +10,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 import orjson
 
@@ -21,6 +21,7 @@ from stator_core.features.capacity.cost import estimate, extras, load, request
 from stator_core.features.capacity.cost.estimate import Estimate
 from stator_core.features.capacity.cost.load import MINUTE, Load, Span
 from stator_core.features.capacity.cost.prices import Prices
+from stator_core.json_types import Members
 from stator_core.model import samples
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.description import TableStatistics
@@ -43,13 +44,12 @@ METRICS_SECONDS: Final = 300.0  # or sooner, when the number of tables has chang
 REST_FACTOR: Final = 100
 COST_HELP: Final = "what a table would cost on AWS in a month like its last day"
 
-Members = dict[str, Any]
 # Given a time: by table and kind, the kept backups and the jobs since then, as in `extras.py`.
 BilledAmounts = Callable[[float], Mapping[str, Mapping[str, int]]]
 
 
 class Costs:
-    """`gather` brings `past` up to date. `prices` is read anew each time; None: Stator's own."""
+    """`gather` brings `past` up to date. `prices` is read again each time; None: Stator's own."""
 
     def __init__(
         self,

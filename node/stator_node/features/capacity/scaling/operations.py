@@ -15,7 +15,8 @@ from stator_core.features.capacity.scaling import (
     replicas,
     specs,
 )
-from stator_core.features.capacity.scaling.targets import Members, Target
+from stator_core.features.capacity.scaling.targets import Target
+from stator_core.json_types import Members
 from stator_core.model.tables.status import check_changeable
 from stator_core.services import SCALING, ServiceError, named
 from stator_node.engine.commit.storage_errors import for_client

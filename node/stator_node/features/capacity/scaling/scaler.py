@@ -14,8 +14,9 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError, ResourceInUseException
 from stator_core.exposition import Family, Labels
 from stator_core.features.capacity.scaling import alarms, firing, replicas, tracking
-from stator_core.features.capacity.scaling.targets import Change, Given, Key, Members, Target
+from stator_core.features.capacity.scaling.targets import Change, Given, Key, Target
 from stator_core.features.capacity.scaling.tracking import MINUTE, Reading, Watch
+from stator_core.json_types import Members
 from stator_core.model import samples
 from stator_core.model.tables.table import Table, Throughput
 from stator_node import periodic

@@ -17,7 +17,8 @@ from stator_core.errors import LimitExceededException
 from stator_core.features.access.authorization.lookups import Resource
 from stator_core.features.capacity.scaling import replicas, settings, targets
 from stator_core.features.capacity.scaling.settings import Setting
-from stator_core.features.capacity.scaling.targets import Activity, Given, Key, Members, Target
+from stator_core.features.capacity.scaling.targets import Activity, Given, Key, Target
+from stator_core.json_types import Members
 from stator_core.limits import SCALING_TARGETS_MAX
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.tables.description import DAY_SECONDS

@@ -13,9 +13,10 @@ from typing import Final
 
 import orjson
 
+from stator_core.json_types import Body
 from stator_core.model.tables.arn import region_in_arns, region_of
 from stator_core.model.tables.table import Table
-from stator_core.requests.references.members import Body, references
+from stator_core.requests.references.members import references
 from stator_core.requests.references.resolver import Resolver
 from stator_core.requests.tables import list_tables
 from stator_core.services import SCALING

@@ -29,7 +29,7 @@ from stator_node.engine.transport.links import Answer
 from stator_node.engine.transport.server import Request
 from stator_node.engine.usage.delivery import COUNTS
 from stator_node.interfaces import Clock
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 
 ONLY_COUNTS: Final = "only_counts"  # true in the report of a node that enforces no capacity
 ANSWER_SECONDS_MAX: Final = 0.5
@@ -78,7 +78,7 @@ class Sharing:
         asked = {node: self._ask(node, code, node not in self._received) for node in nodes}
         claims: dict[str, dict[BucketName, Claim]] = {}
         for node, pending in asked.items():
-            if (answer := await wait(pending)).status is Status.RESULT:
+            if (answer := await pending).status is Status.RESULT:
                 self._rests_among[node], rows = orjson.loads(answer.body)
                 claims[node] = {tuple(row[:3]): Claim(*row[3:]) for row in rows}
         now = self._clock.monotonic()
@@ -106,7 +106,7 @@ class Sharing:
             if shares.get(node) or self._rests_among[node] != len(claims)
         ]
         for pending in told:
-            await wait(pending)
+            await pending
 
     def _ask(self, node: str, code: OperationCode, body: object) -> Pending[Answer]:
         """Send at once and not from a task, so that the request shares a packet with the PING."""

@@ -11,10 +11,10 @@ import aiohttp
 import orjson
 from yarl import URL
 
+from stator_core.json_types import Json
 from stator_node.api.access_key_forms import AccessKey
 from stator_node.api.sigv4_signing import with_signature
 from stator_node.features.console.client import protocols
-from stator_node.features.console.client.protocols import Json
 
 ANSWER_SECONDS_MAX: Final = 20.0
 USER_AGENT: Final = "stator-console"

@@ -11,11 +11,10 @@ from xml.etree import ElementTree
 import orjson
 
 from stator_core.answers import error_of, object_of
+from stator_core.json_types import Json
 from stator_core.services import LAMBDA
 from stator_node.api.http.services.definitions import SERVICES
 from stator_node.api.http.services.rest import ROUTES
-
-Json = dict[str, Any]
 
 STREAMS: Final = "streams"  # signed for DynamoDB, under another target
 _DYNAMODB: Final = {"": "DynamoDB_20120810", STREAMS: "DynamoDBStreams_20120810"}

@@ -11,10 +11,11 @@ from typing import Any, Final, TypeVar
 import orjson
 
 from stator_core.engine.throttling.refusals import THROTTLED
+from stator_core.json_types import Json
 from stator_core.limits import BATCH_GET_KEYS_MAX, BATCH_WRITE_REQUESTS_MAX
 from stator_core.model.values.item import Item
+from stator_node.batch_writes import unprocessed, write_batch
 from stator_node.features.console.client.api import Api, Problem, Refused
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.items import saving
 from stator_node.features.console.items.paging import units_of
 from stator_node.item_files.schemas import Schema, texts_of
@@ -128,15 +129,14 @@ class Bulk:
             self.skipped += 1
 
     async def _write(self, writes: list[Json]) -> None:
-        """An answer means that at least one was made, so this ends."""
         table = self.schema.table
-        for tries in itertools.count():
-            answer = await self._ask("BatchWriteItem", {"RequestItems": {table: writes}})
-            left = answer.get("UnprocessedItems", {}).get(table, [])
-            self._count(answer, len(writes) - len(left))
-            if not (writes := left):
-                return
-            await self._pause(PAUSES[min(tries, 4)])
+
+        async def send(body: Json) -> Json:
+            answer = await self._ask("BatchWriteItem", body)
+            self._count(answer, len(body["RequestItems"][table]) - len(unprocessed(answer, table)))
+            return answer
+
+        await write_batch(send, table, writes, self._pause)
 
     def _count(self, answer: Json, items: int) -> None:
         self.write_units += units_of(answer)

@@ -7,7 +7,7 @@ import re
 import shlex
 from typing import Any, Final, NamedTuple
 
-from stator_node.features.console.client.protocols import Json
+from stator_core.json_types import Json
 from stator_node.item_files.json_text import written
 
 _VALUE_MAPS: Final = ("ExpressionAttributeValues", "ExclusiveStartKey")

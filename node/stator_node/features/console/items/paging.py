@@ -6,9 +6,9 @@ import time
 from dataclasses import dataclass, field
 from typing import Final
 
+from stator_core.json_types import Json
 from stator_core.model.values.item import Item
 from stator_node.features.console.client.api import Api
-from stator_node.features.console.client.protocols import Json
 from stator_node.item_files.schemas import Key
 
 # A filter may match little. So long a page goes on looking, in ever larger requests.

@@ -18,9 +18,9 @@ from typing import Any, Final
 
 import orjson
 
+from stator_core.json_types import Json
 from stator_core.model.values.item import Item, validate_item
 from stator_node.features.console.client.api import Problem, Refused
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.items.paging import units_of
 from stator_node.item_files.json_text import written
 from stator_node.item_files.schemas import Schema

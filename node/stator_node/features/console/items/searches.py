@@ -11,8 +11,8 @@ from typing import Any, Final, NamedTuple
 
 from multidict import MultiMapping
 
+from stator_core.json_types import Json
 from stator_core.model.values.item import AttributeValue
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.web.visit import BadInput
 from stator_node.item_files import json_text, values
 from stator_node.item_files.json_text import WrongText

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from stator_core.json_types import Json
 from stator_core.limits import SEARCH_RESULTS_MAX
 from stator_core.model.values.item import AttributeValue, Item
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.web.visit import BadInput, Visit
 from stator_node.item_files import json_text
 from stator_node.item_files.json_text import WrongText

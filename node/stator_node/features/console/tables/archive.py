@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Final
 
-from stator_node.features.console.client.protocols import Json
+from stator_core.json_types import Json
 from stator_node.features.console.tables.parts import part
 from stator_node.features.console.web.visit import Visit
 

@@ -10,7 +10,7 @@ from typing import Final
 
 import orjson
 
-from stator_node.features.console.client.protocols import Json
+from stator_core.json_types import Json
 from stator_node.features.console.web.visit import BadInput, Visit
 
 _INDEX: Final = re.compile(r"(index-\d+-)name")

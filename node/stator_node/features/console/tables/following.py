@@ -15,8 +15,8 @@ from typing import Final
 
 import orjson
 
+from stator_core.json_types import Json
 from stator_node.features.console.client.api import Api, Problem, Refused
-from stator_node.features.console.client.protocols import Json
 
 SHARDS_A_ROUND: Final = 16
 RECORDS_A_SHARD: Final = 1000  # the most that GetRecords gives

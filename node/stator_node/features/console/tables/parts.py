@@ -9,8 +9,8 @@ from typing import Any
 
 from aiohttp import web
 
+from stator_core.json_types import Json
 from stator_node.features.console.client.api import Api, Problem, Refused
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.web.visit import Visit, url
 from stator_node.item_files.schemas import Schema
 

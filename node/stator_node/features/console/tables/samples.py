@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from stator_node.features.console.client.protocols import Json
+from stator_core.json_types import Json
 
 NAME: Final = "Garden"
 DEFINITION: Final[Json] = {

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from stator_core.features.monitoring.cloudwatch.statistics import NAMESPACE
+from stator_core.json_types import Json
 from stator_node.features.console.client.api import Api
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.tables.charts import DAY, Chart, Line
 from stator_node.features.console.tables.parts import listed
 

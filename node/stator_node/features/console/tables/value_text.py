@@ -7,7 +7,7 @@ from typing import Final
 
 import orjson
 
-from stator_node.features.console.client.protocols import Json
+from stator_core.json_types import Json
 
 CHARACTERS_MAX: Final = 1_000
 KEY_CHARACTERS_MAX: Final = 80

@@ -1,1 +1,1 @@
-"""The pages. Each module has `routes`, which the server finds, and a folder of templates."""
+"""The pages. Each module has `routes`, which the server finds, and a directory of templates."""

@@ -10,8 +10,8 @@ from urllib.parse import unquote
 
 from aiohttp import web
 
+from stator_core.json_types import Json
 from stator_node.features.console.client.api import Api, Refused
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.web.visit import Routes, Visit
 
 routes = Routes()

@@ -8,9 +8,9 @@ from typing import Final
 
 from aiohttp import web
 
+from stator_core.json_types import Json
 from stator_core.services import SCALING
 from stator_node.features.console.client.api import Api, Problem
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.tables import fields
 from stator_node.features.console.tables.parts import back, described, listed, parts, tab
 from stator_node.features.console.web.visit import BadInput, Routes, Visit

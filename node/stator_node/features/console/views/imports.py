@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from aiohttp import web
 
-from stator_node.features.console.client.protocols import Json
+from stator_core.json_types import Json
 from stator_node.features.console.tables import archive, fields
 from stator_node.features.console.tables.parts import parts
 from stator_node.features.console.web.visit import Routes, Visit, url

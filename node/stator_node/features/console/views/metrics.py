@@ -8,8 +8,8 @@ from typing import Final
 from aiohttp import web
 
 from stator_core.features.monitoring.cloudwatch.statistics import NAMESPACE
+from stator_core.json_types import Json
 from stator_node.features.console.client.api import Api
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.tables import fields, series
 from stator_node.features.console.tables.parts import described, listed, parts, tab
 from stator_node.features.console.tables.value_text import key_text

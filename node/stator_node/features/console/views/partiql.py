@@ -9,8 +9,8 @@ from typing import Final
 
 from aiohttp import web
 
+from stator_core.json_types import Json
 from stator_node.features.console.client.api import Refused
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.items import paging
 from stator_node.features.console.items.code import code_of
 from stator_node.features.console.items.grids import grid_of

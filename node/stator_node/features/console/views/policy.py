@@ -7,9 +7,9 @@ from typing import Final
 
 from aiohttp import web
 
+from stator_core.json_types import Json
 from stator_core.model.tables.arn import table_arn
 from stator_node.features.console.client.api import Problem, Refused
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.tables import fields
 from stator_node.features.console.tables.parts import back, described, part, tab
 from stator_node.features.console.web.visit import Routes, Visit

@@ -10,8 +10,8 @@ from typing import Final
 
 from aiohttp import web
 
+from stator_core.json_types import Json
 from stator_node.features.console.client.api import Refused
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.web.visit import BadInput, Routes, Visit
 
 routes = Routes()

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from aiohttp import web
 
+from stator_core.json_types import Json
 from stator_node.features.console.client.api import Api
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.tables.parts import back, described, parts, tab
 from stator_node.features.console.tables.value_text import key_text
 from stator_node.features.console.web.visit import Routes, Visit

@@ -7,7 +7,7 @@ from typing import Final
 
 from aiohttp import web
 
-from stator_node.features.console.client.protocols import Json
+from stator_core.json_types import Json
 from stator_node.features.console.tables import following
 from stator_node.features.console.tables.parts import back, described, tab
 from stator_node.features.console.tables.value_text import key_text, value_text

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from functools import partial
 from typing import Final
 
 from aiohttp import web
 
+from stator_node.batch_writes import write_batch
 from stator_node.features.console.client.api import Api, Problem, Refused
 from stator_node.features.console.tables import samples
 from stator_node.features.console.tables.parts import Part, part
@@ -62,13 +64,11 @@ async def add_samples(visit: Visit) -> web.Response:
 
 
 async def _fill(api: Api, name: str) -> None:
-    puts = {name: [{"PutRequest": {"Item": each}} for each in samples.items()]}
-    while True:
-        if (await api("DescribeTable", TableName=name))["Table"]["TableStatus"] == "ACTIVE":
-            puts = (await api("BatchWriteItem", RequestItems=puts))["UnprocessedItems"]
-            if not puts:
-                return
+    describe = partial(api, "DescribeTable", TableName=name)
+    while (await describe())["Table"]["TableStatus"] != "ACTIVE":  # noqa: ASYNC110  # As a waiter.
         await asyncio.sleep(0.2)
+    puts = [{"PutRequest": {"Item": each}} for each in samples.items()]
+    await write_batch(lambda body: api("BatchWriteItem", **body), name, puts)
 
 
 async def _names(api: Api, search: str, after: str) -> list[str]:

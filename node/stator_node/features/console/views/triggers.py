@@ -8,8 +8,8 @@ from typing import Final
 import orjson
 from aiohttp import web
 
+from stator_core.json_types import Json
 from stator_node.features.console.client.api import Problem
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.tables import fields
 from stator_node.features.console.tables.parts import back, described, listed, parts, tab
 from stator_node.features.console.tables.value_text import key_text

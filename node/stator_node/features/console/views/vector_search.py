@@ -11,9 +11,9 @@ from typing import Any
 
 from aiohttp import web
 
+from stator_core.json_types import Json
 from stator_core.limits import SEARCH_RESULTS_MAX
 from stator_node.features.console.client.api import Problem
-from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.items import saving, vector_searches
 from stator_node.features.console.items.code import code_of
 from stator_node.features.console.items.grids import grid_of

@@ -1,1 +1,1 @@
-"""What wraps a folder's data keys: a key file, or a KMS."""
+"""What wraps a directory's data keys: a key file, or a KMS."""

@@ -1,4 +1,4 @@
-"""The interface of whatever wraps a folder's data keys: a file, a Secret or a KMS.
+"""The interface of whatever wraps a directory's data keys: a file, a Secret or a KMS.
 
 Every call may be slow, so it is made before the process serves, or in a thread. A source ends its
 calls by itself within a few seconds. No message shows a key.
@@ -44,7 +44,7 @@ class KeySource(Protocol):
         """Whether there is such a key. The only call that waits for no other process."""
 
     def version(self, name: str) -> str:
-        """The version that `wrap` would use now. Another than is stored means: wrap anew."""
+        """The version that `wrap` would use now. Another than is stored means: wrap again."""
 
     def wrap(self, name: str, secret: bytes) -> Wrapped: ...
 

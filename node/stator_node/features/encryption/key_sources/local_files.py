@@ -1,7 +1,7 @@
 """Creates the key files of `stator local`: the encryption key, and the archive's beside it.
 
-Invariants: no key is made for a folder that is encrypted already; the archive's keys leave the data
-folder only after they are durable in their new place.
+Invariants: no key is made for a directory that is encrypted already; the archive's keys leave the
+data directory only after they are durable in their new place.
 """
 
 from __future__ import annotations
@@ -57,14 +57,14 @@ def archive_apart(
             logger.warning("the archive's key has moved from %s to %s", old, new)
     except (KeyMissing, OSError) as error:
         raise FolderRefused(
-            f"{old} cannot be moved to {new}: {error}; move it out of the folder yourself, and "
+            f"{old} cannot be moved to {new}: {error}; move it out of the directory yourself, and "
             "name it with --archive-keys"
         ) from None
     return replace(store, keys=new)
 
 
 def _move(old: Path, new: Path) -> None:
-    """Several folders may share one key, so the keys that are there stay."""
+    """Several directories may share one key, so the keys that are there stay."""
     keys = read_keys(old)
     if not write_atomically(new, old.read_bytes(), replace=False, mode=0o600):
         known = read_keys(new)
@@ -85,4 +85,4 @@ def _move(old: Path, new: Path) -> None:
 
 def _warn_if_within(folder: Path, key: Path) -> None:
     if key.resolve().is_relative_to(folder.resolve()):
-        logger.warning("%s lies in the data folder: whoever has the folder has this key", key)
+        logger.warning("%s lies in the data directory: whoever has the directory has this key", key)

@@ -12,11 +12,11 @@ from typing import Final
 import orjson
 
 from stator_core.errors import ValidationException
+from stator_core.json_types import Members
 from stator_core.model.policies.documents import ALLOW_ALL, parse
 from stator_core.model.policies.policy import Kind
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
 from stator_core.text_cache import text_cache
-from stator_node.features.global_tables.links.protocol import Members
 from stator_node.interfaces import Caller, Origin
 
 _AUTHORIZED: Final = "JudgedAtTheDoor"

@@ -14,6 +14,7 @@ from pathlib import Path
 import orjson
 
 from stator_core.errors import ServiceUnavailable, ValidationException
+from stator_core.json_types import Members
 from stator_core.model.tables.replication import Peer
 from stator_node import periodic
 from stator_node.engine.cluster_client.partition_call import refused_error
@@ -21,7 +22,7 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.tls_files import TlsRefused, is_loopback
 from stator_node.features.global_tables.links import protocol
 from stator_node.features.global_tables.links.link import RegionLink, RegionUnreachable
-from stator_node.features.global_tables.links.protocol import Call, Members
+from stator_node.features.global_tables.links.protocol import Call
 from stator_node.interfaces import Clock
 
 __all__ = ["RegionCalls", "RegionUnreachable"]
@@ -41,7 +42,7 @@ class RegionCalls:
         tls: Path | None = None,
         is_private: Callable[[str], bool] = is_loopback,
     ) -> None:
-        """`region` is the own. Without the folder `tls`, only private hosts are spoken to."""
+        """`region` is the own. Without the directory `tls`, only private hosts are spoken to."""
         self._hello = protocol.hello_of(region)
         self._clock = clock
         self._chance = chance

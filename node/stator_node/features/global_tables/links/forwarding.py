@@ -20,10 +20,11 @@ from stator_core.errors import (
     InvalidSignatureException,
     ValidationException,
 )
+from stator_core.json_types import Members
 from stator_core.services import IAM, STS
 from stator_node.features.global_tables.links import callers
 from stator_node.features.global_tables.links.calls import RegionCalls, RegionUnreachable
-from stator_node.features.global_tables.links.protocol import Call, Members, members_of
+from stator_node.features.global_tables.links.protocol import Call, members_of
 from stator_node.interfaces import Caller, Executor
 from stator_node.pending import Pending, Tasks, answer_to
 

@@ -15,7 +15,6 @@ from stator_node.engine.transport.tls_files import TlsFiles
 from stator_node.engine.transport.tls_renewal import renewing
 from stator_node.features.global_tables.links.protocol import WRONG_REGION, Call, address_of
 from stator_node.interfaces import Clock
-from stator_node.pending import wait
 
 Reason = Literal["Unreachable", "CertificateRefused", "WrongRegion", "BadAnswer"]
 
@@ -111,7 +110,7 @@ class RegionLink:
         """Raises RegionUnreachable, at once while the link is known to be down."""
         self.was_used = True
         await self._attempts.settled.wait()
-        answer = await wait(self._links.request(self._region, 0, call, 0, body, seconds))
+        answer = await self._links.request(self._region, 0, call, 0, body, seconds)
         if answer.status not in (Status.UNKNOWN, Status.UNAVAILABLE):
             return answer
         was_sent = answer.status is Status.UNKNOWN

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from enum import IntEnum
 from pathlib import Path
-from typing import Any
 
 from stator_core.answers import object_of
+from stator_core.json_types import Members
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.tls_files import TlsFiles
 
-Members = dict[str, Any]
 WRONG_REGION = "this port is of Region"
 
 

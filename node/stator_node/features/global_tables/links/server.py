@@ -18,6 +18,7 @@ from typing import Final
 import orjson
 
 from stator_core.errors import DynamoDBError, ValidationException
+from stator_core.json_types import Members
 from stator_node import periodic
 from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.transport.connection import FrameConnection
@@ -26,7 +27,7 @@ from stator_node.engine.transport.server import FrameServer, Request
 from stator_node.engine.transport.tls_files import TlsRefused, dns_names, for_listening
 from stator_node.engine.transport.tls_renewal import LOOK_SECONDS, Renewal
 from stator_node.features.global_tables.links import protocol
-from stator_node.features.global_tables.links.protocol import Call, Members
+from stator_node.features.global_tables.links.protocol import Call
 from stator_node.pending import Tasks
 from stator_node.printing import host_and_port
 from stator_node.roles.role import CannotStart, Role

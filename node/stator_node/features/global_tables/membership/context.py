@@ -8,11 +8,12 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.features.global_tables.membership import membership, strong
 from stator_core.features.global_tables.membership.incomplete import INCOMPLETE, mark_of
+from stator_core.json_types import Members
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.tables.replication import Peer
 from stator_core.model.tables.status import not_found
@@ -30,7 +31,6 @@ from stator_node.silence_timers import SilenceTimers
 
 logger = logging.getLogger(__name__)
 
-Members = dict[str, Any]
 Ask = Callable[[str, str, Members], Awaitable[Members]]
 Operation = Callable[[Members], Awaitable[Members]]
 UNREADABLE = (ValueError, TypeError, LookupError, AttributeError)

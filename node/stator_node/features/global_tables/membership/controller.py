@@ -139,7 +139,7 @@ class Controller:
         if link.occasion is None:
             link.occasion = occasion
         if state.lag_seconds > repair_rounds.BACKLOG_SECONDS_MAX:
-            logger.warning("%s is a day behind, and will be filled anew", member.region)
+            logger.warning("%s is a day behind, and will be filled again", member.region)
             return repair_rounds.without_backlog(peer, now)
         is_due = link.occasion != occasion or repair_rounds.is_old(peer, now)
         may_begin = state.is_filled and member.state is agreement.me.state is State.ACTIVE

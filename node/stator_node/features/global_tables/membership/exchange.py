@@ -17,6 +17,7 @@ import logging
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.global_tables.membership import membership, repair_rounds
+from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.table import Table
@@ -25,7 +26,6 @@ from stator_node.features.global_tables.membership import advice, joining, stron
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
     Contact,
-    Members,
     Problem,
     RegionsContext,
     bad_answer,

@@ -24,6 +24,7 @@ from stator_core.features.global_tables.membership.incomplete import (
     mark_of,
 )
 from stator_core.features.operator_api.specs import replica_steps
+from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables import encryption
@@ -35,7 +36,6 @@ from stator_node.engine.ingestion import file_sinks
 from stator_node.features.global_tables.membership import advice
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
-    Members,
     Problem,
     RegionsContext,
     bad_answer,

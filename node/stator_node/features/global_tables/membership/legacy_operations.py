@@ -13,13 +13,14 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.features.global_tables import legacy_requests as legacy
+from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.tables.table import Table
 from stator_core.model.values.rules import INVALID
 from stator_core.requests.tables.replica_updates import check_at_rest, check_known, check_overrides
 from stator_node.features.global_tables.membership import joining
-from stator_node.features.global_tables.membership.context import Members, Operation, RegionsContext
+from stator_node.features.global_tables.membership.context import Operation, RegionsContext
 from stator_node.features.global_tables.membership.replica_changes import ReplicaChanges
 
 

@@ -13,6 +13,7 @@ from dataclasses import replace
 
 from stator_core.errors import InternalServerError, ValidationException
 from stator_core.features.global_tables.membership import membership
+from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.replicas.settings import Settings
@@ -33,7 +34,6 @@ from stator_node.engine.tables.lifecycle import Change
 from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.membership import joining
 from stator_node.features.global_tables.membership.context import (
-    Members,
     RegionsContext,
     bad_answer,
     new_key,

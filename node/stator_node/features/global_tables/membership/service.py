@@ -14,6 +14,7 @@ import orjson
 
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.exposition import Family
+from stator_core.json_types import Members
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.samples import Sample, series, value
 from stator_core.model.tables.table import Table
@@ -22,7 +23,6 @@ from stator_node import periodic
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
     Contact,
-    Members,
     Operation,
     RegionsContext,
     answering,

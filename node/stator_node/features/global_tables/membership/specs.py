@@ -71,7 +71,7 @@ class GlobalTableSpecs:
         return self._specs[name].problems.get(region)
 
     def seen(self, name: str, region: str, there: TableSummary | None, found: HasItems) -> None:
-        """`there` None: it is away, or has no table that wants this Region."""
+        """`there` None: it is unavailable, or has no table that wants this Region."""
         if region not in self.missing(name):
             return
         spec = self._specs[name]

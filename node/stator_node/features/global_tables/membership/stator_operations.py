@@ -23,6 +23,7 @@ from dataclasses import replace
 from stator_core.errors import ValidationException
 from stator_core.features.global_tables import region_health
 from stator_core.features.global_tables.membership import incomplete, membership, strong
+from stator_core.json_types import Members
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations
@@ -33,7 +34,6 @@ from stator_node.features.global_tables.membership import advice, strong_tables
 from stator_node.features.global_tables.membership.context import (
     Contact,
     Link,
-    Members,
     Operation,
     Problem,
     RegionsContext,
@@ -112,7 +112,7 @@ class StatorOperations:
         agreement, refusal = Agreement.of(table), None
         accepted = body.get("AcceptLossOf", ())
         if stays and agreement and _needs_acceptance(agreement, given_up, accepted):
-            refusal = advice.loss(name, context.region, "set acceptLoss beside each givenUp")
+            refusal = advice.loss(name, context.region, "set acceptLoss next to each givenUp")
             given_up = ()
         others = [each for each in desired if joins and each != context.region]
         self._specs.put(table, others, body.get("MergeTableIds", ()), refusal)

@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.features.global_tables.membership import membership, strong
+from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.tables.replication import STRONG_TABLES
@@ -24,7 +25,6 @@ from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.membership import joining
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
-    Members,
     Problem,
     RegionsContext,
     answering,

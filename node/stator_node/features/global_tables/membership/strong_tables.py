@@ -11,10 +11,10 @@ from contextlib import suppress
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.global_tables.membership import incomplete, membership, strong
+from stator_core.json_types import Members
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.membership.context import (
-    Members,
     Problem,
     RegionsContext,
     answering,

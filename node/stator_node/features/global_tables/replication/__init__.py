@@ -3,7 +3,7 @@
 In: the `Replication` of a table's descriptor, and batches from other Regions. Out: batches, and how
 far each link has come. Who the replicas are is decided in `membership/`.
 
-An item's version is a stamp and its Region's number, and the greater one wins. The rules:
+An item's version is a timestamp and its Region's number, and the greater one wins. The rules:
 
 - A write's version exceeds the one that it replaces, so no clock has to follow another Region's.
 - A write that changes nothing is sent too, because it must beat older ones in flight.

@@ -25,7 +25,6 @@ from stator_node.features.global_tables.replication.copy_receiving import RunRec
 from stator_node.features.global_tables.replication.progress import Conflict, Progress
 from stator_node.features.global_tables.replication.receiver import BatchReceiver
 from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
-from stator_node.pending import wait
 
 REPLICATION = "replication"  # in the report of every node that can reach other Regions
 COPIES = "copies"  # and that can send and take a new replica's copy
@@ -70,8 +69,8 @@ class ClusterReplication:
 
     async def _send(self, table: Table, place: int, body: bytes, once: bool) -> bytes:
         code = OperationCode.JOURNAL
-        return await wait(
-            self._partition_calls.send(table.identifier, (place,), code, body, is_write=once)
+        return await self._partition_calls.send(
+            table.identifier, (place,), code, body, is_write=once
         )
 
     async def _deliver(self, table: Table, head: Head, writes: list[Write]) -> list[int]:

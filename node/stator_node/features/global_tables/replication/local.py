@@ -31,7 +31,6 @@ from stator_node.features.global_tables.replication.replicator import Replicator
 from stator_node.features.global_tables.strong.hosted_members import holds_nothing
 from stator_node.features.global_tables.strong.items import StrongItems
 from stator_node.interfaces import Clock
-from stator_node.pending import wait
 
 
 class LocalReplication:
@@ -108,4 +107,4 @@ class LocalReplication:
             is_same = present is not None and present.identifier == table.identifier
             table, _ = batches.admitted(present if is_same else None, head)
         taken = self._replicator.applier.take(self._executor, table, head, writes)
-        return list(orjson.loads(await wait(taken)))
+        return list(orjson.loads(await taken))

@@ -15,7 +15,7 @@ from stator_node.features.global_tables.replication.copy_reading import Tombston
 
 
 async def own_writes(changes: Changes) -> tuple[list[Write], int]:
-    """The writes that began in this Region, and the stamp of the first. 0: there is none."""
+    """The writes that began in this Region, and the timestamp of the first. 0: there is none."""
     writes: list[Write] = []
     oldest = 0
     async for key, value in changes:

@@ -33,7 +33,7 @@ from stator_node.features.global_tables.replication.copy_sending import CopyMean
 from stator_node.features.global_tables.replication.progress import Carrier, Progress
 from stator_node.features.global_tables.replication.receiver import packed
 from stator_node.interfaces import Clock
-from stator_node.pending import rest, wait
+from stator_node.pending import rest
 
 logger = logging.getLogger(__name__)
 
@@ -68,7 +68,7 @@ class Sender(BatchConsumer):
         self._clock = clock
         self._oldest = self._pending = 0
         self._counter = FeedReader(source, self.turn_entries)  # It reads ahead of `reader`.
-        self._counted = cursor.delivered  # `_pending` lie between the cursor and this stamp
+        self._counted = cursor.delivered  # `_pending` lie between the cursor and this timestamp
         self._counted_at = self.now()
         self._has_drained = False
         self._means = means
@@ -175,7 +175,7 @@ class Sender(BatchConsumer):
         """Writes from before the round may still be on their way."""
         if not self._has_drained:
             commit = self.source.commit
-            await wait(commit.answer_after(commit.collecting, b""))
+            await commit.answer_after(commit.collecting, b"")
             await self._until_unlocked()
             self._has_drained = True
 

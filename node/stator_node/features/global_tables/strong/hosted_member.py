@@ -29,7 +29,7 @@ from stator_node.features.global_tables.replication.receiver import Deliver, pac
 from stator_node.features.global_tables.replication.region_log_client import RegionLogState
 from stator_node.features.global_tables.strong.outbox import Outbox
 from stator_node.interfaces import Clock
-from stator_node.pending import Pending, Tasks, rest, wait
+from stator_node.pending import Pending, Tasks, rest
 
 logger = logging.getLogger(__name__)
 
@@ -228,7 +228,7 @@ class HostedMember:
             if commit.failed is not None:
                 raise InternalServerError(commit.failed)
             try:
-                await wait(commit.answer_after(commit.stage_together(records), b""))
+                await commit.answer_after(commit.stage_together(records), b"")
                 return
             except NotLeading:  # Not begun: a split does that too, and the lead stays.
                 await asyncio.sleep(RETRY_SECONDS)

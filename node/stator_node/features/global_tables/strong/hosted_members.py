@@ -26,7 +26,7 @@ from stator_node.features.global_tables.replication.region_log_client import (
 )
 from stator_node.features.global_tables.strong.hosted_member import HostedMember, hosts_member
 from stator_node.interfaces import Clock, ItemStore, StorageDamaged, StorageFailed
-from stator_node.pending import Tasks, wait
+from stator_node.pending import Tasks
 
 logger = logging.getLogger(__name__)
 
@@ -57,7 +57,7 @@ class HostedMembers:
             raise NotLeading
         if question == Question.EMPTY_UNTIL:
             commit = source.commit  # Wait until the writes in flight are stored.
-            await wait(commit.answer_after(commit.stage_together(()), b""))
+            await commit.answer_after(commit.stage_together(()), b"")
             return orjson.dumps(_empty_until(source, place))
         self.wake(source)
         member = self._running.get(source.partition_id)

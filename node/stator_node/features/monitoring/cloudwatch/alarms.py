@@ -19,8 +19,9 @@ from stator_core.exposition import Family
 from stator_core.features.access.authorization.lookups import Resource
 from stator_core.features.monitoring.cloudwatch import alarms, members
 from stator_core.features.monitoring.cloudwatch.alarms import ALARMS_MAX, Alarm
-from stator_core.features.monitoring.cloudwatch.members import STATES, Members
+from stator_core.features.monitoring.cloudwatch.members import STATES
 from stator_core.features.monitoring.cloudwatch.statistics import MINUTE
+from stator_core.json_types import Members
 from stator_core.services import ServiceError
 from stator_node.engine.storage.records import Records
 from stator_node.features.monitoring.cloudwatch.reading import done

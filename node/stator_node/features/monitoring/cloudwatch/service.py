@@ -16,7 +16,7 @@ import orjson
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.monitoring.cloudwatch import metric_operations
 from stator_core.features.monitoring.cloudwatch.computing import Work
-from stator_core.features.monitoring.cloudwatch.members import Members
+from stator_core.json_types import Members
 from stator_core.services import MONITORING, ServiceError
 from stator_node import maintenance, periodic
 from stator_node.engine.storage.records import Records

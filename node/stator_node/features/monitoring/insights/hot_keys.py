@@ -1,6 +1,6 @@
 """Collects the sketches of all processes, and serves StatorListHotKeys and metrics from them.
 
-The history is in memory alone: a restart begins it anew, and users' keys reach no further disk.
+The history is in memory alone: a restart begins it again, and users' keys reach no further disk.
 """
 
 from __future__ import annotations

@@ -15,11 +15,11 @@ from typing import Final
 import orjson
 
 from stator_core.engine.scheduling import WorkClass
-from stator_core.features.monitoring.cloudwatch.members import Members
 from stator_core.features.monitoring.insights import rule_requests, rules
 from stator_core.features.monitoring.insights.report import Asked, Report
 from stator_core.features.monitoring.insights.rule_requests import DISABLED, ENABLED
 from stator_core.features.monitoring.insights.rules import Rule
+from stator_core.json_types import Members
 from stator_core.services import MONITORING
 from stator_node.engine.storage.records import Record, Records
 from stator_node.features.monitoring.insights.hot_keys import HotKeys

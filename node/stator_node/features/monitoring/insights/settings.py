@@ -17,7 +17,7 @@ from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.interfaces import ApiOperation, Caller, Clock
 from stator_node.roles.control import StorageNodes
 
-FOLLOWERS_SECONDS: Final = 5.0  # They answer eventual reads, but one may be away.
+FOLLOWERS_SECONDS: Final = 5.0  # They answer eventual reads, but one may be unavailable.
 
 
 class InsightSettings:

@@ -7,12 +7,13 @@ somebody asks who may see hot keys.
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any, Final
+from typing import Final
 
 import orjson
 
 from stator_core.engine.placement.types import Unsplittable
 from stator_core.errors import DynamoDBError
+from stator_core.json_types import Members
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -21,12 +22,10 @@ from stator_node.engine.cluster_client.reports import identifiers_of
 from stator_node.engine.operations.items import OwnScan
 from stator_node.engine.routing.pages import JoinedPage
 from stator_node.engine.supervisor.unsplittable_keys import UnsplittableKeys, cause_of
-from stator_node.pending import side_by_side, wait
+from stator_node.pending import side_by_side
 
 KEYS_MAX: Final = 20
 READ_SECONDS: Final = 2.0
-
-Members = dict[str, Any]
 
 
 async def listed(
@@ -52,7 +51,7 @@ async def _entry(key: Unsplittable, table: Table, calls: PartitionCalls) -> Memb
     body = JoinedPage(OwnScan(names, Select="COUNT"), 1).next_body(span.low, span.high)
     with suppress(DynamoDBError, Scattered):
         asked = partition.table_identifier, (), OperationCode.SCAN, body
-        page = await wait(calls.send(*asked, eventual=True, seconds=READ_SECONDS, span=span))
+        page = await calls.send(*asked, eventual=True, seconds=READ_SECONDS, span=span)
         if first := orjson.loads(page).get("LastEvaluatedKey"):
             entry["Key"] = {it.name: first[it.name] for it in (index or table).key_schema.hash}
     return entry

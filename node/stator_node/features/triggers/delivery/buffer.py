@@ -24,7 +24,7 @@ READ_SECONDS: Final = 10.0  # Changes and existing items take turns, so neither 
 
 
 class Buffer:
-    """Of the changes behind the stamp `after`. Make a new one when they are sent.
+    """Of the changes behind the timestamp `after`. Make a new one when they are sent.
 
     Its `definition` is without the mapping's windows, because the target has its own age.
     """
@@ -37,7 +37,7 @@ class Buffer:
             definition.settings, batching_window_seconds=0, tumbling_window_seconds=0
         )
         self.definition = replace(definition, settings=settings)
-        self.passed = after  # No change up to this stamp makes a record.
+        self.passed = after  # No change up to this timestamp makes a record.
         self.has_unread = True
         self._destination = s3.destination_of(definition.target.url)
         self._group = group

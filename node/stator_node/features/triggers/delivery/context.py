@@ -39,7 +39,7 @@ class Calls:
     """Of one trigger in this process. Times are 0 until there is one.
 
     A partition holds `objects` while it has an object for a bucket in memory. So that memory grows
-    neither with the number of partitions nor while the store is away.
+    neither with the number of partitions nor while the store is unavailable.
     """
 
     counts: Counter[str] = field(default_factory=Counter)

@@ -234,7 +234,7 @@ class Deliverer(Consumer):
     async def _send_changes(
         self, definition: Definition, until: int, batch: Batch | None = None
     ) -> bool:
-        """One batch of those up to a stamp. True: there is no other."""
+        """One batch of those up to a timestamp. True: there is no other."""
         if (shard_end := last_shard_end(self.source.shards(), until)) > self._sent:
             await self.source.commit.drain()  # One process may have older changes on their way.
         batch = batch or Batch(definition.settings)

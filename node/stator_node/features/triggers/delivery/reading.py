@@ -36,7 +36,7 @@ class GroupReader:
     async def changes(
         self, batch: Batch, definition: Definition, until: int, counts: Counter[str], after: int
     ) -> Changes:
-        """Add those of one portion to a batch, up to the stamp `until`."""
+        """Add those of one portion to a batch, up to the timestamp `until`."""
         changes = await self._reader.changes(after, CHANGES, until)
         records = self._records(definition.settings, is_lean=definition.feeds_index)
         async for entry in changes:
@@ -51,7 +51,7 @@ class GroupReader:
         return changes
 
     async def count(self, after: int, until: int) -> tuple[Changes, int]:
-        """Those of one portion, up to the stamp `until`. No filter is asked."""
+        """Those of one portion, up to the timestamp `until`. No filter is asked."""
         changes = await self._counter.changes(after, CHANGES, until)
         records, count = self._records(Settings()), 0
         async for entry in changes:
@@ -64,8 +64,8 @@ class GroupReader:
     ) -> tuple[bytes | None, int]:
         """Add those of one portion from a key on.
 
-        Returns the key to go on from, or None, and the stamp of the last change that they show.
-        For a search index that is their stamp too, since it orders them among all changes.
+        Returns the key to go on from, or None, and the timestamp of the last change that they show.
+        For a search index that is their timestamp too, since it orders them among all changes.
         """
         items = await self._reader.items(start, ITEMS)
         # In the turn of the snapshot: a later change must not be sent before the older item.

@@ -223,10 +223,10 @@ def _load(named: str) -> Handler:
 
 
 def _import(module_name: str) -> ModuleType:
-    """Import a module below the current folder, so that it finds the files beside it.
+    """Import a module below the current directory, so that it finds the files beside it.
 
-    At Lambda, either the current folder or the module's own may be the root of the code. Both are
-    put on the path, because the name does not tell which.
+    At Lambda, either the current directory or the module's own may be the root of the code. Both
+    are put on the path, because the name does not tell which.
     """
     *folders, name = module_name.split(".")
     folder = os.path.join(os.getcwd(), *folders)
@@ -237,7 +237,7 @@ def _import(module_name: str) -> ModuleType:
     if is_found and os.path.exists(os.path.join(folder, "__init__.py")):
         sys.path.append(folder)  # Last, or a package's `email.py` would hide the library's.
         return importlib.import_module(module_name)
-    # A library or a file beside the module may have the folder's name. It is no package then.
+    # A library or a file beside the module may have the directory's name. It is no package then.
     if is_found and (folders[0] == name or not _has_module(folder, folders[0])):
         importlib.import_module(".".join(folders))
         name = module_name

@@ -124,7 +124,7 @@ class Handlers:
         self._is_closed = False
 
     async def start(self, environment: Mapping[str, str]) -> None:
-        """Load it once. Only a wrong flag ends the server: an edit mends other failures.
+        """Load it once. Only a wrong flag ends the server: an edit fixes other failures.
 
         Raises CannotStart.
         """

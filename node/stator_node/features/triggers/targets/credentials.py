@@ -1,6 +1,6 @@
 """A target's credentials: their names in `Target.headers`, reading them, and hiding them.
 
-A folder has each as a file of that name, as a mounted Secret does.
+A directory has each as a file of that name, as a mounted Secret does.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _START_CHARACTERS: Final = 16  # by which a secret is known whose end was cut of
 
 
 def read(folder: Path | None, names: Iterable[str]) -> dict[str, str]:
-    """Those that are there. Without a folder the environment has them. Raises ValueError."""
+    """Those that are there. Without a directory the environment has them. Raises ValueError."""
     return {name: value for name in names if (value := _value(folder, name))}
 
 

@@ -9,7 +9,8 @@ import orjson
 from stator_core.features.triggers import kinesis
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
-from stator_core.features.triggers.trigger import Definition, Json
+from stator_core.features.triggers.trigger import Definition
+from stator_core.json_types import Json
 from stator_core.model.tables.arn import region_of
 from stator_node.features.triggers.targets.posts import Answer, Post, note_result
 from stator_node.features.triggers.targets.signing import signed

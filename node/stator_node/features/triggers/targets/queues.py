@@ -21,7 +21,8 @@ from stator_core.features.triggers import outcomes, queues
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.queues import Address
-from stator_core.features.triggers.trigger import Definition, Json, Target
+from stator_core.features.triggers.trigger import Definition, Target
+from stator_core.json_types import Json
 from stator_node.features.triggers.targets import credentials
 from stator_node.features.triggers.targets.cloudevents import TOO_SLOW
 from stator_node.features.triggers.targets.posts import Answer, Post, note_result

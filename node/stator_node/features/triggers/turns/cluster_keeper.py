@@ -27,7 +27,7 @@ from stator_node.engine.storage_node.requests.partition_requests import (
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.triggers.turns.keeper import ASK_SECONDS, TURNS, MemoryKeeper
-from stator_node.pending import Pending, Tasks, wait, when_cancelled
+from stator_node.pending import Pending, Tasks, when_cancelled
 
 ANSWER_SECONDS: Final = 1.0
 
@@ -41,9 +41,7 @@ class ClusterKeeper:
     async def ask(self, ticket: Ticket) -> bool | None:
         code, body, seconds = OperationCode.TURN_ASK, orjson.dumps([*ticket]), 3 * ASK_SECONDS
         try:
-            answer = await wait(
-                self._calls.send(SYSTEM_IDENTIFIER, [0], code, body, seconds=seconds)
-            )
+            answer = await self._calls.send(SYSTEM_IDENTIFIER, [0], code, body, seconds=seconds)
         except DynamoDBError:
             return None
         self._calls.view.learn(answer)  # `tell` needs the present replicas.
@@ -70,7 +68,7 @@ class ClusterKeeper:
         asked = SYSTEM_PARTITION, OperationCode.TURN_TELL, 0, orjson.dumps([[*ticket], seconds])
         for node_id in sorted(unanswered):
             view.links.ask(node_id, *asked, ANSWER_SECONDS, partial(answered, node_id))
-        return await wait(known)
+        return await known
 
 
 def serve(node: Node) -> None:

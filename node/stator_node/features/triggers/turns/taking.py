@@ -20,7 +20,7 @@ from stator_node.pending import Tasks
 START_SECONDS: Final = 0.75 * OFFER_SECONDS  # The rest is for clocks that run apart.
 SPARE_SECONDS: Final = 2 * ASK_SECONDS  # A request may begin after the last repeat of its turn.
 LOOK_SECONDS: Final = 0.25
-NO_KEEPER: Final = "No turn to call the target is granted: the system partition has no leader"
+NO_KEEPER: Final = "No slot to call the target is granted: the system partition has no leader"
 
 
 class Turns:

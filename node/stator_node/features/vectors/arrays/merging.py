@@ -21,7 +21,7 @@ from stator_node.features.vectors.arrays.scores import Numbers, Vectors
 from stator_node.features.vectors.rows import FINGERPRINT, VECTOR
 
 PLAIN_PARTS_MAX: Final = 3  # without a graph
-WORN_SHARE: Final = 0.25  # of a graph's nodes, dead or lost: it is built anew
+WORN_SHARE: Final = 0.25  # of a graph's nodes, dead or lost: it is rebuilt
 # So many rows are worth a copy of the graph: while writes go on, and once they have paused.
 GROWTH_ROWS: Final = 256
 GROWTH_SHARE: Final = 0.01

@@ -15,7 +15,7 @@ Scores = NDArray[np.float64]
 
 SCORE_MAX: Final = float(np.finfo(np.float32).max)
 _TINY: Final = 1e-300  # less than the length of any vector but zero
-CHUNK_ELEMENTS: Final = 1 << 16  # widened at a time, so that they stay in the processor's cache
+CHUNK_ELEMENTS: Final = 1 << 16  # widened at a time, so that they stay in the CPU's cache
 
 
 def unpacked(vectors: bytes, dimensions: int) -> Vectors:

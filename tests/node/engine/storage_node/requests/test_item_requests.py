@@ -5,16 +5,15 @@ from dataclasses import replace
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds.feed_reading import read_changes_body
 from stator_node.engine.transport.frame_format import EVENTUAL, Status
-from stator_node.pending import wait
 from support.engine.lone_pod import LOW, STATE, TABLE, on_lone_pod, status, stored_key
 
 
 @on_lone_pod
 async def test_a_put_must_name_the_partitions_table(pod):
-    assert b"ResourceNotFoundException" in (await wait(pod.put(TableName="Films"))).body
+    assert b"ResourceNotFoundException" in (await pod.put(TableName="Films")).body
     assert pod.store.get(stored_key(LOW)) is None
 
-    assert (await wait(pod.put(TableName=TABLE.arn))).status is Status.RESULT
+    assert (await pod.put(TableName=TABLE.arn)).status is Status.RESULT
 
 
 @on_lone_pod
@@ -22,8 +21,8 @@ async def test_a_table_that_is_being_deleted_still_serves_its_feed_but_no_item(p
     pod.hosted.state = replace(STATE, table=replace(TABLE, status="DELETING"))
 
     for asked in (pod.put(), pod.get()):
-        assert b"ResourceNotFoundException" in (await wait(asked)).body
-    changes = await wait(pod.ask(OperationCode.READ_CHANGES, read_changes_body("shard", 0, 1)))
+        assert b"ResourceNotFoundException" in (await asked).body
+    changes = await pod.ask(OperationCode.READ_CHANGES, read_changes_body("shard", 0, 1))
     assert changes.status is Status.RESULT
 
 

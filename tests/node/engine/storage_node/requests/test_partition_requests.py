@@ -33,7 +33,7 @@ from stator_node.engine.storage_node.requests.partition_requests import (
 )
 from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, Status
 from stator_node.interfaces import StorageFailed
-from stator_node.pending import Pending, as_pending, wait
+from stator_node.pending import Pending, as_pending
 from support import virtual_hosts
 from support.engine.held_commit import lock_on
 from support.engine.lone_pod import (
@@ -68,10 +68,8 @@ def test_a_follower_redirects_writes_and_strong_reads_and_serves_eventual_ones()
                 assert orjson.loads(answer.body)["leader"] == leader.node_id
             applied = leader.partitions[1].log.applied
             await cluster.until(lambda: follower.partitions[1].log.applied >= applied)
-            read = await wait(
-                cluster.links.request(
-                    follower.node_id, 1, OperationCode.GET_ITEM, EVENTUAL, orjson.dumps(GET), 5.0
-                )
+            read = await cluster.links.request(
+                follower.node_id, 1, OperationCode.GET_ITEM, EVENTUAL, orjson.dumps(GET), 5.0
             )
             assert read.status is Status.RESULT
             assert orjson.loads(read.body) == {"Item": PUT["Item"]}

@@ -14,7 +14,6 @@ from stator_core.errors import (
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.traced_call import ANNOUNCEMENT
 from stator_node.engine.transport.frame_format import Status
-from stator_node.pending import wait
 from stator_node.telemetry.log_lines import WithTraceIds
 from support.engine.two_tables import AWAY, BOTH, HOME, at, on_two_tables, put
 from support.monitoring.traced_cluster import Traced, written
@@ -114,5 +113,5 @@ async def test_an_announcement_to_a_pod_that_does_not_trace_reaches_no_partition
     for pod in cluster.pods:
         # To a partition that it holds, as it does the system partition in a real cluster.
         asked = cluster.links.request(pod.node_id, 1, OperationCode.TRACE, 0, b"", 1.0)
-        assert (await wait(asked)).status is Status.UNAVAILABLE
+        assert (await asked).status is Status.UNAVAILABLE
     assert "failed" not in caplog.text

@@ -7,7 +7,6 @@ from stator_core.errors import ThrottlingException
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, Attempt
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
-from stator_node.pending import wait
 from support.engine.lone_pod import LEASE_SECONDS, LOW, on_lone_pod, settled, status, stored_key
 
 ATTEMPT = step_body(Attempt(b"a" * 16, stored_key(LOW)[:ANCHOR_BYTES]))
@@ -18,8 +17,8 @@ async def test_a_leader_that_doubts_the_time_takes_no_step(pod):
     pod.host.doubts_time = lambda: True
 
     for name in ("PREPARE", "DECIDE", "FINISH", "ABORT", "WRITE_ONCE"):
-        assert await wait(pod.ask(OperationCode[name], ATTEMPT)) == (Status.UNAVAILABLE, b""), name
-    assert (await wait(pod.ask(OperationCode.FATE, ATTEMPT))).status is Status.RESULT
+        assert await pod.ask(OperationCode[name], ATTEMPT) == (Status.UNAVAILABLE, b""), name
+    assert (await pod.ask(OperationCode.FATE, ATTEMPT)).status is Status.RESULT
 
 
 @on_lone_pod
@@ -40,5 +39,5 @@ async def test_a_leader_without_a_lease_tells_no_outcome_that_a_successor_may_ha
 async def test_a_late_index_throttles_new_writes_but_lets_an_attempt_end(pod):
     pod.node.items.throttled = lambda _: ThrottlingException("an index is behind")
 
-    assert b"an index is behind" in (await wait(pod.ask(OperationCode.WRITE_ONCE, {}))).body
-    assert int((await wait(pod.ask(OperationCode.ABORT, ATTEMPT))).body) == ABORTED
+    assert b"an index is behind" in (await pod.ask(OperationCode.WRITE_ONCE, {})).body
+    assert int((await pod.ask(OperationCode.ABORT, ATTEMPT)).body) == ABORTED

@@ -11,7 +11,6 @@ from stator_node.engine.transport.links import Answer
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.access.accounts.account_sync import AccountSync
 from stator_node.interfaces import Caller
-from stator_node.pending import wait
 from support.access.accounts import NUMBER, Iam, refused
 from support.virtual_time import run
 
@@ -64,7 +63,7 @@ def test_a_change_holds_at_the_gateway_that_answers_it():
         await gateway.fetching.first()
         create = gateway.fetching.following(iam.book.operations())["iam:CreateUser"]
 
-        await wait(create({"UserName": "ann"}, Caller("", NUMBER, "")))
+        await create({"UserName": "ann"}, Caller("", NUMBER, ""))
 
         assert "ann" in gateway.directory.account().users
 

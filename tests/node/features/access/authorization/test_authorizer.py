@@ -35,7 +35,7 @@ from stator_node.features.access.authorization.resource_lookup import ResourceLo
 from stator_node.features.global_tables.links.forwarding import Forwarding
 from stator_node.interfaces import Origin
 from stator_node.memory import ManualClock, MemoryItemStore
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from stator_node.processes.features import Features
 from support import table_bodies, virtual_time
 from support.access.access_policies import WATCHFUL, allow, deny, document, only_keys, user
@@ -298,16 +298,16 @@ def test_another_regions_table_is_evaluated_by_the_callers_policies_here_and_its
 
     async def play() -> None:
         front = two_regions(replica | not_ann, {})
-        assert await wait(front.get(own_keys, region="far")) == b"{}"
+        assert await front.get(own_keys, region="far") == b"{}"
         assert front.refuses(own_keys, "q", region="far")
         assert front.refuses(user(ACCOUNT, allow(resource=MUSIC.arn)), region="far")
         # A table that only has the same name may have another partition key.
         assert two_regions({}, {}).refuses(own_keys, region="far")
 
         front = two_regions(replica, not_ann)
-        assert await wait(front.get(None, region="far")) == b"{}"
+        assert await front.get(None, region="far") == b"{}"
         with pytest.raises(AccessDeniedException, match=r"ann .* in a resource-based policy"):
-            await wait(as_pending(front.get(own_keys, region="far")))
+            await as_pending(front.get(own_keys, region="far"))
 
     run(play())
 
@@ -335,7 +335,7 @@ def outcome_of_get(front: Front, who: Any, a_second_later: Any = lambda: None) -
     async def get() -> str:
         asyncio.get_running_loop().call_later(1.0, a_second_later)
         try:
-            await wait(as_pending(front.get(who)))
+            await as_pending(front.get(who))
         except DynamoDBError as error:
             return error.name()
         return "served"

@@ -6,7 +6,6 @@ from stator_core.engine.partitions.state import place_key
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.cluster import ARCHIVE
-from stator_node.pending import wait
 from support.backups.archived_table import ArchivedTable
 from support.backups.memory_store import MemoryStore
 from support.engine.lone_pod import HALF, on_lone_pod
@@ -49,7 +48,7 @@ def test_after_a_split_the_half_that_has_gone_gets_no_checkpoint_and_no_slice():
 
 @on_lone_pod
 async def test_the_owner_outlives_a_restart_and_is_reported_only_with_an_archive(pod):
-    as_a_release = await wait(pod.ask(OperationCode.ARCHIVE_PROGRESS, ["owner", {}]))
+    as_a_release = await pod.ask(OperationCode.ARCHIVE_PROGRESS, ["owner", {}])
     assert as_a_release.body == b"[]"
     assert ARCHIVE not in pod.node.requests.report()
 

@@ -67,7 +67,7 @@ def test_an_empty_file_has_no_rows(input_format):
         (b'{"Item":{"name":{"S":1}}}', "cannot be converted to String"),
         (b'{"Item":{"name":{"S":"M\xf6we"}}}', "0xF6 is not UTF-8"),
         (b'{"name":{"S":"a"}}', 'one {"Item"'),
-        (b'{"Item":{"name":{"S":"a"}},"crew":{"S":"Jo"}}', "'crew' stands beside Item"),
+        (b'{"Item":{"name":{"S":"a"}},"crew":{"S":"Jo"}}', "'crew' stands next to Item"),
         (b'{"Item":{"name":{"S":"a"}},"Item":{"name":{"S":"b"}}}', "Item twice"),
         (b"[]", 'one {"Item"'),
         (b'{"Item":{"name":{"S":"a"},"n":' + b'{"L":[' * 500 + b"]}" * 500 + b"}}", "Nesting"),
@@ -131,7 +131,7 @@ def test_a_huge_row_is_refused_without_being_held(input_format, compression):
 def test_no_member_of_an_ion_row_is_dropped():
     beside, twice = read('{Item:{name:"a"},crew:1} {Item:{name:"a"},Item:{name:"b"}}', "ION")
 
-    assert "'crew' stands beside Item" in beside and "Item twice" in twice
+    assert "'crew' stands next to Item" in beside and "Item twice" in twice
 
 
 @pytest.mark.parametrize("input_format", [JSON, pytest.param("ION", marks=pytest.mark.long)])

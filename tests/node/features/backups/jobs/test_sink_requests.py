@@ -9,17 +9,16 @@ from stator_core.engine.ingestion import item_batches
 from stator_core.model.tables.table import Fill
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
-from stator_node.pending import wait
 from support.engine.lone_pod import HALF, HIGH, LOW, TABLE, on_lone_pod, stored_key
 
 
 def load(pod, *names):
     items = [(stored_key(name), orjson.dumps({"pk": {"S": name}}), 0) for name in names]
-    return wait(pod.ask(OperationCode.LOAD, item_batches.encode(items)))
+    return pod.ask(OperationCode.LOAD, item_batches.encode(items))
 
 
 def fill_as_a_release(pod, *names):
-    return wait(pod.ask(OperationCode.FILL, [{"pk": {"S": name}} for name in names]))
+    return pod.ask(OperationCode.FILL, [{"pk": {"S": name}} for name in names])
 
 
 def set_fill(pod, **members):
@@ -32,7 +31,7 @@ async def test_a_late_copy_of_a_batch_does_not_overwrite_a_clients_item(pod, sen
     set_fill(pod)
     assert (await send(pod, LOW)).status is Status.RESULT
     set_fill(pod, is_done=True)
-    await wait(pod.put(Item={"pk": {"S": LOW}, "by": {"S": "client"}}))
+    await pod.put(Item={"pk": {"S": LOW}, "by": {"S": "client"}})
 
     assert b"not being filled" in (await send(pod, LOW)).body
     assert b"client" in pod.store.get(stored_key(LOW))
@@ -53,5 +52,5 @@ async def test_it_is_indexed_up_to_its_own_end_and_not_while_indexes_are_deferre
     await pod.split()
     for defers, answer in ((True, b""), (False, b"%x" % HALF)):
         set_fill(pod, defers_indexes=defers)
-        assert await wait(pod.ask(OperationCode.IS_INDEXED, b"0")) == (Status.RESULT, answer)
-    assert (await wait(pod.ask(OperationCode.IS_INDEXED, b"%x" % HALF))).status is Status.REDIRECT
+        assert await pod.ask(OperationCode.IS_INDEXED, b"0") == (Status.RESULT, answer)
+    assert (await pod.ask(OperationCode.IS_INDEXED, b"%x" % HALF)).status is Status.REDIRECT

@@ -11,7 +11,6 @@ from stator_node.features.backups.archive.reading import changed_items
 from stator_node.features.backups.jobs import task_requests
 from stator_node.features.backups.jobs.item_sinks import TASKS
 from stator_node.features.backups.jobs.tasks import Step
-from stator_node.pending import wait
 from support.backups.memory_store import MemoryStore
 from support.engine.lone_pod import on_lone_pod
 
@@ -23,8 +22,8 @@ async def test_a_task_of_a_later_release_fails_and_can_be_ended(pod):
     named = {"id": ["job", "one", 0]}
 
     begun = pod.ask(OperationCode.TASK, named | {"facts": {"work": "new"}, "progress": {}})
-    assert orjson.loads((await wait(begun)).body) == {"failed": "'new'"}
-    assert (await wait(pod.ask(OperationCode.TASK, named))).body == b"{}"
+    assert orjson.loads((await begun).body) == {"failed": "'new'"}
+    assert (await pod.ask(OperationCode.TASK, named)).body == b"{}"
 
 
 @on_lone_pod
@@ -52,6 +51,6 @@ async def test_a_task_sorts_no_changes_in_the_reserve_of_the_disk(pod, tmp_path,
     pod.node.reserve_bytes = lambda: 1 << 30
     asked = {"id": ["job", "one", 0], "facts": {"work": "sort"}, "progress": {}}
 
-    answer = orjson.loads((await wait(pod.ask(OperationCode.TASK, asked))).body)
+    answer = orjson.loads((await pod.ask(OperationCode.TASK, asked)).body)
 
     assert "too little room" in answer["waits_for"]

@@ -26,7 +26,7 @@ def test_a_table_with_other_keys_is_refused_until_the_client_asks_again(gateway)
 
     make_anew(gateway, "N")
 
-    assert "made anew with other keys" in gateway.connect().refusal(*GET).message
+    assert "recreated with other keys" in gateway.connect().refusal(*GET).message
     assert gateway.connect(agent="another").refusal(*GET) is None
     assert gateway.connect().call(Method.DEFINE_KEY_SCHEMA, b"Simple") == {"pk": "N"}
     assert gateway.connect().refusal(*GET) is None

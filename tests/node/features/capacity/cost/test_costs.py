@@ -18,7 +18,6 @@ from stator_node.features.capacity.cost.costs import Costs
 from stator_node.features.capacity.cost.price_file import SHIPPED
 from stator_node.features.capacity.cost.watched import WatchedSeconds
 from stator_node.features.monitoring.usage.history import History
-from stator_node.pending import wait
 from stator_node.roles.control import NoStorageNodes
 from support import virtual_time
 from support.one_node import CALLER, Node, table_body
@@ -59,7 +58,7 @@ class Watched:
 
     async def ask(self, **members):
         answer = self.costs.operations()["StatorEstimateCost"](members, CALLER)
-        return orjson.loads(await wait(answer))
+        return orjson.loads(await answer)
 
     async def music(self, **members):
         (table,) = (await self.ask(TableName="Music", **members))["Tables"]

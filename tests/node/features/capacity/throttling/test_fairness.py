@@ -8,7 +8,7 @@ from stator_core.errors import ThrottlingException, ValidationException
 from stator_core.requests.transactions.actions import cancelled
 from stator_node.features.capacity.throttling.fairness import FairExecutor, table_of
 from stator_node.features.capacity.throttling.window import UNDER_WAY
-from stator_node.pending import Pending, as_pending, wait
+from stator_node.pending import Pending, as_pending
 from support import virtual_time
 from support.engine.scripted_links import LoopClock
 from support.one_node import CALLER
@@ -50,7 +50,7 @@ async def ends_of(answers):
     began = loop.time()
 
     async def end(answer):
-        await asyncio.gather(wait(answer), return_exceptions=True)
+        await asyncio.gather((answer), return_exceptions=True)
         return loop.time() - began
 
     return await asyncio.gather(*map(end, answers))
@@ -58,7 +58,7 @@ async def ends_of(answers):
 
 @on_fair
 async def test_a_neighbour_passes_a_flood_which_keeps_its_order_and_loses_no_time(send, work, fair):
-    await wait(send("Quiet"))
+    await send("Quiet")
     flood = [send("Flood", number) for number in range(100)]
     await asyncio.sleep(0)
 
@@ -70,7 +70,7 @@ async def test_a_neighbour_passes_a_flood_which_keeps_its_order_and_loses_no_tim
 
 @on_fair
 async def test_a_table_without_neighbours_waits_for_no_turn(send, work, fair):
-    await wait(send("Flood"))
+    await send("Flood")
     await asyncio.sleep(2)
 
     assert all(send("Flood", number).done for number in range(100))

@@ -6,7 +6,7 @@ from collections import deque
 import pytest
 
 from stator_node.features.capacity.throttling.window import STALL_SECONDS, UNDER_WAY, Window
-from stator_node.pending import Pending, as_pending, wait
+from stator_node.pending import Pending, as_pending
 from support import virtual_time
 
 CLIENTS = 64
@@ -31,7 +31,7 @@ def closed_loop(seconds_of, lasting=1.0):
 
         async def client():
             while loop.time() < lasting:
-                answers.append(await wait(as_pending(window.submit(begin))))
+                answers.append(await as_pending(window.submit(begin)))
 
         await asyncio.gather(*(client() for _ in range(CLIENTS)))
         return len(answers) / loop.time(), max(seen)

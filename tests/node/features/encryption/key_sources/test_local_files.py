@@ -35,7 +35,7 @@ def test_no_key_is_made_for_a_folder_that_is_encrypted(tmp_path, within):
 def test_a_key_in_the_data_folder_is_warned_of(tmp_path, caplog):
     provide_key(tmp_path, tmp_path / "key")
 
-    assert "whoever has the folder has this key" in caplog.text
+    assert "whoever has the directory has this key" in caplog.text
 
 
 def test_the_archives_keys_of_two_folders_move_beside_their_one_key(tmp_path):

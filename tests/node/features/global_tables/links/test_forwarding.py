@@ -11,7 +11,7 @@ from stator_core.services import ServiceError
 from stator_node.features.global_tables.links.forwarding import Forwarding
 from stator_node.features.global_tables.links.protocol import Call
 from stator_node.interfaces import Caller
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from support.global_tables.region_link import HOST, open_link
 from support.virtual_hosts import run
 
@@ -33,7 +33,7 @@ def endpoint_of_eu(border, known_to_us=("eu",)):
 
     async def put(region, **body):
         answer = endpoint.execute("PutItem", body, Caller("key", "1", region, "endpoint:1", "call"))
-        return orjson.loads(await wait(as_pending(answer)))
+        return orjson.loads(await as_pending(answer))
 
     return put
 

@@ -23,7 +23,6 @@ from stator_node.features.global_tables.replication import copy_sending
 from stator_node.features.global_tables.replication.cluster import ClusterReplication
 from stator_node.features.global_tables.replication.copy_reading import Sizes
 from stator_node.features.global_tables.replication.sender import Sender
-from stator_node.pending import wait
 from stator_node.scheduler import Batches
 from support.global_tables.virtual_regions import (
     Region,
@@ -377,5 +376,5 @@ async def test_a_supervisor_of_a_release_is_not_told_that_a_copy_is_a_leftover(w
         await half_copied(wire, west, east)
 
         asked = east.table.identifier, (0,), OperationCode.IS_INDEXED, b"0"
-        assert await wait(cluster.partition_calls.send(*asked)) == b""
+        assert await cluster.partition_calls.send(*asked) == b""
         east.running[0].cancel()

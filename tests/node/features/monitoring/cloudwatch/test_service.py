@@ -6,7 +6,6 @@ from stator_core.features.monitoring.cloudwatch.alarms import ALARMS_MAX
 from stator_node.engine.storage.records import Records
 from stator_node.features.monitoring.cloudwatch.service import READING_MAX, WAITING_MAX
 from stator_node.features.monitoring.feature import ALARMS, METRICS
-from stator_node.pending import wait
 from support.monitoring.cloudwatch_world import in_a_world
 from support.monitoring.past_minutes import alarm
 
@@ -24,5 +23,5 @@ async def test_there_is_a_limit_to_alarms_and_to_readers(world):
 
     assert await world.refusal("PutMetricAlarm", **alarm()) == "LimitExceededFault"
     assert await world.refusal("ListMetrics") == "ThrottlingException"
-    await asyncio.gather(*map(wait, readers))
+    await asyncio.gather(*readers)
     assert await world.ask("ListMetrics") == {"Metrics": []}

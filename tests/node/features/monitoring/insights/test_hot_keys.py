@@ -9,7 +9,6 @@ import orjson
 from stator_node.features.monitoring.insights.hot_keys import HotKeys
 from stator_node.features.monitoring.insights.key_counters import KeyCounters
 from stator_node.memory import ManualClock
-from stator_node.pending import wait
 from support import virtual_time
 from support.monitoring.insight_tables import MUSIC, stored
 from support.one_node import CALLER
@@ -31,7 +30,7 @@ def test_the_deltas_of_two_nodes_are_added_up_and_their_metrics_end_with_the_tra
         return list(family.samples)
 
     async def main():
-        listed = orjson.loads(await wait(hot.operations()["StatorListHotKeys"]({}, CALLER)))
+        listed = orjson.loads(await hot.operations()["StatorListHotKeys"]({}, CALLER))
         table, index = listed["Insights"]
 
         assert table["Rankings"][0]["Keys"][0] == {"Key": {"pk": {"S": "a"}}, "Count": 6}

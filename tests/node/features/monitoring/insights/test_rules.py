@@ -15,7 +15,7 @@ from stator_node.cli.commands import parse
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.features.monitoring.feature import Monitoring
 from stator_node.features.monitoring.insights import key_counters
-from stator_node.pending import as_pending, wait
+from stator_node.pending import as_pending
 from stator_node.roles.control import ControlRole, NoStorageNodes
 from support import virtual_time
 from support.one_node import CALLER, Node, key, table_body
@@ -36,7 +36,7 @@ class Overseen:
         name = name if "Contributor" in name else f"monitoring:{name}"
         assert name in Monitoring.operations
         answer = self.role.operations[name](members, CALLER)
-        return orjson.loads(await wait(as_pending(answer)))
+        return orjson.loads(await as_pending(answer))
 
     async def switch(self, action):
         await self.call(

@@ -70,7 +70,7 @@ class ArchiveManager:
     """The archive as the control role sees it. Whatever a call has confirmed is durable.
 
     Only `until_whole` and `before_deletion` wait for the store. The others raise DynamoDBError
-    within a few seconds where partitions do not answer. Times are stamps.
+    within a few seconds where partitions do not answer. Times are timestamps.
     """
 
     def __init__(
@@ -199,7 +199,7 @@ class ArchiveManager:
     def retain(
         self, name: str, table: Table, moment: Moment, note: dict[str, Any], since: int = 0
     ) -> RetainedPoint:
-        """Retain a moment in the window, and with `since` every moment back to that stamp."""
+        """Retain a moment in the window, and with `since` every moment back to that timestamp."""
         if name not in self.retained_points:
             self.check_found()
             self._points.add(
@@ -341,7 +341,7 @@ class ArchiveManager:
             self.shared.news.set()
 
     async def _moment(self, table: Table) -> int:
-        """Return a stamp above every answered write, and below every write that begins later.
+        """Return a timestamp above every answered write, and below every write that begins later.
 
         An answered transaction may still be a lock here, with a commit time from another table's
         clock. So the locks that are open now must end first.
@@ -350,7 +350,7 @@ class ArchiveManager:
         asked_at, _ = await checkpoint(table, 0)
         while (settled := await checkpoint(table, asked_at)).watermark < asked_at:  # noqa: ASYNC110
             await asyncio.sleep(HURRIED_SECONDS)
-        # Otherwise a partition with a slower clock could stamp a later write below the result.
+        # Otherwise a partition with a slower clock could timestamp a later write below the result.
         await checkpoint(table, settled.stamp)
         return settled.stamp
 
@@ -388,7 +388,7 @@ class ArchiveManager:
 
     def _give_up(self, table: Table, timeline: str) -> None:
         """Open a new timeline, so the feed can be trimmed. The old one is kept for its days."""
-        logger.error("the archive of table %s begins anew: %s", table.name, GIVEN_UP)
+        logger.error("the archive of table %s begins again: %s", table.name, GIVEN_UP)
         for point in self._points.waiting_on(timeline):
             self._points.fail(point, GIVEN_UP)
         self._record.change_timeline(timeline, ended=self.shared.now())

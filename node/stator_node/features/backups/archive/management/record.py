@@ -34,7 +34,7 @@ UNSURE_END = b"archive-unsure0"
 
 @dataclass(frozen=True, slots=True)
 class TimelineRecord:
-    """The archive manager's state of one timeline. Times are stamps, and 0 means "not yet"."""
+    """The archive manager's state of one timeline. Times are timestamps, and 0 means "not yet"."""
 
     name: str
     table: Table

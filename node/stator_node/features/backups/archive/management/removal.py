@@ -38,7 +38,7 @@ class Claims:
     """Lets a copy of the data and its original, which share an owner, detect each other.
 
     A claim is recorded before it is stored, so a stored claim that the record lacks is another
-    archive manager's. That manager may be gone, as when a folder was put back from a copy. So
+    archive manager's. That manager may be gone, as when a directory was put back from a copy. So
     removal resumes after `WARY_SECONDS` without a further foreign claim. Also raises StorageFailed.
     """
 

@@ -96,9 +96,9 @@ class TimelineMaintenance:
         self.confirmed_at = -math.inf  # when the last successful confirmation began
         self.is_overdue = False  # A request has waited in vain for the next one.
         self.has_all_reports = False
-        self.newest = 0  # the greatest stamp that any of its partitions has reported
+        self.newest = 0  # the greatest timestamp that any of its partitions has reported
         self.watermark = 0  # of its segments
-        self.moved = 0  # the stamp up to which all its partitions should be archived
+        self.moved = 0  # the timestamp up to which all its partitions should be archived
         self.moved_at = -math.inf
         self.asked_at = self.covered_at = -math.inf  # when idle covers were asked for, and given
         self.partitions = 0
@@ -154,7 +154,7 @@ class TimelineMaintenance:
 
     @property
     def stored(self) -> int:
-        """The stamp up to which the store is known to have all changes."""
+        """The timestamp up to which the store is known to have all changes."""
         return max(self.confirmed, self.watermark)
 
     def ask_for_segments(self, watermark: int) -> None:
@@ -216,7 +216,7 @@ class TimelineMaintenance:
         return self._record.unsure.get(self.name, ())
 
     def _watch_clock(self, reports: list[Progress]) -> None:
-        """Record the times that stamps from the future make unsure. Raises StorageFailed."""
+        """Record the times that timestamps from the future make unsure. Raises StorageFailed."""
         shared, now = self._shared, self._shared.clock.monotonic()
         stamps = (max(each.latest, each.moved) for each in reports)
         self.newest = max(self.newest, self.kept.earliest, *stamps)

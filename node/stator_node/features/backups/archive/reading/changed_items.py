@@ -101,7 +101,7 @@ class ChangedItems:
 
 
 class EncryptedChangedItems(ChangedItems):
-    """`ChangedItems` in an encrypted file, which shows only hashes and stamps."""
+    """`ChangedItems` in an encrypted file, which shows only hashes and timestamps."""
 
     def __init__(
         self, file: Path, scratch_cipher: ScratchCipher, reserve_bytes: Callable[[], int] = int
@@ -151,4 +151,4 @@ def _as_os_error() -> Iterator[None]:
     try:
         yield
     except sqlite3.OperationalError as error:
-        raise OSError(f"the changes cannot be sorted in the scratch folder: {error}") from None
+        raise OSError(f"the changes cannot be sorted in the scratch directory: {error}") from None

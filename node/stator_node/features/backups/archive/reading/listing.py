@@ -28,7 +28,7 @@ async def numbers_under(store: ReadableObjects, prefix: str) -> list[tuple[int, 
 
 
 class Names:
-    """Lists one folder for one piece of work, and answers from the last page while it can."""
+    """Lists one directory for one piece of work, and answers from the last page while it can."""
 
     def __init__(self, store: ReadableObjects, folder: str) -> None:
         self._store = store
@@ -66,7 +66,7 @@ class Segments:
     async def last_before(self, stamp: int, first: Segment) -> Segment:
         """Return the last segment of `first`'s partition that begins before `stamp`, or `first`.
 
-        The search goes back from the stamp in growing steps, and then bisects.
+        The search goes back from the timestamp in growing steps, and then bisects.
         """
         partition, low = first
         high, step, tried = stamp - 1, FIRST_STEP_BACK, low
@@ -83,7 +83,7 @@ class Segments:
 
 
 class SegmentsInTime:
-    """Lists all partitions' segments that may cover a stamp or later ones, earliest first."""
+    """Lists all partitions' segments that may cover a timestamp or later ones, earliest first."""
 
     def __init__(self, store: ReadableObjects, timeline: str) -> None:
         self._segments = Segments(store, timeline)

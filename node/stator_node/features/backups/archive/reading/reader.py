@@ -5,7 +5,7 @@ therefore the new image of its last change up to the moment; failing that, the o
 first later change; failing that, what the base has. All changes of a transaction count at its
 commit time. Invariant: no item is returned before the covers are known to leave no gap.
 
-Everything here raises NotRestorable, StoreFailed, and OSError for the scratch folder.
+Everything here raises NotRestorable, StoreFailed, and OSError for the scratch directory.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ T = TypeVar("T")
 class Reader:
     """Reads the archive, and repeats requests that fail or stall.
 
-    Changes are sorted in the folder `scratch`, or in memory if it is None. With `by_watermarks`,
+    Changes are sorted in the directory `scratch`, or in memory if it is None. With `by_watermarks`,
     the pool's bundles and watermark count too; without it, only segments do.
     """
 
@@ -64,7 +64,7 @@ class Reader:
         self._store = RetriedObjects(store)
         self._known = Known(self._store)
         self._scratch = scratch
-        self._reserve_bytes = reserve_bytes  # of the scratch folder's disk
+        self._reserve_bytes = reserve_bytes  # of the scratch directory's disk
 
     def of(self, store: ReadableObjects) -> Reader:
         """Return such a reader for another Region's store, which shows only one timeline."""
@@ -107,7 +107,7 @@ class Reader:
         bases = await self._bases(timeline)
         sure = max((began for began, _ in bases if began <= noticed), default=0)
         if not sure:
-            return 1  # All of the timeline has stamps from the future.
+            return 1  # All of the timeline has timestamps from the future.
         found, goal = SureUntil(sure, noticed), Reach(0, retention.FOREVER)
 
         def take_key(key: bytes) -> None:
@@ -167,8 +167,8 @@ class Reader:
         """Yield each item written after `since` and up to the moment, even if it ends unchanged.
 
         A write from another Region may pass a transaction's lock, and is then replaced by the
-        transaction, whose commit time can be earlier than that write's stamp. Such a write counts
-        in the transaction's period, so that consecutive periods add up to the table.
+        transaction, whose commit time can be earlier than that write's timestamp. Such a write
+        counts in the transaction's period, so that consecutive periods add up to the table.
         """
         with self._changed_items() as changed, self._changed_items() as earlier:
 

@@ -1,4 +1,4 @@
-"""Finds and reads the segments and bundles that have a timeline's changes between two stamps.
+"""Finds and reads the segments and bundles that have a timeline's changes between two timestamps.
 
 Compaction writes segments, then the pool's watermark, and then deletes bundles. A walk that still
 lacks something reads them in the opposite order, so a compaction beside it cannot hide a change.
@@ -57,7 +57,7 @@ class Known:
 
 
 class Walk:
-    """Collects a timeline's covers from the stamp `after` until they reach `goal`.
+    """Collects a timeline's covers from the timestamp `after` until they reach `goal`.
 
     `take` gets the changes after `after`: in any order, maybe twice, and also of other hashes.
     `take_key` gets only the keys, of those changes and of some earlier ones.

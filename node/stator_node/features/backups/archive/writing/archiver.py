@@ -67,7 +67,7 @@ class Archiver:
         self.work = f"archiving partition {feed.partition_id} to {feed.timeline}"
         self.is_busy = False
         self.waiting_bytes = 0
-        self._counted = 0  # the stamp up to which `waiting_bytes` are counted
+        self._counted = 0  # the timestamp up to which `waiting_bytes` are counted
         self._archive = archive
         self._clock = clock
         self._problems = problems
@@ -75,7 +75,7 @@ class Archiver:
         self._hurry = hurry
         self._watermark = self._desired = 0  # the watermark that segments have, and should have
         self._watermark_for: tuple[int, int, int] | None = None
-        self._owed = 0  # the stamp of a change that segments should have
+        self._owed = 0  # the timestamp of a change that segments should have
         self._bundled = self._bundled_bytes = 0  # last stamp bundled; bytes since the last segment
         self._latest = self._moved = self._segments = self._size = 0
         self._caught_up_at = clock.monotonic()
@@ -184,7 +184,7 @@ class Archiver:
         return self.feed.reader.first_stamp(self._stored())
 
     def _last_change(self, until: int) -> int:
-        """Return the stamp of the last change up to `until`, or the cursor if that is later.
+        """Return the timestamp of the last change up to `until`, or the cursor if that is later.
 
         The result is at most `until`.
         """
@@ -244,7 +244,7 @@ class Archiver:
             return is_news and feed.cursor() < checkpoint.stamp
 
         if is_due():
-            # A bundle goes first, because its name reveals whether this data folder is a copy.
+            # A bundle goes first, because its name reveals whether this data directory is a copy.
             await join(None, has_changes)
         while is_due():
             async with self._slots:
@@ -271,7 +271,7 @@ class Archiver:
         )
         create = partial(self._archive.create, name, content)
         if after < until and not await hedged(create, seconds_to_write(content)):
-            # An earlier try or another leader wrote it, perhaps up to another stamp.
+            # An earlier try or another leader wrote it, perhaps up to another timestamp.
             stored = await self._archive.get(name)
             covers, found = objects.read_segment(name, stored)
             until, is_all = max(each.until for each in covers), is_all and stored == content

@@ -1,7 +1,7 @@
-"""Writes one process' bundles, and detects by their names that its data folder has a copy.
+"""Writes one process' bundles, and detects by their names that its data directory has a copy.
 
 A bundle is named by a counter that is saved to disk first, and is created only if it is absent. So
-if a name holds changes that another process wrote, the folder was copied. Two histories must not
+if a name holds changes that another process wrote, the directory was copied. Two histories must not
 mix: the writer marks all timelines that it knows as lost, and continues under a new name. Every
 turn that writes segments waits for a bundle first, so this check guards segments too.
 
@@ -116,7 +116,7 @@ class BundleWriter:
             self._position = position = self._read()
             if position.owner:
                 await self._pass_later(position)
-        # Save the name before the first bundle, so that any later copy of the folder shares it.
+        # Save the name before the first bundle, so that any later copy of the directory shares it.
         if known and (owner := known[0].partition("/")[0]) != self._position.owner:
             await self._move_to(Position(owner, _drawn()))
         if self.lost:
@@ -153,7 +153,7 @@ class BundleWriter:
         """Create the next bundle. Return False if its name holds other content.
 
         After a failure the same number is tried again, so that a copy finds no free name among this
-        folder's bundles.
+        directory's bundles.
         """
         if self._is_number_used:
             await self._move_to(self._position._replace(number=self._position.number + 1))
@@ -179,7 +179,7 @@ class BundleWriter:
         except (ObjectDamaged, NotRestorable) as error:
             logger.error("%s", error)
         if not is_harmless:
-            logger.error("%s has changes that this data folder has not had: it is a copy", name)
+            logger.error("%s has changes that this data directory has not had: it is a copy", name)
             lost = list(self._timelines())
             await self._move_to(Position(self._position.owner, _drawn(), lost=lost))
         return stored
@@ -195,7 +195,7 @@ class BundleWriter:
                 each.stored.set_result(None)
 
     def _read(self) -> Position:
-        """Load the position. If it is unreadable, start anew: segments still reveal a copy."""
+        """Load the position. If it is unreadable, start again: segments still reveal a copy."""
         if (stored := self._store.get_from("meta", KEY)) is not None:
             with suppress(item_format.Damaged):
                 members = orjson.loads(item_format.payload_of(KEY, stored))

@@ -13,10 +13,10 @@ from stator_node.pending import Pending, then
 def take_checkpoint(
     commit: Commit, stamps: HybridClock, clock: Clock, above: int
 ) -> Pending[Checkpoint]:
-    """Pick a stamp above `above`, and return it once all earlier writes are applied.
+    """Pick a timestamp above `above`, and return it once all earlier writes are applied.
 
-    Fails as a write does. The barrier also makes the stamp durable, so that the next leader stamps
-    its writes above it.
+    Fails as a write does. The barrier also makes the timestamp durable, so that the next leader
+    timestamps its writes above it.
     """
     stamps.observe(above)
     stamp = watermark = stamps.next(int(clock.now() * 1000))

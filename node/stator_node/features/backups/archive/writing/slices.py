@@ -39,7 +39,7 @@ class _Range:
 class Slices:
     def __init__(self, walker: Walker) -> None:
         self._walker = walker
-        self._ranges: dict[tuple[str, bytes], _Range] = {}  # by folder and end
+        self._ranges: dict[tuple[str, bytes], _Range] = {}  # by directory and end
 
     async def make(
         self, folder: str, start: bytes, end: bytes, version: object

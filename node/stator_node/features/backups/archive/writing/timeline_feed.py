@@ -12,7 +12,6 @@ from stator_node.engine.feeds.sources import Source
 from stator_node.features.backups.archive.partitions import Checkpoint
 from stator_node.features.backups.archive.writing.checkpoints import take_checkpoint
 from stator_node.interfaces import Clock
-from stator_node.pending import wait
 
 LOOK_SECONDS = 0.02
 TURN_ENTRIES = 1_024  # Only their checksums are computed.
@@ -44,7 +43,7 @@ class TimelineFeed:
         return saved.delivered
 
     def now(self) -> int:
-        """The stamp of the present."""
+        """The timestamp of the present."""
         return max(self.source.stamps.last, stamp_at(int(self._clock.now() * 1000)))
 
     async def checkpoint(self, above: int) -> Checkpoint:
@@ -54,7 +53,7 @@ class TimelineFeed:
             # passes none. The partition that takes it over will advance the watermark.
             return Checkpoint(self.reader.last_stamp(self.cursor()), 0)
         taken = take_checkpoint(source.commit, source.stamps, self._clock, above)
-        checkpoint = await wait(taken)
+        checkpoint = await taken
         if self.held() != held:  # A merge may have brought locks that the checkpoint has not seen.
             raise NotLeading
         return checkpoint

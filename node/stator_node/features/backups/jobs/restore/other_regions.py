@@ -24,6 +24,7 @@ from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import backup
+from stator_core.json_types import Members
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables import table as tables
 from stator_core.model.tables.arn import region_of
@@ -35,7 +36,7 @@ from stator_node.engine.object_store.bucket import (
     Page,
     StoreFailed,
 )
-from stator_node.features.backups.jobs.context import BackupContext, Members
+from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.restore.sources import Source, Sources
 from stator_node.interfaces import AskRegion
 
@@ -80,7 +81,7 @@ class RemoteSources:
         try:
             reply = await self._call(region, arn=arn, **asked)
         except DynamoDBError as error:
-            raise StoreFailed(f"the archive of Region {region} is away: {error}") from None
+            raise StoreFailed(f"the archive of Region {region} is unavailable: {error}") from None
         if reply is None:
             raise StoreFailed(f"Region {region} is no longer among the known Regions")
         if "lost" in reply:

@@ -19,6 +19,7 @@ from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import overrides, restore_all
 from stator_core.features.backups.requests.members import in_milliseconds, shown_time
 from stator_core.features.backups.requests.restore_all import RestoreAll
+from stator_core.json_types import Members
 from stator_core.limits import TABLES_MAX
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.arn import region_of
@@ -26,7 +27,7 @@ from stator_core.model.tables.table import Table
 from stator_node import machine
 from stator_node.engine.storage.pool_key import PoolKeyRefused
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords
-from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.facts import (
     POOL_RESTORE,
     RESTORE,

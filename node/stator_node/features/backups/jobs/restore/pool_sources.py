@@ -43,7 +43,7 @@ class PoolSources:
         self._manager = context.archive_manager
 
     async def plan(self, owner: str | None, asked: int | None) -> tuple[PoolPlan, PoolRecord]:
-        """Plan a restore as of the stamp `asked`, or of the latest instant for None."""
+        """Plan a restore as of the timestamp `asked`, or of the latest instant for None."""
         try:
             owner = await self._chosen(owner)
             record, timelines, backups = await self.read(owner, await self._at(owner, asked), asked)
@@ -96,7 +96,7 @@ class PoolSources:
         raise ValidationException(f"The archive has {begins}. Choose one by its owner: {listed}")
 
     async def _owners(self, folder: str) -> set[str]:
-        """Return the owners under a folder. The listing skips the rest of each one's objects."""
+        """Return the owners under a directory. The listing skips the rest of each one's objects."""
         owners: set[str] = set()
         after = ""
         while names := (await self._archive.page(folder, after)).names:

@@ -1,7 +1,7 @@
 """Rehearsals: a job restores a table's newest state into a scratch table, and compares the two.
 
 Their operation, StatorRehearse, is in docs/backups/reference.md.
-One runs at a time. After a restart it begins anew, so that its time is that of a whole restore.
+One runs at a time. After a restart it begins again, so that its time is that of a whole restore.
 Invariants: it ends only when its scratch table is gone; it writes to no other table.
 """
 
@@ -21,6 +21,7 @@ from stator_core.errors import (
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import overrides, recovery, restore
 from stator_core.features.backups.requests.members import source_table
+from stator_core.json_types import Members
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.status import SCRATCH, is_of_rehearsal
 from stator_core.model.tables.table import Table
@@ -28,7 +29,7 @@ from stator_core.requests.members.shapes import check
 from stator_core.requests.tables.members import read_table_name
 from stator_node import machine
 from stator_node.engine.operations.items import OwnScan
-from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.facts import REHEARSAL, RehearsalFacts, RehearsalJob
 from stator_node.features.backups.jobs.jobs import FOR_TURN, with_retries
 from stator_node.features.backups.jobs.restore.comparison import Comparison, ComparisonCounts, Items
@@ -187,7 +188,7 @@ class Rehearsals:
             await comparison.scan(self._items(job, source), self._items(job, scratch))
             end = await self._archived_now(job, source, "end")
             if end.timeline != moment.timeline:
-                raise NotRestorable("the table's archive has ended or begun anew meanwhile")
+                raise NotRestorable("the table's archive has ended or begun again meanwhile")
 
             async def judge() -> ComparisonCounts:
                 async with reader.changes(moment.stamp, end) as changes:

@@ -16,10 +16,11 @@ from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.ingestion.sorted_runs import Piece
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive.timelines import Moment
+from stator_core.json_types import Json
 from stator_core.model.tables.table import from_json
 from stator_node.engine.ingestion import file_sinks
 from stator_node.features.backups.jobs import tasks
-from stator_node.features.backups.jobs.facts import Json, RestoreTask
+from stator_node.features.backups.jobs.facts import RestoreTask
 from stator_node.features.backups.jobs.jobs import with_retries
 from stator_node.features.backups.jobs.run_writing import write_run
 from stator_node.features.backups.jobs.tasks import Step, TaskContext

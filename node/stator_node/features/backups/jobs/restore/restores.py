@@ -24,6 +24,7 @@ from stator_core.errors import (
 )
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import backup, overrides, restore, restore_all
+from stator_core.json_types import Members
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of, segment_bounds
 from stator_core.model.tables.arn import region_of
@@ -33,7 +34,7 @@ from stator_core.model.tables.table import Table, from_json, to_json
 from stator_core.requests.references.resolver import is_foreign
 from stator_node import machine
 from stator_node.features.backups.archive.reading.reader import Reader
-from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.facts import (
     RESTORE,
     CopyJob,

@@ -13,12 +13,13 @@ from stator_core.engine.transactions import series
 from stator_core.errors import DynamoDBError, IdempotentParameterMismatchException
 from stator_core.features.access.authorization import requester
 from stator_core.features.backups.bulk_put import outputs, requests
+from stator_core.json_types import Members
 from stator_core.model.tables.arn import dated_arn
 from stator_core.model.tables.status import bulk_operation_not_found
 from stator_core.model.tables.table import Table
 from stator_node import machine
 from stator_node.engine.object_store.bucket import StoreFailed
-from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.facts import BULK_PUT, BulkPutFacts, BulkPutJob
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import FOR_TURN, PASSING, in_turn

@@ -23,12 +23,13 @@ from stator_core.engine.transactions import series
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.backups.bulk_put import outputs, writes
 from stator_core.features.backups.bulk_put.requests import INPUT, OUTPUT, WRITE_UNITS_MIN
+from stator_core.json_types import Json
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table, to_json
 from stator_node import machine
 from stator_node.engine.object_store.bucket import Listed, Tagged
 from stator_node.features.backups.jobs.context import BackupContext
-from stator_node.features.backups.jobs.facts import BulkPutJob, BulkPutTaskFacts, Json
+from stator_node.features.backups.jobs.facts import BulkPutJob, BulkPutTaskFacts
 from stator_node.features.backups.jobs.item_sinks import BULK_PUTS, NAMES_ALL_RECORDS
 from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.transfer import bulk_task, import_run

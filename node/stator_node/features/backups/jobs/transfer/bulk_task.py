@@ -31,6 +31,7 @@ from stator_core.features.backups.bulk_put.requests import (
     OUTPUT,
 )
 from stator_core.features.backups.bulk_put.writes import Outcome, Put, Request
+from stator_core.json_types import Json
 from stator_core.limits import WRITE_UNIT_BYTES
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import from_json
@@ -38,7 +39,7 @@ from stator_node.features.backups.files import reading
 from stator_node.features.backups.files.ion_records import IonRecords
 from stator_node.features.backups.files.json_records import JsonRecords
 from stator_node.features.backups.jobs import tasks
-from stator_node.features.backups.jobs.facts import BulkPutTask, Json
+from stator_node.features.backups.jobs.facts import BulkPutTask
 from stator_node.features.backups.jobs.jobs import with_retries
 from stator_node.features.backups.jobs.tasks import Step, TaskContext
 from stator_node.features.backups.jobs.transfer.transfers import InputObject

@@ -16,10 +16,11 @@ from stator_core.clock import milliseconds_of, stamp_at
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.transfers.export_table import PERIOD
+from stator_core.json_types import Json
 from stator_node.engine.object_store.bucket import Store
 from stator_node.features.backups.files import export_lines
 from stator_node.features.backups.files.writing import DataFile, ExportFiles
-from stator_node.features.backups.jobs.facts import ExportTask, Json, TransferJob
+from stator_node.features.backups.jobs.facts import ExportTask, TransferJob
 from stator_node.features.backups.jobs.jobs import with_retries
 from stator_node.features.backups.jobs.tasks import Step, TaskContext
 from stator_node.features.backups.jobs.transfer import transfers

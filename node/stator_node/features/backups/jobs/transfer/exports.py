@@ -18,12 +18,13 @@ from stator_core.features.backups.requests.members import not_found
 from stator_core.features.backups.transfers import export_table, lookups
 from stator_core.features.backups.transfers.export_table import PERIOD
 from stator_core.features.backups.transfers.members import table_name_in
+from stator_core.json_types import Members
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.arn import dated_arn
 from stator_core.model.tables.table import to_json
 from stator_node import machine
 from stator_node.features.backups.files.writing import ExportFiles
-from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.facts import EXPORT, ExportFacts, ExportJob, ExportTaskFacts
 from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS
 from stator_node.features.backups.jobs.jobs import in_turn, with_retries

@@ -113,7 +113,7 @@ class ImportRun:
         self._etags: dict[str, str] = {}  # by name, as this attempt has listed them
 
     async def run(self) -> None:
-        """Each attempt lists anew, and authorizes all that it will read before it reads any."""
+        """Each attempt lists again, and authorizes all that it will read before it reads any."""
         found = await self._listed()
         count = self._context.loader.divide(self._job, size=sum(each.size for each in found))
         if sorts := self._sorts_needed(found):

@@ -16,12 +16,13 @@ import orjson
 
 from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.scheduling import WorkClass
+from stator_core.json_types import Json
 from stator_core.model.feeds.indexes import size_in_units
 from stator_core.model.keys.keys import item_key
 from stator_core.model.tables.table import from_json
 from stator_node.features.backups.files.reading import rows_of
 from stator_node.features.backups.jobs import tasks
-from stator_node.features.backups.jobs.facts import ImportTask, Json
+from stator_node.features.backups.jobs.facts import ImportTask
 from stator_node.features.backups.jobs.jobs import with_retries
 from stator_node.features.backups.jobs.tasks import Step, TaskContext
 from stator_node.features.backups.jobs.transfer.transfers import InputObject

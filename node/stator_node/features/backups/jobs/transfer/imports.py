@@ -17,10 +17,11 @@ from stator_core.errors import (
 from stator_core.features.access.authorization import requester
 from stator_core.features.backups.transfers import import_table, lookups
 from stator_core.features.backups.transfers.import_table import TABLE
+from stator_core.json_types import Members
 from stator_core.model.tables.arn import dated_arn
 from stator_core.model.tables.table import Table
 from stator_node import machine
-from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.facts import IMPORT, ImportFacts, ImportJob
 from stator_node.features.backups.jobs.jobs import in_turn
 from stator_node.features.backups.jobs.transfer import transfers

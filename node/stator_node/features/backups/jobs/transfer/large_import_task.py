@@ -19,13 +19,14 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from stator_core.engine.scheduling import WorkClass
+from stator_core.json_types import Json
 from stator_core.model.tables.table import Table, from_json
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.ingestion.spilled_items import SpilledItems
 from stator_node.engine.storage.worker.range_walks import ALWAYS_WORTH_A_WORKER, Steps
 from stator_node.features.backups.files import portions, reading
 from stator_node.features.backups.files.portions import Parsed, WrongRow
-from stator_node.features.backups.jobs.facts import ImportTask, Json
+from stator_node.features.backups.jobs.facts import ImportTask
 from stator_node.features.backups.jobs.jobs import with_retries
 from stator_node.features.backups.jobs.run_writing import write_run
 from stator_node.features.backups.jobs.tasks import Step, TaskContext
@@ -124,7 +125,7 @@ class _Object:
         self.rows, self.is_read = rows, False
 
     async def next_portion(self) -> Parsed:
-        """After a failure it begins the object anew, so the step keeps all that it has gathered."""
+        """After a failure it begins the object again, so the step keeps all that it gathered."""
         found, self._portions = self._portions or self._parsed(), None
         parsed = await anext(found)
         while parsed.rows <= self.rows and not parsed.is_ended:

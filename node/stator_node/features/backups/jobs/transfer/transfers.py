@@ -9,6 +9,7 @@ from typing import Final, TypeVar
 
 from stator_core.errors import LimitExceededException, ValidationException
 from stator_core.features.access.authorization.requester import Requester
+from stator_core.json_types import Members
 from stator_node.engine.object_store.bucket import (
     AccessRefused,
     KmsKeyUnusable,
@@ -18,7 +19,6 @@ from stator_node.engine.object_store.bucket import (
     RequestRefused,
     Store,
 )
-from stator_node.features.backups.jobs.context import Members
 from stator_node.features.backups.jobs.facts import IMPORT, ImportTaskFacts, TransferJob
 from stator_node.features.backups.jobs.jobs import (
     CANCELLED,
@@ -43,7 +43,7 @@ class TransferFailed(Exception):
 
 @contextmanager
 def asking_a_clients_bucket() -> Iterator[None]:
-    """Turn the errors of a bucket that waiting will not mend into TransferFailed."""
+    """Turn the errors of a bucket that waiting will not fix into TransferFailed."""
     try:
         yield
     except NoSuchBucket as error:

@@ -155,7 +155,7 @@ def test_a_feed_past_its_bound_is_given_up_and_the_window_says_so(hours, free_by
         assert it.window.earliest > lost.stamp
         assert feed(it) == []
         it.store_is_away(False)
-        await it.put("f", "anew")
+        await it.put("f", "begins again")
         await it.check_history()
         it.archive_manager.release("b")
         await hours_pass(36 * 24)

@@ -1,0 +1,39 @@
+"""The archive and the jobs of a cluster's supervisor."""
+
+from __future__ import annotations
+
+import tempfile
+from functools import partial
+from pathlib import Path
+
+from stator_node.engine.ingestion.file_sinks import ClusterFileSink
+from stator_node.engine.object_store.bucket import Store
+from stator_node.engine.routing.router import ClusterRouter
+from stator_node.engine.supervisor.pool_problems import pool_problems
+from stator_node.features.backups.archive.cluster import ClusterPartitions
+from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
+from stator_node.features.backups.archive.problems import NoArchive
+from stator_node.features.backups.jobs.item_sinks import ClusterSink
+from stator_node.features.backups.jobs.service import BackupService
+from stator_node.features.backups.jobs.task_requests import SCRATCH
+from stator_node.features.backups.jobs.workers import NodeWorkers
+from stator_node.roles.control import ClusterData, ControlRole
+
+
+def archive_and_service(
+    role: ControlRole, data: ClusterData, objects: Store | None
+) -> tuple[ArchiveManager, BackupService]:
+
+    catalog, clock, view, calls = role.catalog, role.clock, data.view, data.partition_calls
+    archive = objects.archive if objects else NoArchive()
+    partitions = ClusterPartitions(view, data.supervisor.descriptions.describe, clock)
+    probes = objects is not None and data.probes_store
+    manager = ArchiveManager(role.store, catalog, partitions, archive, clock, probes=probes)
+    manager.pool_problems = partial(pool_problems, view)
+    scan = partial(ClusterRouter(view, calls, {}).execute, "Scan")
+    parts = role.store, catalog, role.life, ClusterSink(calls), manager, objects, clock, scan
+    scratch = role.settings.folder / SCRATCH
+    if data.has_small_volume:  # A large restore must not fill the disk of the catalog.
+        scratch = Path(tempfile.gettempdir()) / f"{SCRATCH}-{data.cluster_id}"
+    workers, file_sink = partial(NodeWorkers, view), ClusterFileSink(calls)
+    return manager, BackupService(*parts, scratch, make_workers=workers, file_sink=file_sink)

@@ -1,0 +1,91 @@
+"""Puts the operator's API together from the features that custom resources have a say in."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from stator_node.engine.routing.router import ClusterRouter
+from stator_node.engine.transport.tls_files import for_listening
+from stator_node.engine.transport.tls_renewal import Renewal
+from stator_node.features.access.feature import Access
+from stator_node.features.backups.feature import Backups
+from stator_node.features.capacity.feature import Capacity
+from stator_node.features.capacity.scaling.objects import ObjectScaling
+from stator_node.features.encryption.feature import EncryptionAtRest
+from stator_node.features.global_tables.feature import GlobalTables
+from stator_node.features.operator_api.backups import OperatorBackups
+from stator_node.features.operator_api.change_requests import ChangeRequests
+from stator_node.features.operator_api.exports import OperatorExports
+from stator_node.features.operator_api.flags import OperatorSettings
+from stator_node.features.operator_api.owners import Owners
+from stator_node.features.operator_api.requests import Handlers, OperatorRequests
+from stator_node.features.operator_api.server import OperatorServer
+from stator_node.features.operator_api.table_specs import TableSpecs
+from stator_node.features.operator_api.tables import OperatorTables
+from stator_node.features.operator_api.triggers import OperatorTriggers
+from stator_node.features.triggers.feature import Triggers
+from stator_node.printing import host_and_port
+from stator_node.roles.control import ClusterData, ControlRole
+from stator_node.roles.feature import Feature
+from stator_node.roles.role import CannotStart
+
+
+def serve(
+    feature: Feature,
+    role: ControlRole,
+    data: ClusterData,
+    own: OperatorSettings,
+    owners: Owners,
+    handlers: Handlers,
+) -> None:
+    settings = role.settings
+    address, regions = (settings.host, own.port), feature.find(GlobalTables).service
+    operations = feature.find(Backups).service.operations()
+    backups = OperatorBackups(operations, feature.find(Backups).archive, role.caller)
+    tables = _tables(feature, role, data, backups, owners) if own.defines_tables else None
+    if regions is not None:
+        owners.has_global_table = regions.has_object
+    router = partial(ClusterRouter, data.view, data.partition_calls, role.operations)
+    jobs = feature.find(Backups).service.jobs
+    exports = OperatorExports(backups, jobs, role.catalog, router, role.clock)
+    role.at_stop(exports.stop)
+    requests = OperatorRequests(
+        *(data.cluster_id, data.view, data.supervisor, role.clock, tables, data.connected),
+        *(backups, regions.want if regions else None, feature.find(Access).account),
+        OperatorTriggers(feature.find(Triggers).kept, role.catalog, role.clock),
+        exports,
+        handlers,
+    )
+    requests.more_facts = feature.find(EncryptionAtRest).pool_facts
+    server = OperatorServer(requests.answer, tls=for_listening(settings.tls))
+
+    async def listen() -> None:
+        try:
+            await server.start(*address)
+        except OSError as error:
+            raise CannotStart(f"cannot listen on {host_and_port(*address)}: {error}") from error
+
+    role.at_start(listen)
+    role.at_stop(server.stop)
+    if settings.tls is not None:
+        role.run(Renewal(settings.tls, None, server).run)
+
+
+def _tables(
+    feature: Feature, role: ControlRole, data: ClusterData, backups: OperatorBackups, owners: Owners
+) -> OperatorTables:
+    """`Table` objects are the truth, so clients' changes of tables go through them."""
+
+    changes = ChangeRequests(role.life, role.store)
+    parts = role.store, role.catalog, role.life, role.clock, role.caller
+    specs = TableSpecs(*parts, changes, backups.operations)
+    specs.scale_by(ObjectScaling(feature.find(Capacity).targets))
+    owners.desired = specs.desired
+    role.run(specs.run)
+    role.operations |= changes.operations()
+    role.operations["UpdateContinuousBackups"] = specs.update_continuous_backups
+    if (regions := feature.find(GlobalTables).service) is not None:
+        regions.change_by(changes.operations())
+        role.operations |= regions.operations()
+    cluster = role.catalog, data.view, data.supervisor
+    return OperatorTables(*cluster, role.life.shown, specs, changes, role.clock, role.last_check)

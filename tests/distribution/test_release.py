@@ -1,0 +1,105 @@
+"""The files of `make release` work by themselves, outside the clone.
+
+With STATOR_RELEASE, the files in that directory are tested. Otherwise they are built, without the
+compiled wheel, which takes minutes. tests/containers installs the packaged chart on kind.
+"""
+
+import contextlib
+import json
+import os
+import re
+import subprocess
+import sys
+import tarfile
+import venv
+import zipfile
+from pathlib import Path
+
+import pytest
+import yaml
+from releasing.artifacts import LOCK, version
+
+from cluster.separate import create_music, has, put
+from support.blackbox import ROOT, Stator, boto3_client
+from testbed.programs import program
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(800)]
+GIVEN = os.environ.get("STATOR_RELEASE")
+IMAGE = "registry.example/team/stator"
+RUNBOOKS = "https://docs.example/playbook.html"
+
+
+@pytest.fixture(scope="module")
+def dist(tmp_path_factory):
+    if GIVEN:
+        return Path(GIVEN)
+    into = tmp_path_factory.mktemp("dist")
+    path = f"{program('helm').parent}:{os.environ['PATH']}"
+    words = [sys.executable, "-m", "releasing", into, "--no-compiled", f"--image={IMAGE}"]
+    words.append(f"--runbooks={RUNBOOKS}")
+    subprocess.run(words, cwd=ROOT, env=os.environ | {"PATH": path}, check=True)
+    return into
+
+
+@pytest.mark.parametrize("build", ["interpreted", "compiled"] if GIVEN else ["interpreted"])
+def test_a_wheel_serves_three_zones(dist, build, tmp_path):
+    (wheel,) = dist.glob("*-cp3*.whl" if build == "compiled" else "*-py3-none-any.whl")
+    programs = tmp_path / "environment/bin"
+    venv.create(programs.parent, symlinks=True)
+    pip = [sys.executable, "-m", "pip", "--python", programs / "python", "install", "--no-compile"]
+    subprocess.run([*pip, "--quiet", f"--constraint={LOCK}", wheel], check=True)
+
+    said = subprocess.check_output([programs / "stator", "--version"], cwd=tmp_path, text=True)
+    assert said == f"stator {version()} ({build})\n"
+    server = Stator(tmp_path, "--zones=3")
+    server.command[0], server.environment = str(programs / "stator"), {"PYTHONPATH": ""}
+    server.start()
+    try:
+        with contextlib.closing(boto3_client(server.url)) as client:
+            create_music(client)
+            put(client, "a")
+            assert has(client, "a")
+    finally:
+        assert server.stop() == 0
+    with zipfile.ZipFile(wheel) as archive:
+        assert len([each for each in archive.namelist() if each.endswith("/py.typed")]) == 3
+
+
+def test_the_checksums_are_of_all_files(dist):
+    checked = subprocess.check_output(["sha256sum", "--check", "SHA256SUMS"], cwd=dist, text=True)
+
+    assert re.findall(r"(.+): OK", checked) == sorted(each.name for each in dist.glob("stator-*"))
+
+
+def test_the_sbom_has_the_locked_versions_and_no_path_of_this_machine(dist):
+    text = (dist / f"stator-{version()}.cdx.json").read_text()
+    found = {each["name"].lower(): each["version"] for each in json.loads(text)["components"]}
+
+    for name in ("rocksdict", "kopf", "boto3"):
+        assert f"\n{name}=={found[name]}" in LOCK.read_text()
+    assert "pytest" not in found and "file://" not in text
+
+
+def test_the_chart_and_the_manifests_name_the_image(dist):
+    with tarfile.open(dist / f"stator-{version()}.tgz") as chart:
+        repository = yaml.safe_load(chart.extractfile("stator/values.yaml"))["image"]["repository"]
+    manifests = (dist / f"stator-{version()}.yaml").read_text()
+    kinds = [each["kind"] for each in yaml.safe_load_all(manifests) if each]
+
+    assert GIVEN or repository == IMAGE
+    assert f"{repository}:{version()}" in manifests
+    assert kinds[0] == "Namespace" and "Deployment" in kinds and "StoragePool" not in kinds
+    assert kinds.count("CustomResourceDefinition") == len([*(ROOT / "crds").glob("*.yaml")])
+
+
+def test_the_packaged_alerts_link_to_the_runbooks(dist):
+    helm = [program("helm"), "template", dist / f"stator-{version()}.tgz", "--kube-version=1.31.0"]
+    given = [f"--set=prometheusRule.runbookUrl={RUNBOOKS}"] if GIVEN else []
+
+    said = subprocess.check_output([*helm, "--set=prometheusRule.enabled=true", *given], text=True)
+
+    assert f"runbook_url: {RUNBOOKS}#statordiskfull\n" in said
+
+
+def test_the_workflows_pass_actionlint():
+    subprocess.run([program("actionlint")], cwd=ROOT, check=True)
