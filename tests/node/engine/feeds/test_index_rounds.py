@@ -11,6 +11,8 @@ from stator_core.engine.ingestion import index_files
 from stator_core.engine.partitions.changes import split_body
 from stator_core.errors import ThrottlingException
 from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.keys import keys
+from stator_core.model.keys.bounds import bound_of
 from stator_node.engine.feeds import index_feeder, index_reading, index_rounds
 from stator_node.engine.feeds.index_rounds import IndexRounds
 from stator_node.engine.feeds.portions import Limit
@@ -191,6 +193,25 @@ async def test_a_split_of_the_index_divides_a_run(fill):
     fill.after(*STAGED, split_index)
     await fill.add()
     await fill.check()
+    assert (fill.count["take_items"], fill.count["ingest"]) == (1, 6)
+
+
+@filling
+async def test_a_cut_within_one_partition_key_divides_a_run(fill):
+    async def cut_index():
+        table = fill.cluster.catalog.tables["Music"]
+        key = keys.entry_key(table, table.index("by-genre"), fill.items[SONGS // 2])
+        at_hash, rest = bound_of(key)
+        fill.led(of_index=True).propose_change(EntryKind.SPLIT, split_body(at_hash, 99, rest))
+        for number in (3, SONGS - 3):
+            await fill.put(number, genre="jazz", new="yes")
+
+    for number in range(SONGS):
+        await fill.put(number, genre="jazz")
+    fill.after(*STAGED, cut_index)
+    await fill.add()
+    await fill.check()
+    assert fill.cluster.leader(99).partitions[99].state.descriptor.range.start_rest
     assert (fill.count["take_items"], fill.count["ingest"]) == (1, 6)
 
 

@@ -8,10 +8,12 @@ from types import SimpleNamespace
 
 import pytest
 
+from stator_core.model.keys import keys
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.supervisor import maintenance
 from stator_node.memory import ManualClock
 from support import virtual_hosts, virtual_time
+from support.engine.split_indexes import Orders, order
 from support.small_cluster import QuietCluster, SmallCluster
 
 
@@ -33,6 +35,28 @@ def test_a_replica_with_other_bytes_is_rebuilt(monkeypatch) -> None:
             await cluster.until(lambda: not wrong.partitions[1].rebuilding)
 
     virtual_hosts.run(run())
+
+
+@virtual_hosts.in_virtual_time
+async def test_a_part_of_one_partition_key_is_rebuilt_without_its_neighbours(caplog):
+    async with QuietCluster() as cluster:
+        orders = await Orders(cluster).create()
+        await orders.put(map(order, range(30)))
+        await orders.split(order(10), order(20))
+        part = orders.parts[1].partition_id
+        leader = cluster.leader(part)
+        wrong = next(pod for pod in cluster.pods if pod is not leader)
+        wanted = list(leader.store.cursor("items", b"", b"\xff"))
+        key = keys.entry_key(orders.table, orders.table.index("parts"), order(15))
+        wrong.store.write([("items", key, None)], sync=True)
+
+        for each in orders.parts:
+            leading = cluster.leader(each.partition_id).node_id
+            await cluster.ask(leading, each.partition_id, OperationCode.SCRUB, {})
+
+        await cluster.until(lambda: wrong.store.get(key) and not wrong.partitions[part].rebuilding)
+        assert list(wrong.store.cursor("items", b"", b"\xff")) == wanted
+        assert caplog.text.count("is rebuilt from its peers") == 1
 
 
 @pytest.mark.parametrize("keeps_its_digest", [False, True])  # as a node of 0.3.0 does
