@@ -126,6 +126,8 @@ def test_the_packaged_chart_serves_a_table_from_outside_the_clone(laptop, tmp_pa
     with laptop.client() as client:
         surely(client.put_item, TableName="Guests", Item={"customerId": {"S": "Ella"}})
     assert laptop.customers(table="Guests") == {"Ella"}
+    trial = "kubectl apply --server-side --force-conflicts --dry-run=server"
+    assert "deployment.apps/stator-operator" in laptop.shell(f"{there} {trial} -f stator-*.yaml")
 
 
 def test_network_policies_are_enforced(laptop):

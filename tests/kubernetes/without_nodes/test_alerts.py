@@ -39,7 +39,11 @@ def problem_cases(cause):
         return f'stator_problem{{namespace="a",pod="b",cause="{of.value}"}}'
 
     others = {series(each): "1x60" for each in Cause if each is not cause}
-    return {series(cause): "0x57 1x2"}, {series(cause): "1x50 0x9", **others}
+    is_slow = cause in (Cause.COLLECTION_TOO_LARGE, Cause.KEY_TOO_HOT)  # They wait ten minutes.
+    return {series(cause): "0x48 1x11" if is_slow else "0x57 1x2"}, {
+        series(cause): "1x50 0x9",
+        **others,
+    }
 
 
 def link_series(name, *pods):
