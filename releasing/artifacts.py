@@ -32,9 +32,14 @@ def build_all(into: Path, helm: str, defaults: dict[str, str], *, is_compiled: b
     with tempfile.TemporaryDirectory() as made:
         work = Path(made)
         _build_packages(into, work, is_compiled=is_compiled)
-        _write_manifests(into, helm, _package_chart(into, work, helm, defaults))
+        build_for_kubernetes(into, work, helm, defaults)
         _write_sbom(into, work)
     _write_checksums(into)
+
+
+def build_for_kubernetes(into: Path, work: Path, helm: str, defaults: dict[str, str]) -> None:
+    """Build the chart and the manifests. These need no package index."""
+    _write_manifests(into, helm, _package_chart(into, work, helm, defaults))
 
 
 def _python(*words: object, at: Path = ROOT, **variables: str) -> None:

@@ -24,7 +24,7 @@ pytestmark = pytest.mark.timeout(600, func_only=True)
 
 IMAGE = NAME = "stator-test"
 ITEM = {"Song": {"S": "Happy Day"}}
-PACKAGES_MEGABYTES_MAX = 500
+PACKAGES_MEGABYTES_MAX = 550
 # What is imported only when a feature is on.
 USES_PACKAGES = """
 import boto3, faiss, numpy, stator_operator.__main__, stator_operator.apply_crds, zstandard

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
 import shutil
-import subprocess
-import sys
 import time
 from pathlib import Path
 
 import pytest
+from releasing.artifacts import build_for_kubernetes
 
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.objects.stateful_set import FRAMES_PORT
@@ -110,9 +108,8 @@ def test_it_makes_a_pool_in_three_zones_with_a_table_and_says_how_to_reach_it(la
 
 def test_the_packaged_chart_serves_a_table_from_outside_the_clone(laptop, tmp_path):
     """`make kind` has loaded the image. Its operator makes way for the package's."""
-    path = f"{laptop.engine.environment['PATH']}:{os.environ['PATH']}"
-    releasing = [sys.executable, "-m", "releasing", tmp_path, "--no-compiled"]
-    subprocess.run(releasing, cwd=ROOT, env=os.environ | {"PATH": path}, check=True)
+    helm = shutil.which("helm", path=laptop.engine.environment["PATH"])
+    build_for_kubernetes(tmp_path, tmp_path, helm, {})
     (chart,), table = tmp_path.glob("*.tgz"), tmp_path / "table.yaml"
     example = (ROOT / "examples/manifests/table.yaml").read_text()
     table.write_text(example.replace("Customers", "Guests").replace("customers", "guests"))

@@ -39,7 +39,7 @@ def test_a_cluster_may_give_volumes_their_group() -> None:
         (["--namespace=A_b", "--image=x"], "'A_b' is no name of a namespace"),
         ([*NEEDED, "--volume-group=0"], "'0' is neither a group's number nor `none`"),
         ([*NEEDED, "--resync-seconds=-1"], "'-1' is no number of seconds up to a day"),
-        ([*NEEDED, "--workers=0"], "invalid choice: 0"),
+        ([*NEEDED, "--workers=0"], "--workers: invalid choice"),
     ],
 )
 def test_what_is_wrong_is_said(

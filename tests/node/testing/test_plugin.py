@@ -87,7 +87,8 @@ def test_a_project_that_does_not_ask_gets_no_server_and_none_of_its_modules(proj
                 os.waitpid(-1, os.WNOHANG)
     """)
 
-    project.runpytest_subprocess().assert_outcomes(passed=1)
+    # From Python 3.14 on, pdb imports asyncio.
+    project.runpytest_subprocess("-p", "no:debugging").assert_outcomes(passed=1)
 
 
 @pytest.mark.long
