@@ -5,7 +5,6 @@ from __future__ import annotations
 import ctypes
 import os
 import random
-import sys
 
 import pytest
 from rocksdict import Cache, SstFileWriter
@@ -18,7 +17,9 @@ from stator_node.engine.storage.rocksdb import RocksItemStore, family_options
 from support.storage.damaged_files import copy_of
 
 COUNT = 3_000
-on_linux = pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells what it has cached")
+on_linux = pytest.mark.skipif(
+    not hasattr(os, "RWF_NOWAIT"), reason="this Python cannot ask Linux what it has cached"
+)
 
 
 def key(number):
