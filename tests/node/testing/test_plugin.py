@@ -87,7 +87,7 @@ def test_a_project_that_does_not_ask_gets_no_server_and_none_of_its_modules(proj
                 os.waitpid(-1, os.WNOHANG)
     """)
 
-    # From Python 3.14 on, pdb imports asyncio.
+    # From Python 3.14 on, the debugger imports asyncio.
     project.runpytest_subprocess("-p", "no:debugging").assert_outcomes(passed=1)
 
 

@@ -51,6 +51,8 @@ def store(database, tmp_path):
 
 
 def listed(store):
+    if not hasattr(os, "RWF_NOWAIT"):
+        pytest.skip("this Python cannot ask Linux what it has cached, so no file is listed")
     misses = RocksMisses(store)
     misses.lister.join()
     return misses
