@@ -276,7 +276,11 @@ class ControlWorld(ClusterWorld):
     def do(self, name: str, work, seconds: float = 30.0) -> Any:
         """Run `work(gateway)` at a gateway to its end."""
         node, tasks = self.world.nodes[name], []
-        node.loop.call_soon(lambda: tasks.append(node.loop.create_task(work(self.clients[name]))))
+
+        async def working():
+            return await work(self.clients[name])
+
+        node.loop.call_soon(lambda: tasks.append(node.loop.create_task(working())))
         if not self.run(seconds, until=lambda: bool(tasks) and tasks[0].done()):
             raise PromiseBroken(f"{name} has no answer after {seconds} s")
         return tasks[0].result()

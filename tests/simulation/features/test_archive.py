@@ -12,7 +12,6 @@ from simulation.features import archive_run
 from simulation.machines.world import SimulationFailed
 from stator_core.engine.partitions import archive_spans
 from stator_node.engine.supervisor.pool_problems import pool_problems
-from stator_node.features.backups.archive import problems
 from stator_node.features.backups.archive.reading import reader, walk
 from support.variants import thorough_but
 
@@ -79,7 +78,9 @@ def test_a_store_that_never_answers_is_named_until_it_answers():
 
 
 def test_nodes_that_do_not_watch_the_store_are_found_out(monkeypatch):
-    monkeypatch.setattr(problems, "WatchedStore", lambda store, _: store)
+    for role in ("control", "storage"):
+        wiring = f"stator_node.features.backups.wiring.{role}"
+        monkeypatch.setattr(f"{wiring}.WatchedStore", lambda store, _: store)
 
     with pytest.raises(SimulationFailed, match="the silent store is not named"):
         the_store_stops_answering()

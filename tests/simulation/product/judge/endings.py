@@ -45,7 +45,9 @@ async def no_problem_is_reported(run, region):
     if region.size > 1:
         status = await run.client.command(region, "status")
         # A resignation stays reported for minutes, so that somebody sees it.
-        problems = [each for each in status["problems"] if each["cause"] != "SupervisorResigned"]
+        # With tiny partitions, a collection may rightly be too large for one.
+        lasting = "SupervisorResigned", "CollectionTooLarge"
+        problems = [each for each in status["problems"] if each["cause"] not in lasting]
         if problems or status["moves"]:
             raise NotYet(f"the status is not clean: {problems} {status['moves']}")
         draining = [it for it in status["nodes"] if it["state"] == "DRAINING" and it["replicas"]]
