@@ -17,9 +17,6 @@ from stator_node.engine.storage.rocksdb import RocksItemStore, family_options
 from support.storage.damaged_files import copy_of
 
 COUNT = 3_000
-on_linux = pytest.mark.skipif(
-    not hasattr(os, "RWF_NOWAIT"), reason="this Python cannot ask Linux what it has cached"
-)
 
 
 def key(number):
@@ -51,8 +48,10 @@ def store(database, tmp_path):
 
 
 def listed(store):
-    if not hasattr(os, "RWF_NOWAIT"):
-        pytest.skip("this Python cannot ask Linux what it has cached, so no file is listed")
+    # Without RWF_NOWAIT the product lists no files, so there is nothing to test. That is so on
+    # macOS and with conda-forge's Python. CI's Python has it.
+    if not rocks_misses.NO_WAIT:
+        pytest.skip("this Python cannot ask the kernel what it has cached")
     misses = RocksMisses(store)
     misses.lister.join()
     return misses
@@ -116,7 +115,6 @@ def test_what_was_just_written_or_deleted_and_what_a_closed_store_has_never_miss
     assert misses.of_keys([("items", key(3))]) == []
 
 
-@on_linux
 @pytest.mark.parametrize(
     "first, end, reverse, size, read, files",
     [
@@ -144,7 +142,6 @@ def test_a_walk_loads_its_own_blocks_and_little_more(
     assert misses.of_walk(walk) == []
 
 
-@on_linux
 def test_the_files_are_listed_again_when_they_have_changed(store, monkeypatch):
     monkeypatch.setattr(rocks_misses, "LISTING_SECONDS_MIN", 0)
     monkeypatch.setattr(rocks_misses, "LISTING_SHARE", float("inf"))
@@ -157,7 +154,6 @@ def test_the_files_are_listed_again_when_they_have_changed(store, monkeypatch):
     assert len(misses.of_walk(walk)) == 1
 
 
-@on_linux
 def test_a_damaged_index_is_left_to_the_read_itself(store):
     (path,) = (each for each in store.path.glob("*.sst") if each.stat().st_size > 1_000_000)
     content, chance = path.read_bytes(), random.Random(1)
@@ -173,7 +169,6 @@ def test_a_damaged_index_is_left_to_the_read_itself(store):
             assert len(misses.of_walk(Walk("items", key(start), key(start + 9), False, 99))) <= 2
 
 
-@on_linux
 def test_an_ingested_file_is_known_by_its_family(store, tmp_path):
     budget, path = MemoryBudget.of(DEFAULT_BYTES), str(tmp_path / "made.sst")
     writer = SstFileWriter(family_options(Cache(budget.cache_bytes), budget, 1 << 26))
