@@ -18,12 +18,14 @@ from stator_node import features
 from stator_node.cli import options, seed_flags
 from stator_node.cli.checks.arguments import add_check
 from stator_node.cli.command import settings_from
+from stator_node.cli.local_regions import arguments_of_regions
 from stator_node.cli.settings import VerifySettings
 from stator_node.cli.templates import arguments as template_flags
 from stator_node.cli.upgrade.arguments import FINALIZE_PURPOSE
 from stator_node.cli.usage import arguments as usage
 from stator_node.engine.storage.memory_budget import PROCESS_BYTES
 from stator_node.features.encryption import flags as key_flags
+from stator_node.processes import in_memory
 from stator_node.roles import topics
 from stator_node.roles.flag_values import seeds_of, size_of
 from stator_node.roles.settings import (
@@ -130,8 +132,6 @@ def local_settings(
     """Return the settings of one process, or with `--region-count` those of each Region."""
     if (count := vars(parsed).pop("region_count")) == 1:
         return _of_one_region(parser, parsed)
-    from stator_node.cli.local_regions import arguments_of_regions
-
     return [_of_one_region(parser, each) for each in arguments_of_regions(parser, parsed, count)]
 
 
@@ -147,8 +147,6 @@ def _of_one_region(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
             "have it on their disks, and elections rely on that"
         )
     if parsed.in_memory:
-        from stator_node.processes import in_memory
-
         parsed.folder, parsed.sync = in_memory.new_name(), parsed.zones > 1
     parsed.seed_files = tuple(parsed.seed_files)
     # By identity: a number from the command line is another object, even if it is equal.

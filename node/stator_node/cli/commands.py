@@ -16,6 +16,7 @@ from stator_node.cli import arguments, dynamodb_local
 from stator_node.cli.abbreviations import Parser
 from stator_node.cli.command import Command, run_of, unchecked
 from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
+from stator_node.features.encryption.opening import key_source
 from stator_node.roles.settings import LocalSettings
 
 
@@ -77,7 +78,6 @@ def command_named(name: str) -> Command:
 
 
 def _verify(settings: VerifySettings) -> int:
-    from stator_node.features.encryption.opening import key_source
     from stator_node.processes import verify
 
     return verify.run(settings.folder, sys.stdout, key_source(settings.keys), settings.others)

@@ -12,8 +12,10 @@ import sys
 from dataclasses import replace
 from pathlib import Path
 
+from stator_node.cli.local_regions import run_all
 from stator_node.engine.storage.folder import UNFINISHED_SEEDS
 from stator_node.features.templates.settings import TemplateSettings
+from stator_node.processes import in_memory
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings, SeedFile
 
@@ -21,15 +23,11 @@ from stator_node.roles.settings import LocalSettings, SeedFile
 def run(settings: LocalSettings | list[LocalSettings]) -> int:
     """Serve until told to stop. Returns the exit code."""
     if isinstance(settings, list):
-        from stator_node.cli.local_regions import run_all
-
         return run_all(settings, run)
     with contextlib.ExitStack() as stack:
         try:
             settings = _with_steps(settings, stack)
             if settings.in_memory:
-                from stator_node.processes import in_memory
-
                 stack.enter_context(in_memory.temporary(settings.folder))
         except CannotStart as error:
             print(f"stator: {error}", file=sys.stderr)

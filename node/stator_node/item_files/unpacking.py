@@ -13,6 +13,8 @@ from collections.abc import AsyncIterable, AsyncIterator, Iterator
 from functools import cached_property
 from typing import Any, Final
 
+import zstandard
+
 from stator_node.item_files.rows import Unreadable
 
 PIECE_BYTES: Final = 32 << 10  # then the event loop serves others
@@ -50,8 +52,6 @@ class _Unpacker:
 
     def feed(self, chunk: bytes) -> Iterator[bytes]:
         """Also gives an empty piece now and then, at which the caller can let others run."""
-        import zstandard
-
         step = _STEP_BYTES[self._compression]
         for start in range(0, len(chunk), step):
             rest = chunk[start : start + step]
@@ -82,8 +82,6 @@ class _Unpacker:
 
     @cached_property
     def _zstd(self) -> Any:
-        import zstandard
-
         return zstandard.ZstdDecompressor(max_window_size=ZSTD_WINDOW_BYTES_MAX)
 
 

@@ -21,6 +21,7 @@ from stator_node.api.http.server import HttpServer
 from stator_node.api.server_certificate import CertificateRefused, ServerCertificate
 from stator_node.api.sigv4 import SignatureVerifier
 from stator_node.features.access.accounts.account_cache import AccountCache
+from stator_node.features.access.sessions.bearers import Bearers
 from stator_node.interfaces import Clock, Executor, RefusalCallback, ignore_refusal
 from stator_node.listening import reachable
 from stator_node.printing import announce, host_and_port
@@ -83,7 +84,6 @@ class ClientServers:
 
         def make_calls(address: str) -> GrpcCalls:
             from stator_node.api.grpc.calls import GrpcCalls
-            from stator_node.features.access.sessions.bearers import Bearers
 
             return GrpcCalls(
                 executor,

@@ -46,6 +46,7 @@ from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import TlsFiles, TlsRefused, for_connecting
+from stator_node.features.operator_api.pool_facts import pool_facts
 from stator_node.interfaces import DiskStore, StorageDamaged, StorageFailed
 from stator_node.movable_clock import MovableClock
 from stator_node.processes import cluster_file, damaged_files, process
@@ -344,8 +345,6 @@ def is_dispensable(data: ClusterData, node_id: str) -> bool:
 
     The node must have been silent for a while, so that another which ended with it is missed too.
     """
-    from stator_node.features.operator_api.pool_facts import pool_facts
-
     view, membership, clock = data.view, data.supervisor.membership, data.view.links.clock
     states, deleted = membership.states(), data.supervisor.deleted_partitions()
     lines = status.partitions_of(view, clock.now()) + status.system_of(view, clock.now())

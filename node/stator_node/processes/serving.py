@@ -21,7 +21,7 @@ from stator_node.engine.operations.request_tables import named_by
 from stator_node.health import Health, HealthServer
 from stator_node.interfaces import ApiOperation, Clock, Executor, ItemStore
 from stator_node.printing import host_and_port
-from stator_node.processes import process
+from stator_node.processes import console_child, process
 from stator_node.processes.client_servers import DRAIN_SECONDS, ClientServers
 from stator_node.processes.features import Features
 from stator_node.processes.jar_readiness import JarReadiness
@@ -29,6 +29,7 @@ from stator_node.roles.control import ControlRole
 from stator_node.roles.gateway import ControlLink, GatewayRole
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
+from stator_node.roles.steps import OwnClient, run_steps
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 if TYPE_CHECKING:
@@ -121,8 +122,6 @@ async def serve_locally(
             if view is None:  # With storage processes, the caller has had to do this earlier.
                 process.stop_on_signals(stopped)
             if settings.steps:
-                from stator_node.roles.steps import OwnClient, run_steps
-
                 client = OwnClient(gateway.front, control.caller, unsynced)
                 await process.unless(stopped, run_steps(settings.steps, client))
                 if stopped.is_set():
@@ -134,8 +133,6 @@ async def serve_locally(
             jar.say_ready(servers.http.port)
             servers.say_ready(f"data in {settings.folder}{' (temporary)' * settings.in_memory}")
             if settings.console_port is not None:
-                from stator_node.processes import console_child
-
                 await console_child.keep(settings, servers.own_url, stopped)
             await stopped.wait()
     return ports

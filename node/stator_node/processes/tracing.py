@@ -36,19 +36,18 @@ class Tracing:
             self._begin(settings, settings.traces)
 
     def _begin(self, settings: TelemetrySettings, collector: Collector) -> None:
-        from stator_node.telemetry.log_lines import WithTraceIds
-        from stator_node.telemetry.sampling import Sampler
-        from stator_node.telemetry.span_export import SpanExport
-        from stator_node.telemetry.spans import Tracer
+        from stator_node.telemetry import log_lines, sampling, span_export, spans
 
         try:
-            self._export = SpanExport(collector, settings.resource())
+            self._export = span_export.SpanExport(collector, settings.resource())
         except (ValueError, RuntimeError, OSError) as error:
             raise CannotStart(f"an OTEL_* variable for traces is wrong: {error}") from error
-        sampler = Sampler(settings.trace_sample_ratio, SystemClock(), random.Random().random)
-        self._tracer, self.sample = Tracer(self._export.tracer, sampler), sampler.sample
+        sampler = sampling.Sampler(
+            settings.trace_sample_ratio, SystemClock(), random.Random().random
+        )
+        self._tracer, self.sample = spans.Tracer(self._export.tracer, sampler), sampler.sample
         for handler in logging.getLogger().handlers:
-            handler.setFormatter(WithTraceIds())
+            handler.setFormatter(log_lines.WithTraceIds())
 
     def before(self, executor: Executor) -> Executor:
         """Return the executor for the servers: this one, wrapped if tracing is on."""

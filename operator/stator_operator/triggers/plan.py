@@ -80,7 +80,11 @@ def _start(body: Object) -> Object:
 
 
 def refusal(pool: str, held: Blocked, asked: Object) -> Blocked:
-    """Return what it means for the Trigger that the supervisor has refused this request."""
+    """Return what it means for the Trigger that the supervisor has refused this request.
+
+    The CRD checks every value that could be `Malformed`, and a wrong spec gets `InvalidSpec`. So
+    `Malformed` can only mean a member that the supervisor does not know.
+    """
     if held.error == "NotFound":
         text = f"StoragePool {pool} runs a release without triggers: upgrade its image"
         return Blocked("PoolTooOld", text)

@@ -11,6 +11,8 @@ import itertools
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+import zstandard
+
 from stator_core.model.formats import item_format, object_format
 from stator_core.model.formats.object_format import Entry, NotRestorable
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES
@@ -21,8 +23,6 @@ UNPACKED_BYTES_MAX: Final = ITEM_BATCH_BYTES_MAX
 
 
 def pack(entries: Iterable[Entry]) -> bytes:
-    import zstandard
-
     return zstandard.ZstdCompressor(1).compress(object_format.encode(NAME, None, entries))
 
 
@@ -37,8 +37,6 @@ def entries_of(packed: bytes, start: bytes, end: bytes, count: int) -> Iterator[
 
 
 def _unpacked(packed: bytes) -> bytes:
-    import zstandard
-
     try:
         if 0 <= zstandard.frame_content_size(packed) <= UNPACKED_BYTES_MAX:
             return zstandard.decompress(packed)

@@ -143,7 +143,7 @@ def _busiest(partition: Partition) -> ReplicaReport:
 def _key_cut(partition: Partition, view: ClusterView, reported: Bound | None) -> Bound | None:
     """Return a reported cut at a key, if the partition may be split there."""
     table = view.table_of(partition)
-    if reported is None or table is None or not table.is_cut_at_keys:
+    if reported is None or table is None or not table.may_cut_at_keys:
         return None
     return reported if partition.descriptor.range.is_cut_by(reported) else None
 
@@ -156,7 +156,7 @@ def unsplittable_keys(partitions: list[Partition], view: ClusterView) -> Iterato
         if table is None or leader is None or table.pinned or table.is_in_memory:
             continue
         is_big = leader.has_one_hash and each.size_bytes >= limits.split_bytes
-        if is_big and not table.is_cut_at_keys:
+        if is_big and not table.may_cut_at_keys:
             yield Unsplittable(each.descriptor, None, each.size_bytes, heat)
         if heat < HOT_KEY_HEAT or _rests(each, view, limits.split_rest_seconds):
             continue

@@ -123,7 +123,7 @@ class TableSpecification:
     `has_shards`: it has or recently had a stream, or has a trigger. Then no partitions merge, since
     a shard has one parent. `is_in_memory`: it is a vector index, whose replicas hold their vectors
     in memory. `partitions_for_units`: how many partitions it gets and keeps, spread over the nodes
-    (`readiness.py`). `is_cut_at_keys`: it is a global index, which may split within one hash.
+    (`readiness.py`). `may_cut_at_keys`: it is a global index, which may split within one hash.
     """
 
     name: str
@@ -136,7 +136,7 @@ class TableSpecification:
     recorded: tuple[PartitionDescriptor, ...] = ()  # the CreatePartitions on record
     is_in_memory: bool = False
     partitions_for_units: int = 1
-    is_cut_at_keys: bool = False
+    may_cut_at_keys: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,6 +6,7 @@ misspelt key under `ForAllValues:` allows everything. Each function gives the re
 
 from __future__ import annotations
 
+import difflib
 import json
 from collections.abc import Iterable, Sequence
 from typing import Any, Final
@@ -37,8 +38,6 @@ def quoted(text: str) -> str:
 
 def hint(word: str, known: Iterable[str]) -> str:
     """The end of a message that names the nearest known word, if one is near."""
-    import difflib
-
     spelled = {one.lower(): one for one in known}
     near = difflib.get_close_matches(word[:_SHOWN_MAX].lower(), spelled, n=1, cutoff=0.8)
     return f"; did you mean {spelled[near[0]]}?" if near else ""

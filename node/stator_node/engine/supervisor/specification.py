@@ -59,7 +59,7 @@ def specified_tables(
             partitions_on_creation=partitions,
             is_in_memory=identifier in of_vectors,
             partitions_for_units=for_units.get(identifier, 1),
-            is_cut_at_keys=identifier in cut_at_keys,
+            may_cut_at_keys=identifier in cut_at_keys,
         )
         tables.append(wanted)
     return tuple(tables)

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 
 import orjson
+import zstandard
 
 from stator_core.errors import DynamoDBError
 from stator_core.model.sizes import MESSAGE_BYTES_MAX, STEP_BYTES_MAX
@@ -43,16 +44,12 @@ def busy_seconds(size: int) -> int:
 
 def compress(kind: Kind, head: bytes, body: bytes) -> bytes:
     """Return the payload of the COMPRESSED frame that stands for this frame."""
-    import zstandard  # Few processes ever need it.
-
     stream = zstandard.ZstdCompressor(1).compressobj(len(head) + len(body))
     return b"".join((bytes((kind,)), stream.compress(head), stream.compress(body), stream.flush()))
 
 
 def decompress(payload: bytes) -> tuple[int, bytes]:
     """Return the kind and the payload within a COMPRESSED frame. Raises FrameRefused."""
-    import zstandard
-
     try:
         size = zstandard.frame_content_size(compressed := payload[1:])
         if payload[0] in (RAFT, REQUEST, ANSWER) and 0 <= size <= MESSAGE_BYTES_MAX:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from stator_core.features.access.accounts import actions
 from stator_core.features.access.authorization.lookups import LOOK_UP
+from stator_core.located import FileRefused
 from stator_node.api.access_keys import AccessKeys, AccessKeysRefused, holds_keys
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.access.accounts.account_cache import AccountCache
@@ -113,7 +114,6 @@ class Access(Feature):
 
 def _access_files(path: Path, account: str) -> AccessFiles:
     """Read the `--access` files before anything is started. Raises CannotStart."""
-    from stator_core.located import FileRefused
     from stator_node.features.access.manifests.file_watcher import AccessFiles
 
     try:

@@ -141,12 +141,12 @@ class GatewayCache:
         return self._own.host or reachable(self._host), self._own.port, self._is_tls
 
     def _dax_server(self, keys: AccessKeys) -> DaxServer:
-        from stator_node.features.cache.dax.methods import DaxContext
-        from stator_node.features.cache.dax.server import DaxServer
+        from stator_node.features.cache.dax import methods, server
 
         assert self._authorizer is not None
         admit, keep = self._authorizer.admit, self.contents.entries.keep_encoded
-        return DaxServer(DaxContext(self._role, keys, admit, self.roster, keep, self.counters))
+        context = methods.DaxContext(self._role, keys, admit, self.roster, keep, self.counters)
+        return server.DaxServer(context)
 
     def _arn(self) -> str:
         settings = self._role.settings

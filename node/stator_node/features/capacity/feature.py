@@ -6,7 +6,6 @@ from collections.abc import Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from stator_core.features.access.authorization.required import TARGET
 from stator_core.services import SCALING, named
 from stator_node import machine, periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -16,7 +15,6 @@ from stator_node.features.capacity.flags import prices_of
 from stator_node.features.capacity.throttling.warm_throughput import WarmThroughputRaiser
 from stator_node.features.monitoring.feature import Monitoring
 from stator_node.interfaces import Clock, Executor
-from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings, ServerSettings
@@ -92,20 +90,9 @@ class Capacity(Feature):
         role.add_metrics(costs.families)
 
     def _add_scaling(self, role: ControlRole) -> None:
-        from stator_node.features.capacity.scaling.operations import operations
-        from stator_node.features.capacity.scaling.scaler import Scaler
-        from stator_node.features.capacity.scaling.target_store import TargetStore
+        from stator_node.features.capacity.scaling import wiring
 
-        self.targets = targets = TargetStore(role.store, role.catalog, role.life, role.clock)
-        scaler = Scaler(targets, self.find(Monitoring).collector.history, lambda: role.operations)
-        self.find(Monitoring).alarms.derive(scaler.alarms)
-        role.operations |= operations(targets)
-        role.finders[TARGET] = targets.resources
-        role.run_with_minutes(scaler.run)
-        role.archived["scaling"] = ArchivedRecords(
-            targets.archived, targets.restore, lambda them: {"scaling targets": len(them)}
-        )
-        role.add_metrics(scaler.families)
+        self.targets = wiring.attach(role, self.find(Monitoring))
 
     def local_gateway(self, role: GatewayRole, data: LocalData) -> None:
         self.gateway(role, data.commit)
@@ -116,14 +103,15 @@ class Capacity(Feature):
         if settings.enforce_capacity:
             role.add_stage("fairness", partial(self._fairness, role, commit))
         if settings.strict:
-            from stator_node.features.capacity.strict.executor import StrictExecutor
-            from stator_node.features.capacity.strict.region_isolation import RegionIsolation
+            from stator_node.features.capacity.strict import executor, region_isolation
 
             role.add_stage(
-                "strict rules", partial(StrictExecutor, tables=tables, clock=self._clock)
+                "strict rules", partial(executor.StrictExecutor, tables=tables, clock=self._clock)
             )
             if settings.regions is None:
-                apart = partial(RegionIsolation, tables=tables, account=settings.account)
+                apart = partial(
+                    region_isolation.RegionIsolation, tables=tables, account=settings.account
+                )
                 role.add_stage("own Region", apart)
 
     def _fairness(

@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING, Any, Final
 from stator_core.services import KMS
 from stator_node.engine.storage.folder import DataFolder
 from stator_node.engine.storage.records import Records
+from stator_node.features.encryption import status
+from stator_node.features.encryption.describing import describe_key
 from stator_node.features.encryption.flags import keys_of
 from stator_node.features.encryption.opening import Encryption, key_source, of_local
 from stator_node.roles.feature import Feature
@@ -17,7 +19,6 @@ from stator_node.roles.settings import LocalSettings, ServerSettings
 
 if TYPE_CHECKING:
     from stator_node.features.encryption.key_manager import KeyManager
-    from stator_node.interfaces import Caller
     from stator_node.roles.control import ClusterData, ControlRole
     from stator_node.roles.storage import StorageRole
 
@@ -57,7 +58,7 @@ class EncryptionAtRest(Feature):
         return [f"--{name.replace('_', '-')}={path}" for name, path in named if path is not None]
 
     def control(self, role: ControlRole) -> None:
-        role.operations[DESCRIBE_KEY] = partial(_describe_key, role)
+        role.operations[DESCRIBE_KEY] = partial(describe_key, role.life)
         if (keys := self._keys) is not None:
             self._add_table_keys(role, keys)
 
@@ -69,7 +70,6 @@ class EncryptionAtRest(Feature):
             data.supervisor.actions.first_secret = FirstSecrets().of
 
     def _add_table_keys(self, role: ControlRole, keys: KeyManager) -> None:
-        from stator_node.features.encryption import status
         from stator_node.features.encryption.table_keys import AWAY, TableKeys
 
         def nodes() -> dict[str, status.EncryptionStatus | None]:
@@ -89,15 +89,7 @@ class EncryptionAtRest(Feature):
         """Replicas wait while their keys are unavailable, and the node reports that."""
         host = role.node.host
         if (keys := self._keys) is not None:
-            from stator_node.features.encryption import status
-
             host.keys, keys.on_changed = keys, host.keys_changed
             keys.shares_secrets = self._shares_secrets
             role.node.requests.reported[status.REPORTED] = keys.status
             role.add_metrics(lambda: status.families(keys.status()))
-
-
-def _describe_key(role: ControlRole, body: dict[str, Any], caller: Caller) -> bytes:
-    from stator_node.features.encryption.describing import describe_key
-
-    return describe_key(role.life, body, caller)

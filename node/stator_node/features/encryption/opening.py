@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from stator_node import machine
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.features.encryption.flags import KeySettings, keys_of
+from stator_node.features.encryption.key_sources.local_files import archive_apart, provide_key
 from stator_node.interfaces import DiskStore
 from stator_node.roles.settings import LocalSettings
 
@@ -34,11 +35,10 @@ def key_source(settings: KeySettings) -> KeySource | None:
         file = FileKeySource(settings.encryption_key)
     if settings.kms_socket is None:
         return file
-    from stator_node.features.encryption.key_sources.kms_key_source import KmsKeySource
-    from stator_node.features.encryption.key_sources.migrating_key_source import MigratingKeySource
+    from stator_node.features.encryption.key_sources import kms_key_source, migrating_key_source
 
-    kms = machine.part(KmsKeySource)(settings.kms_socket, settings.old_kms_socket)
-    return kms if file is None else MigratingKeySource(file, kms)
+    kms = machine.part(kms_key_source.KmsKeySource)(settings.kms_socket, settings.old_kms_socket)
+    return kms if file is None else migrating_key_source.MigratingKeySource(file, kms)
 
 
 def of_local(folder: DataFolder, settings: LocalSettings) -> tuple[Encryption, LocalSettings]:
@@ -47,8 +47,6 @@ def of_local(folder: DataFolder, settings: LocalSettings) -> tuple[Encryption, L
     source, key = key_source(keys), keys.encryption_key
     if source is None:
         return Encryption(folder, None), settings
-    from stator_node.features.encryption.key_sources.local_files import archive_apart, provide_key
-
     if key is not None and keys.kms_socket is None:
         provide_key(settings.folder, key)
     encryption = Encryption(folder, source)  # Nothing moves beside a key that is refused.

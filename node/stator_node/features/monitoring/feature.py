@@ -103,14 +103,13 @@ class Monitoring(Feature):
         role.add_metrics(hot.families)
 
     def _add_insights(self, role: ControlRole, hot: HotKeys) -> None:
-        from stator_node.features.monitoring.insights.rules import RULES, InsightRules
-        from stator_node.features.monitoring.insights.settings import InsightSettings
+        from stator_node.features.monitoring.insights import rules, settings
 
-        settings = InsightSettings(role.catalog, role.life, role.view, role.clock)
-        rules = InsightRules(Records(role.store, RULES, role.life.storage_failed), hot)
-        role.operations |= settings.operations() | rules.operations()
+        switches = settings.InsightSettings(role.catalog, role.life, role.view, role.clock)
+        kept = rules.InsightRules(Records(role.store, rules.RULES, role.life.storage_failed), hot)
+        role.operations |= switches.operations() | kept.operations()
         role.archived["insight-rules"] = ArchivedRecords(
-            rules.archived, rules.restore, lambda them: {"insight rules": len(them)}
+            kept.archived, kept.restore, lambda them: {"insight rules": len(them)}
         )
 
     def gateway(self, role: GatewayRole) -> None:

@@ -34,6 +34,7 @@ from stator_node.features.operator_api.http_messages import (
     malformed,
 )
 from stator_node.features.triggers.functions import on_failure_name
+from stator_node.features.triggers.targets import binding
 from stator_node.features.triggers.wiring import Control
 from stator_node.interfaces import Clock, StorageFailed
 
@@ -181,14 +182,12 @@ async def _targets_of(members: Members) -> tuple[Target | None, Target | None]:
     if "on_failure" in members:
         on_failure = await asyncio.to_thread(_with_scheme, "spec.onFailure", members["on_failure"])
         if on_failure.protocol not in MESSAGE_PROTOCOLS:
-            raise malformed("on_failure is a queue or a topic")
+            raise ValueError("spec.onFailure: name a queue or a topic")
     return target, on_failure
 
 
 def _with_scheme(field: str, members: Members) -> Target:
     """It blocks while it imports. The target has only the object's credentials, none of ours."""
-    from stator_node.features.triggers.targets import binding
-
     check_members(members, _WITH_SCHEME, frozenset(_WITH_SCHEME))
     try:
         target = binding.target_of(members["url"], members["secrets"])

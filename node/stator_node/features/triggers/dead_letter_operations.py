@@ -13,6 +13,7 @@ from stator_core.errors import DynamoDBError, ResourceNotFoundException, Validat
 from stator_core.features.triggers.batches import Batch, Event
 from stator_core.features.triggers.dead_letters import Letter
 from stator_core.features.triggers.outcomes import one_line
+from stator_core.features.triggers.search_documents import is_current
 from stator_core.features.triggers.trigger import Trigger
 from stator_core.json_types import Json
 from stator_node.features.triggers.operations import PAGE_MAX, Handler, serve
@@ -92,8 +93,6 @@ class DeadLetterOperations:
 
     async def _drop_outdated(self, source: str, letters: list[Letter]) -> list[Letter]:
         """Returns the others. A search index may have forgotten that their items were deleted."""
-        from stator_core.features.triggers.search_documents import is_current
-
         tables = self._kept.dead_letters
         current: list[Letter] = []
         outdated: list[Letter] = []

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from stator_core.features.triggers.members import OPERATIONS
 from stator_core.requests.tables import kinesis_destinations
 from stator_node import machine
+from stator_node.engine.object_store.store import open_store
 from stator_node.features.monitoring.feature import Monitoring
 from stator_node.features.triggers.flags import targets_of
 from stator_node.roles.feature import Feature
@@ -59,12 +60,11 @@ class Triggers(Feature):
         role.deferred.add(attach, self.operations)
 
     def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
-        from stator_node.features.triggers.wiring import cluster_delivery
+        from stator_node.features.triggers.wiring_cluster import cluster_delivery
 
         self._add_service(role, partial(cluster_delivery, data))
 
     def _add_service(self, role: ControlRole, delivery: MakeDelivery) -> None:
-        from stator_node.engine.object_store.store import open_store
         from stator_node.features.triggers import wiring, wiring_operations
 
         call = self._call(role, open_store(role.settings.store), role.clock)

@@ -16,9 +16,11 @@ from typing import Final
 
 import orjson
 
+from stator_core.features.triggers.s3 import destination_of
 from stator_core.features.triggers.trigger import MESSAGE_PROTOCOLS, Target, target_json
 from stator_node.engine.storage.pool_key import PoolKeyRefused
 from stator_node.engine.storage.records import Record, Records
+from stator_node.features.triggers.targets.queues import address_of
 from stator_node.roles.control import ControlRole
 
 logger = logging.getLogger(__name__)
@@ -92,12 +94,8 @@ def arn_of(target: Target) -> str | None:
     An index's ARN has an account and a domain, and its URL tells neither.
     """
     if target.protocol in MESSAGE_PROTOCOLS:
-        from stator_node.features.triggers.targets.queues import address_of
-
         return address_of(target).arn
     if target.protocol == "s3":
-        from stator_core.features.triggers.s3 import destination_of
-
         to = destination_of(target.url)
         return f"arn:aws:s3:::{to.bucket}/{to.prefix}*"
     return None

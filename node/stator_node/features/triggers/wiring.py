@@ -17,12 +17,13 @@ from stator_node.features.triggers.delivery.context import Call, DeliveryContext
 from stator_node.features.triggers.delivery.deliverers import Deliverers
 from stator_node.features.triggers.flags import FunctionSettings, targets_of
 from stator_node.features.triggers.functions import Functions
-from stator_node.features.triggers.leaders import ClusterLeaders, Leaders, LocalLeaders
+from stator_node.features.triggers.leaders import Leaders, LocalLeaders
+from stator_node.features.triggers.renewed_target import READ_SECONDS, RenewedTarget
 from stator_node.features.triggers.service import TriggerService
-from stator_node.features.triggers.targets import invoke, protocols
+from stator_node.features.triggers.targets import binding, invoke, protocols
 from stator_node.features.triggers.turns.keeper import TURNS, MemoryKeeper
 from stator_node.features.triggers.turns.taking import Turns
-from stator_node.roles.control import ClusterData, ControlRole, LocalData
+from stator_node.roles.control import ControlRole, LocalData
 
 Delivery = tuple[Leaders, DeadLetterTables, Turns]
 MakeDelivery = Callable[[ControlRole, Call], Delivery]
@@ -93,8 +94,6 @@ def _limited(target: Target, by: FunctionSettings) -> Target:
 
 def _bind_with_credentials(role: ControlRole, function: FunctionSettings, to: Functions) -> None:
     """Raises CannotStart."""
-    from stator_node.features.triggers.renewed_target import READ_SECONDS, RenewedTarget
-    from stator_node.features.triggers.targets import binding
 
     def read() -> Target:
         aws_folder = targets_of(role.settings).kinesis_credentials
@@ -108,17 +107,6 @@ def _bind_with_credentials(role: ControlRole, function: FunctionSettings, to: Fu
     renewed = RenewedTarget(f"--function {function.name}", read)
     to.of_flags[function.name] = renewed.target()
     role.run(renew)
-
-
-def cluster_delivery(data: ClusterData, role: ControlRole, _call: Call) -> Delivery:
-    from stator_node.engine.routing.router import ClusterRouter
-    from stator_node.features.triggers.turns.cluster_keeper import ClusterKeeper
-
-    router = ClusterRouter(data.view, data.partition_calls, {})
-    execute = lambda operation, body: router.execute(operation, body, role.caller)
-    process = f"{data.view.links.hello.sender_id} {role.clock.now()}"
-    turns = Turns(ClusterKeeper(data.partition_calls), process)
-    return ClusterLeaders(data.view), DeadLetterTables(execute, role.clock), turns
 
 
 def local_delivery(data: LocalData, role: ControlRole, call: Call) -> Delivery:

@@ -65,11 +65,10 @@ class Vectors(Feature):
         role.life.check_vectors = check
 
     def _add_local(self, role: ControlRole, data: LocalData) -> None:
-        from stator_node.features.vectors.local import LocalIndexes
-        from stator_node.features.vectors.searches import Searches
+        from stator_node.features.vectors import local, searches
 
-        indexes = LocalIndexes(role, data, vector_allowance(self._memory))
-        self._local = Searches(role.catalog.serving, indexes.find)
+        indexes = local.LocalIndexes(role, data, vector_allowance(self._memory))
+        self._local = searches.Searches(role.catalog.serving, indexes.find)
 
     def local_gateway(self, role: GatewayRole, data: LocalData) -> None:
         role.operations["SearchVectors"] = self._search
@@ -80,12 +79,11 @@ class Vectors(Feature):
         role.operations["SearchVectors"] = Searches(role.known.serving, in_partitions(calls))
 
     def storage(self, role: StorageRole) -> None:
-        from stator_node.features.vectors.hosted import HostedIndexes
-        from stator_node.features.vectors.searches import CONDITIONS
+        from stator_node.features.vectors import hosted, searches
 
         role.node.requests.reported[VECTORS] = lambda: 1
-        role.node.requests.reported[CONDITIONS] = lambda: 1
-        HostedIndexes(role, vector_allowance(self._memory))
+        role.node.requests.reported[searches.CONDITIONS] = lambda: 1
+        hosted.HostedIndexes(role, vector_allowance(self._memory))
 
 
 def vector_allowance(setting: int | None, proc: Path = Path("/proc/self")) -> int:

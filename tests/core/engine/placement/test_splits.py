@@ -338,9 +338,9 @@ def named(world):
     return [(each.hot_hash, each.heat) for each in decision.unsplittable]
 
 
-@pytest.mark.parametrize("is_cut_at_keys, expected", [(True, CUT), (False, (2**63, b""))])
-def test_only_an_index_is_cut_at_the_key_that_halves_its_bytes(is_cut_at_keys, expected):
-    world, group = one_partition(is_cut_at_keys=is_cut_at_keys)
+@pytest.mark.parametrize("may_cut_at_keys, expected", [(True, CUT), (False, (2**63, b""))])
+def test_only_an_index_is_cut_at_the_key_that_halves_its_bytes(may_cut_at_keys, expected):
+    world, group = one_partition(may_cut_at_keys=may_cut_at_keys)
     group.size_bytes, group.lopsided = 10 * GIB, {"byte_cut": CUT}
 
     assert cuts(world) == [expected]
@@ -351,15 +351,15 @@ def test_only_an_index_is_cut_at_the_key_that_halves_its_bytes(is_cut_at_keys, e
     [(899, 1.0, []), (900, 1.0, [CUT]), (999, 0.4, []), (1_000, 0.4, [(2**63, b"")])],
 )
 def test_a_hot_key_of_an_index_is_cut_just_below_its_ceiling(writes, share, expected):
-    world, group = one_partition(is_cut_at_keys=True)
+    world, group = one_partition(may_cut_at_keys=True)
     group.write_units, group.hot_key_share, group.lopsided = writes, share, HOT
 
     assert (cuts(world), named(world)) == (expected, [])
 
 
-@pytest.mark.parametrize("is_cut_at_keys, lopsided", [(True, {"hot_hash": 5}), (False, HOT)])
-def test_a_hot_key_that_no_cut_divides_is_named_and_not_split(is_cut_at_keys, lopsided):
-    world, group = one_partition(is_cut_at_keys=is_cut_at_keys)
+@pytest.mark.parametrize("may_cut_at_keys, lopsided", [(True, {"hot_hash": 5}), (False, HOT)])
+def test_a_hot_key_that_no_cut_divides_is_named_and_not_split(may_cut_at_keys, lopsided):
+    world, group = one_partition(may_cut_at_keys=may_cut_at_keys)
     group.write_units, group.hot_key_share, group.lopsided = 2_000, 0.75, lopsided
     assert (cuts(world), named(world)) == ([], [(5, 1.5)])
 
@@ -372,7 +372,7 @@ def test_a_hot_key_that_no_cut_divides_is_named_and_not_split(is_cut_at_keys, lo
     [
         ({}, 10 * GIB, [(None, 0)]),
         ({}, 10 * GIB - 1, []),
-        ({"is_cut_at_keys": True}, 10 * GIB, []),
+        ({"may_cut_at_keys": True}, 10 * GIB, []),
         ({"is_in_memory": True}, 10 * GIB, []),
     ],
 )
@@ -386,7 +386,7 @@ def test_a_tables_collection_that_outgrows_its_partition_is_named(kind, size, ex
 def test_the_parts_of_one_key_are_spread_though_the_indexs_other_partitions_are_even():
     world = World({f"{zone}{number}": zone for zone in "abc" for number in (1, 2, 3)})
     others = [f"a{number} b{number} c{number}" for number in (2, 3) * 3]
-    world.table("a1 b1 c1", *others, is_cut_at_keys=True, partitions_for_units=4)
+    world.table("a1 b1 c1", *others, may_cut_at_keys=True, partitions_for_units=4)
     for group in world.groups.values():
         group.range_since = world.now
     for child_id, rest in enumerate((b"e", b"d", b"c"), 100):

@@ -34,6 +34,16 @@ async def test_a_malformed_request_binds_and_maps_nothing(music):
 
 
 @in_one_process
+async def test_a_wrong_destination_for_failures_is_the_specs_fault_and_not_an_old_pools(music):
+    bucket = {"url": "s3://failures/shop/", "secrets": {}, "timeout_seconds": 5}
+
+    with pytest.raises(Refused, match="name a queue or a topic") as refused:
+        await put(music, on_failure=bucket)
+
+    assert refused.value.reason == "InvalidSpec"
+
+
+@in_one_process
 async def test_the_uuid_is_that_of_release_0_2_0_so_an_upgrade_keeps_the_mapping(music):
     name = f"1/{music.table.table_id}/{music.table.latest_stream_label}"
 

@@ -12,6 +12,7 @@ from datetime import UTC, datetime, tzinfo
 from typing import TYPE_CHECKING, TypeAlias
 
 from stator_core.errors import ValidationException
+from stator_core.features.capacity.scaling import cron
 
 if TYPE_CHECKING:
     from stator_core.features.capacity.scaling.cron import Cron
@@ -71,8 +72,6 @@ def parse(text: str, zone_name: str | None, zones: Zones, first: float) -> Sched
     if (match := _RATE.fullmatch(text)) and int(match[1]) > 0:
         return Every(int(match[1]) * _SECONDS[match[2]], first)
     if match := _CRON.fullmatch(text):
-        from stator_core.features.capacity.scaling import cron
-
         try:
             return cron.parse(match[1], zone)
         except cron.Unreadable as error:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+import cbor2
 import orjson
 
 from stator_core.errors import SerializationException
@@ -38,8 +39,6 @@ class CborDialect:
         return path.startswith(self._prefix) and headers.get(b"smithy-protocol") == PROTOCOL
 
     def read(self, path: bytes, headers: Headers, body: bytes) -> tuple[str, Any]:
-        import cbor2
-
         try:
             if hasattr(cbor2, "SemanticDecoderCallback"):
                 members = cbor2.loads(
@@ -55,14 +54,10 @@ class CborDialect:
         return text(path.removeprefix(self._prefix)), members
 
     def result(self, operation: str, answer: bytes, request_id: bytes) -> Answer:
-        import cbor2
-
         members = _typed("", orjson.loads(answer), self.service.shapes, cbor2.CBORTag)
         return Answer(200, cbor2.dumps(members), CBOR_TYPE, PROTOCOL_HEADER)
 
     def failure(self, error: ServiceError, request_id: bytes) -> Answer:
-        import cbor2
-
         body = cbor2.dumps(error_members(self.service, error))
         headers = PROTOCOL_HEADER + code_header(self.service, error)
         return Answer(error.status, body, CBOR_TYPE, headers)

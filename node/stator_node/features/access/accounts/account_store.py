@@ -28,6 +28,7 @@ from stator_core.errors import InternalServerError
 from stator_core.features.access.accounts import declared
 from stator_core.features.access.accounts.account import BYTES_MAX, Account, Change
 from stator_core.features.access.accounts.actions import OPERATIONS
+from stator_core.features.access.accounts.calls import Call
 from stator_core.features.access.accounts.declared import Problem
 from stator_core.features.access.accounts.entities import (
     KINDS,
@@ -37,6 +38,7 @@ from stator_core.features.access.accounts.entities import (
     entity_of,
     identifier,
 )
+from stator_core.features.access.accounts.operations import perform
 from stator_core.features.access.accounts.references import References
 from stator_core.features.access.accounts.rules import refused
 from stator_core.json_types import Members
@@ -203,9 +205,6 @@ class AccountStore:
         return max(known)._asdict() if known else None
 
     def _answer(self, operation: str, body: Members, caller: Caller) -> bytes:
-        from stator_core.features.access.accounts.calls import Call
-        from stator_core.features.access.accounts.operations import perform
-
         now = int(self._clock.now())
         key, noise = caller.access_key, self._noise(64)
         call = Call(self.account, self._references, key, now, noise, self._last_use)

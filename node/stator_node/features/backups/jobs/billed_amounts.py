@@ -8,6 +8,8 @@ from collections.abc import Iterable, Mapping
 from stator_core.features.backups.requests.backup import Backup
 from stator_node.features.backups.jobs.facts import EXPORT, IMPORT, RESTORE
 from stator_node.features.backups.jobs.jobs import AnyJob, Jobs
+from stator_node.features.backups.jobs.restore.restores import copied
+from stator_node.features.backups.jobs.transfer.import_run import processed_bytes
 
 
 def billed_amounts(
@@ -29,10 +31,6 @@ def billed_amounts(
 
 
 def _table_and_size(job: AnyJob) -> tuple[str, int]:
-    # A process that has no job does not load these: see `BackupService._with_jobs`.
-    from stator_node.features.backups.jobs.restore.restores import copied
-    from stator_node.features.backups.jobs.transfer.import_run import processed_bytes
-
     if RESTORE.includes(job):
         return job.facts["told"]["TargetTableName"], copied(job.facts["shares"])["Items"]
     table_name = job.name.split("/")[1]

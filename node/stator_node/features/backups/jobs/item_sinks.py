@@ -42,6 +42,7 @@ from stator_node.engine.cluster_client.partition_call import PartitionCalls, Sca
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads import background
 from stator_node.engine.disk_reads.misses import PointRead
+from stator_node.engine.routing.router import partition_holding
 from stator_node.engine.transactions.step_runner import run_step
 from stator_node.pending import Pending, side_by_side, then
 
@@ -130,8 +131,6 @@ class ClusterSink:
         return [outcomes[number] for number in range(len(puts))]
 
     async def mark(self, table: Table, marks: Sequence[bytes]) -> None:
-        from stator_node.engine.routing.router import partition_holding
-
         calls, body, place = self._partition_calls, bulk_writes.encode(Request((), marks)), 0
         while place < HASH_SPACE:
             await calls.send(table.identifier, (place,), OperationCode.BULK_PUT, body)

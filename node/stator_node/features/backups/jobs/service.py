@@ -17,7 +17,6 @@ import orjson
 from stator_core.engine.scheduling import Clients
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_core.json_types import Members
-from stator_core.model.tables.status import is_of_rehearsal
 from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.ingestion.file_sinks import FileSink
 from stator_node.engine.object_store.bucket import Store, StoreFailed
@@ -25,15 +24,24 @@ from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords
+from stator_node.features.backups.jobs import no_archive
 from stator_node.features.backups.jobs.billed_amounts import billed_amounts
 from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.backups.jobs.operations import OPERATIONS
+from stator_node.features.backups.jobs.restore.other_regions import RemoteSources, SharedArchive
+from stator_node.features.backups.jobs.restore.pool_restores import PoolRestores
+from stator_node.features.backups.jobs.restore.rehearsals import Rehearsals
+from stator_node.features.backups.jobs.restore.restores import Restores
+from stator_node.features.backups.jobs.stator_operations import StatorOperations
 from stator_node.features.backups.jobs.table_backups import TableBackups
 from stator_node.features.backups.jobs.table_loader import TableLoader
-from stator_node.features.backups.jobs.task_requests import reader_of, works
-from stator_node.features.backups.jobs.tasks import TaskContext, TaskRunner, Work
+from stator_node.features.backups.jobs.task_requests import WORKS, reader_of
+from stator_node.features.backups.jobs.tasks import TaskContext, TaskRunner
+from stator_node.features.backups.jobs.transfer.bulk_puts import BulkPuts
+from stator_node.features.backups.jobs.transfer.exports import Exports
+from stator_node.features.backups.jobs.transfer.imports import Imports
 from stator_node.features.backups.jobs.workers import Workers
 from stator_node.interfaces import (
     ApiOperation,
@@ -48,7 +56,6 @@ from stator_node.pending import Pending, Tasks
 
 if TYPE_CHECKING:
     from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
-    from stator_node.features.backups.jobs.restore.restores import Restores
 
 logger = logging.getLogger(__name__)
 
@@ -84,89 +91,44 @@ class BackupService:
         self._requests = Tasks()
         self.jobs = Jobs(records, clock, lifecycle.storage_failed)
         self._context: BackupContext | None = None
-        self._restores: Restores | None = None  # None until `_with_jobs`
-        self._works: dict[str, Work] = {}  # likewise empty
-        self._pool_records: ControlRecords | None = None
         self._chores: list[Callable[[], Awaitable[None]]] = []
         self._operations: dict[str, Operation] = {
-            name: partial(_without_archive, catalog, name) for name in OPERATIONS
+            name: partial(no_archive.answer, catalog, name) for name in OPERATIONS
         }
         if archive_manager is not None and store is not None:
             reader = reader_of(store, scratch, records, reserve_bytes)
             clients, walker = Clients(consumed), walker or Walker(records)
             context = TaskContext(store, reader, sink, walker, clients, clients, file_sink)
-            workers = make_workers(TaskRunner(context, self._works))
+            workers = make_workers(TaskRunner(context, WORKS))
             working = self.jobs, TableLoader(catalog, lifecycle, sink, workers), workers
             parts = catalog, lifecycle, archive_manager, store, reader, *working, clock
-            self._context, self._sink = BackupContext(*parts), sink
-            self._backups = TableBackups(self._context)
-            lifecycle.before_deletion = self._backups.before_deletion
-            self._of_backups = self._backups.operations()
-            self._operations |= self._of_backups
-            self._chores += (self.jobs.end_overdue, self._backups.end_overdue, self._backups.expire)
-            if workers.preloads or self._may_have_jobs(self._context):
-                self._with_jobs(self._context)
+            self._context = BackupContext(*parts)
+            self._add_jobs(self._context, sink)
 
-    def _may_have_jobs(self, context: BackupContext) -> bool:
-        """Whether a job is on record, or there is anything that one may have left behind."""
-        tables = context.catalog.tables.values()
-        return bool(
-            self.jobs.any()
-            or context.archive_manager.retained_points
-            or any(it.is_being_filled or is_of_rehearsal(it) for it in tables)
-        )
-
-    def _with_jobs(self, context: BackupContext) -> Restores:
-        """Adds the operations and chores of restores, exports, imports, bulk puts and rehearsals.
-
-        One process that has none of them waits with this until it is asked for one, because their
-        modules would take a twentieth of its start.
-        """
-        from stator_node.features.backups.jobs.restore.rehearsals import Rehearsals
-        from stator_node.features.backups.jobs.restore.restores import Restores
-        from stator_node.features.backups.jobs.stator_operations import StatorOperations
-        from stator_node.features.backups.jobs.transfer.bulk_puts import BulkPuts
-        from stator_node.features.backups.jobs.transfer.exports import Exports
-        from stator_node.features.backups.jobs.transfer.imports import Imports
-
-        if self._restores is not None:
-            return self._restores
-        backups = self._backups
-        self._works |= works()
+    def _add_jobs(self, context: BackupContext, sink: ItemSink) -> None:
+        """Add the operations and the periodic cleanups that need an archive."""
+        self._backups = backups = TableBackups(context)
+        self._lifecycle.before_deletion = backups.before_deletion
         self._restores = restores = Restores(context, backups)
-        exports, bulk_puts = Exports(context), BulkPuts(context, self._sink)
+        exports, bulk_puts = Exports(context), BulkPuts(context, sink)
         rehearsals = Rehearsals(context, restores, self._scan)
         own = StatorOperations(context, backups, restores)
-        for each in (restores, own, exports, Imports(context), bulk_puts, rehearsals):
+        for each in (backups, restores, own, exports, Imports(context), bulk_puts, rehearsals):
             self._operations |= each.operations()
+        self._chores += (self.jobs.end_overdue, backups.end_overdue, backups.expire)
         self._chores += (restores.release_ended, exports.release_orphans, rehearsals.clear_away)
         self._chores += (partial(context.loader.clear_orphans, self.jobs), bulk_puts.release_ended)
-        self._add_pool_restores()
-        return restores
 
     def restore_pools(self, records: ControlRecords) -> None:
         """Answer StatorRestoreAll, if there is an archive. Call it before `run`."""
-        self._pool_records = records
-        self._add_pool_restores()
-
-    def _add_pool_restores(self) -> None:
-        if self._context and self._restores and self._pool_records:
-            from stator_node.features.backups.jobs.restore.pool_restores import PoolRestores
-
-            pools = PoolRestores(self._context, self._restores, self._pool_records)
-            self._operations |= pools.operations()
+        if self._context is not None:
+            self._operations |= PoolRestores(self._context, self._restores, records).operations()
 
     def join_regions(self, region: str, ask: AskRegion) -> RegionListener | None:
         """Restore from other Regions. Returns what answers theirs, if there is an archive."""
-        from stator_node.features.backups.jobs.restore.other_regions import (
-            RemoteSources,
-            SharedArchive,
-        )
-
         if (context := self._context) is None:
             return None
-        restores = self._with_jobs(context)
-        restores.remote, shared = RemoteSources(region, ask), SharedArchive(context)
+        self._restores.remote, shared = RemoteSources(region, ask), SharedArchive(context)
         self._chores.append(shared.release_unused)
 
         async def receive(sender: str, asked: Members) -> Members:
@@ -185,14 +147,12 @@ class BackupService:
 
     async def run(self) -> None:
         """Take up the jobs that were interrupted. Cancelling this ends all work."""
-        if (context := self._context) is None:
+        if self._context is None:
             return
         self.jobs.resume()
         try:
             while True:
                 try:
-                    if self._restores is None and self._may_have_jobs(context):
-                        self._with_jobs(context)
                     self.jobs.forget_old()
                     for chore in self._chores:
                         await chore()
@@ -210,8 +170,6 @@ class BackupService:
 
     async def _answer(self, name: str, body: Members, caller: Caller) -> bytes:
         try:
-            if self._context is not None and name not in self._of_backups:
-                self._with_jobs(self._context)
             return orjson.dumps(await self._operations[name](body, caller))
         except DynamoDBError:
             raise
@@ -223,9 +181,3 @@ class BackupService:
         except Exception:
             logger.exception("%s has met a bug", name)
             raise InternalServerError("Internal server error") from None
-
-
-async def _without_archive(catalog: Catalog, name: str, body: Members, caller: Caller) -> Members:
-    from stator_node.features.backups.jobs import no_archive
-
-    return await no_archive.answer(catalog, name, body, caller)

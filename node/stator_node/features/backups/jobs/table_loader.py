@@ -15,6 +15,8 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from stator_core.engine.placement.first_partitions import partitions_for
+from stator_core.engine.placement.readiness import power_of_two
 from stator_core.errors import DynamoDBError
 from stator_core.model.tables.table import Fill, Table
 from stator_node.engine.tables.catalog import Catalog
@@ -34,9 +36,6 @@ FOR_DELETION = "its table is being deleted"
 
 def shares_for(items: int, size: int, workers: int) -> int:
     """Return a job's number of shares: few, since each reads all the segments after its base."""
-    from stator_core.engine.placement.first_partitions import partitions_for
-    from stator_core.engine.placement.readiness import power_of_two
-
     return min(partitions_for(items, size, workers), power_of_two(workers))
 
 
@@ -75,8 +74,6 @@ class TableLoader:
 
     def divide(self, job: FillJob, *, size: int, items: int = 0) -> int:
         """Give the table partitions for about this size, once. Return the number of shares."""
-        from stator_core.engine.placement.first_partitions import partitions_for
-
         table, workers = self.table_of(job), self._workers.count
         if table is not None and table.fill is not None and not table.fill.partitions:
             fill = replace(table.fill, partitions=partitions_for(items, size, workers))

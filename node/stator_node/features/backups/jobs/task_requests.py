@@ -9,7 +9,7 @@ import logging
 import shutil
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import orjson
 
@@ -20,7 +20,14 @@ from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS, ClusterSink
+from stator_node.features.backups.jobs.restore import restore_task
 from stator_node.features.backups.jobs.tasks import TaskContext, TaskRunner, Work
+from stator_node.features.backups.jobs.transfer import (
+    bulk_task,
+    export_task,
+    import_task,
+    large_import_task,
+)
 from stator_node.interfaces import ItemStore
 from stator_node.pending import Tasks, when_cancelled
 
@@ -33,23 +40,14 @@ logger = logging.getLogger(__name__)
 SCRATCH = "archive-scratch"  # in the data directory; emptied at every start
 
 
-def works() -> dict[str, Work]:
-    """Each kind of task, by its name."""
-    from stator_node.features.backups.jobs.restore import restore_task
-    from stator_node.features.backups.jobs.transfer import (
-        bulk_task,
-        export_task,
-        import_task,
-        large_import_task,
-    )
-
-    return {
-        "restore": restore_task.steps,
-        "export": export_task.steps,
-        "import": import_task.steps,
-        large_import_task.WORK: large_import_task.steps,
-        "bulk": bulk_task.steps,
-    }
+# Each kind of task, by its name.
+WORKS: Final[dict[str, Work]] = {
+    "restore": restore_task.steps,
+    "export": export_task.steps,
+    "import": import_task.steps,
+    large_import_task.WORK: large_import_task.steps,
+    "bulk": bulk_task.steps,
+}
 
 
 def reader_of(
@@ -68,7 +66,7 @@ def register(node: Node, store: Store, folder: Path | None) -> None:
     clients = Clients(node.host.served), Clients(node.host.meters.consumed)
     sink = ClusterSink(node.partition_calls)
     context = TaskContext(store, reader, sink, node.walker, *clients, node.file_sink)
-    runner, answering = TaskRunner(context, works()), Tasks()
+    runner, answering = TaskRunner(context, WORKS), Tasks()
 
     async def answer(request: Request) -> None:
         asked = orjson.loads(request.body)

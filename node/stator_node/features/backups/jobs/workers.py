@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 import orjson
 
 from stator_core.engine.full_disk import SPARED_MEBIBYTES
+from stator_core.engine.placement.first_partitions import WRITERS_MIN
 from stator_core.json_types import Json
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -60,8 +61,6 @@ class Task:
 
 class Workers:
     """Runs every task in this process, which holds the items."""
-
-    preloads = False  # whether the modules of jobs are loaded before the first job
 
     def __init__(self, own: TaskRunner) -> None:
         self.own = own
@@ -123,8 +122,6 @@ class Workers:
 class NodeWorkers(Workers):
     """Gives tasks to the storage nodes of a cluster."""
 
-    preloads = True
-
     def __init__(self, view: ClusterView, own: TaskRunner) -> None:
         super().__init__(own)
         self.view = view
@@ -132,8 +129,6 @@ class NodeWorkers(Workers):
 
     @property
     def count(self) -> int:
-        from stator_core.engine.placement.first_partitions import WRITERS_MIN
-
         return max(WRITERS_MIN, len(self.view.nodes))
 
     def partitions_of(self, table: Table) -> int:

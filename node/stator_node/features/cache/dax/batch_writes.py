@@ -16,10 +16,9 @@ from stator_core.errors import (
 )
 from stator_core.features.cache.dax.errors import MayBeWritten
 from stator_core.json_types import Body
-from stator_node.pending import Pending, answer_to, doubling_pauses
+from stator_node.batch_writes import retry_unprocessed
+from stator_node.pending import Pending, answer_to
 
-FIRST_PAUSE_SECONDS: Final = 0.025
-PAUSE_SECONDS_MAX: Final = 0.4
 IN_PART: Final = "Some items of the batch were written, and others were not."
 _PASSING: Final = (ProvisionedThroughputExceededException, ThrottlingException, ServiceUnavailable)
 
@@ -27,23 +26,26 @@ _PASSING: Final = (ProvisionedThroughputExceededException, ThrottlingException, 
 async def finished(
     body: Body, answer: Body, execute: Callable[[Body], bytes | Pending[bytes]], seconds: float
 ) -> Body:
-    """The first answer with the later ones added. Raises MayBeWritten."""
-    pauses = doubling_pauses(FIRST_PAUSE_SECONDS, PAUSE_SECONDS_MAX)
+    """Return the first answer with those of the retries added. Raises MayBeWritten."""
     deadline = (loop := asyncio.get_running_loop()).time() + seconds
     cause: DynamoDBError = ProvisionedThroughputExceededException()
-    while left := answer.get("UnprocessedItems"):
-        pause = next(pauses)
-        if loop.time() + pause > deadline:
+
+    async def pause(length: float) -> None:
+        if loop.time() + length > deadline:
             raise MayBeWritten(cause, IN_PART)
-        await asyncio.sleep(pause)
+        await asyncio.sleep(length)
+
+    async def send(retry: Body) -> Body:
+        nonlocal cause
         try:
-            later = await answer_to(execute(body | {"RequestItems": left}))
+            _add(answer, orjson.loads(await answer_to(execute(body | retry))))
         except _PASSING as error:
             cause = error
         except DynamoDBError as error:
             raise MayBeWritten(error, IN_PART) from None
-        else:
-            _add(answer, orjson.loads(later))
+        return answer
+
+    await retry_unprocessed(send, answer, pause)
     return answer
 
 

@@ -4,19 +4,17 @@ from __future__ import annotations
 
 import functools
 from datetime import tzinfo
+from importlib.resources import files
+from zoneinfo import ZoneInfo
 
 
 def zone(name: str) -> tzinfo | None:
-    from zoneinfo import ZoneInfo
-
     return ZoneInfo(name) if name in _canonical() else None
 
 
 @functools.cache
 def _canonical() -> frozenset[str]:
     """Those of countries, and the fixed offsets. `US/Eastern` is an alias."""
-    from importlib.resources import files
-
     data = files("tzdata")
     places = data.joinpath("zoneinfo/zone.tab").read_text("utf-8").splitlines()
     every = data.joinpath("zones").read_text("utf-8").split()

@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 
 import orjson
+import zstandard
 
 from stator_core.errors import ValidationException
 from stator_core.features.global_tables import batches, copy_messages
@@ -58,14 +59,10 @@ def _check_sender(named: str, sender_region: str) -> None:
 
 
 def packed(batch: bytes) -> bytes:
-    import zstandard
-
     return zstandard.ZstdCompressor(1, write_checksum=True).compress(batch)
 
 
 def _unpacked(body: bytes) -> bytes:
-    import zstandard
-
     try:
         if 0 <= zstandard.frame_content_size(body) <= UNPACKED_BYTES_MAX:
             return zstandard.decompress(body)

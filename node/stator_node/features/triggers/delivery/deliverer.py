@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 from stator_core.clock import milliseconds_of, stamp_at
 from stator_core.engine.partitions.feed_position import last_shard_end, split_ahead
@@ -24,6 +24,7 @@ from stator_core.engine.partitions.state import FeedCursor
 from stator_core.errors import DynamoDBError
 from stator_core.features.triggers.attempts import PAUSE_SECONDS_MAX, Attempts, GivenUp
 from stator_core.features.triggers.batches import Batch, Event, Window
+from stator_core.features.triggers.invocation_records import event_of
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.progress import (
     DEAD_LETTERS,
@@ -45,13 +46,11 @@ from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import Consumer
 from stator_node.engine.feeds.portions import Changes
 from stator_node.engine.feeds.sources import Source, settle
+from stator_node.features.triggers.delivery.buffer import Buffer
 from stator_node.features.triggers.delivery.context import Calls, DeliveryContext
 from stator_node.features.triggers.delivery.reading import GroupReader
 from stator_node.interfaces import StorageFailed
 from stator_node.pending import doubling_pauses, rest, wait_until_set
-
-if TYPE_CHECKING:
-    from stator_node.features.triggers.delivery.buffer import Buffer
 
 logger = logging.getLogger(__name__)
 
@@ -220,8 +219,6 @@ class Deliverer(Consumer):
 
     def _new_buffer(self, definition: Definition) -> Buffer:
         """It has a reader of its own, because each reader keeps the pace of one cursor."""
-        from stator_node.features.triggers.delivery.buffer import Buffer
-
         self._buffer = Buffer(self._group.twin(), definition, self._context.clock, self._sent)
         return self._buffer
 
@@ -363,8 +360,6 @@ class Deliverer(Consumer):
         """Tell the OnFailure destination, or count the records as unreported."""
         if definition.on_failure is None:
             return
-        from stator_core.features.triggers.invocation_records import event_of
-
         calls, clock = self._calls, self._context.clock
         pauses = doubling_pauses(2 * RETRY_SECONDS, PAUSE_SECONDS_MAX)
         event = event_of(definition, given_up, clock.now())

@@ -17,7 +17,7 @@ from stator_core.features.triggers.trigger import Definition, Settings, Target
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.object_store.bucket import Store
 from stator_node.features.triggers.delivery.context import Confirm
-from stator_node.features.triggers.targets import cloudevents, invoke, kinesis, protocols
+from stator_node.features.triggers.targets import cloudevents, invoke, kinesis, protocols, s3
 from stator_node.features.triggers.targets.credentials import without_secrets
 from stator_node.features.triggers.targets.posts import ARN_HEADER, Answer, NoAnswer, Post
 
@@ -52,8 +52,6 @@ class TargetCalls:
         assert target is not None
         try:
             if target.protocol == "s3":  # It makes no request of its own, but asks the store.
-                from stator_node.features.triggers.targets import s3
-
                 return await s3.upload(self._objects, target, event, confirm, self._now())
             outcome = await self._send(post, definition, target, event)
         except NoAnswer as error:

@@ -44,7 +44,7 @@ async def test_a_task_sorts_no_changes_in_the_reserve_of_the_disk(pod, tmp_path,
             changed.note([Change(1, 0, b"key", b"old", b"new")])
         yield Step({"is_done": True})
 
-    monkeypatch.setattr(task_requests, "works", lambda: {"sort": sort})
+    monkeypatch.setattr(task_requests, "WORKS", {"sort": sort})
     monkeypatch.setattr(changed_items, "LOOK_BYTES", 1)
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=900 << 20))
     task_requests.register(pod.node, MemoryStore(), tmp_path)
