@@ -2612,7 +2612,7 @@ spec:
                       kmsSocketName:
                         type: string
                         description: The socket of a KMS v2 plugin in /var/run/stator-kms of each machine.
-                          It takes the Secret's place. The namespace must allow hostPath volumes.
+                          It replaces the Secret. The namespace must allow hostPath volumes.
                         minLength: 1
                         maxLength: 40
                         pattern: ^[a-z0-9][-a-z0-9._]*$
@@ -2630,7 +2630,7 @@ spec:
                         == oldSelf.keysSecretName'
                       message: 'keysSecretName stays: change the keys in the Secret'
                     - rule: has(self.kmsSocketName) || !has(oldSelf.kmsSocketName)
-                      message: kmsSocketName cannot be taken away
+                      message: kmsSocketName cannot be removed
                     - rule: '!has(oldSelf.kmsSocketName) || !has(self.kmsSocketName) || self.kmsSocketName
                         == oldSelf.kmsSocketName || has(self.oldKmsSocketName) && self.oldKmsSocketName
                         == oldSelf.kmsSocketName'
@@ -2860,9 +2860,9 @@ spec:
                 - volume
                 x-kubernetes-validations:
                 - rule: has(self.region) || !has(oldSelf.region)
-                  message: a region cannot be taken away
+                  message: a region cannot be removed
                 - rule: has(self.encryption) || !has(oldSelf.encryption)
-                  message: 'encryption cannot be taken away: the volumes could not be read'
+                  message: 'encryption cannot be removed: the volumes could not be read'
               attributeDefinitions:
                 type: array
                 description: The types of the attributes of all keys and each searchSchema. Others are

@@ -48,7 +48,7 @@ def temporary(folder: Path) -> Iterator[None]:
             stack.enter_context(_locked(own, fcntl.LOCK_EX))
         except OSError as error:
             raise CannotStart(
-                f"--in-memory needs a temporary directory: {error}. TMPDIR names another place"
+                f"--in-memory needs a temporary directory: {error}. TMPDIR names another directory"
             ) from error
         with contextlib.suppress(OSError):  # Without a shell, the other two ways remain.
             # In a session of its own, so that it outlives a kill of the server's process group.

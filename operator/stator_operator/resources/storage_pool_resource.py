@@ -166,10 +166,10 @@ SPEC = Structure(
     },
     required=("zones", "volume"),
     rules=(
-        Rule("has(self.region) || !has(oldSelf.region)", "a region cannot be taken away"),
+        Rule("has(self.region) || !has(oldSelf.region)", "a region cannot be removed"),
         Rule(
             "has(self.encryption) || !has(oldSelf.encryption)",
-            "encryption cannot be taken away: the volumes could not be read",
+            "encryption cannot be removed: the volumes could not be read",
         ),
     ),
 )
@@ -230,7 +230,7 @@ STORAGE_POOL = Resource(
         rules=(
             *SPEC.rules,
             TEAMS_NEED_TLS,
-            Rule("has(self.zones) || !has(oldSelf.zones)", "zones cannot be taken away"),
+            Rule("has(self.zones) || !has(oldSelf.zones)", "zones cannot be removed"),
         ),
     ),
     status=STATUS,

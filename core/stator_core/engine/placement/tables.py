@@ -125,7 +125,7 @@ class TableRules:
         chosen = self._nodes_for(table)
         serving = sum(node.state is NodeState.ALIVE for node in chosen)
         if serving < majority(table.replication):
-            text = f"waits for nodes: {serving} of {table.replication} replicas have a place"
+            text = f"waits for nodes: {serving} of {table.replication} replicas are placed"
             self.ledger.skip(f"table {table.name}", text)
             return
         self._new_replicas.update((table.identifier, node.node_id) for node in chosen)

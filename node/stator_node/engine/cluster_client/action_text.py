@@ -31,7 +31,7 @@ def describe_action(action: Action) -> str:
         case PromoteLearner(partition_id=partition, replica_id=replica, replaces=None):
             return f"replica {replica} of partition {partition} gets a vote"
         case PromoteLearner(partition_id=partition, replica_id=replica, replaces=before):
-            return f"replica {replica} of partition {partition} takes the place of {before}"
+            return f"replica {replica} of partition {partition} replaces {before}"
         case RemoveReplica(partition_id=partition, replica_id=replica):
             return f"partition {partition} gives up replica {replica}"
         case TransferLeader(partition_id=partition, from_node_id=before, to_node_id=node_id):

@@ -15,8 +15,8 @@ ENCRYPTION = Structure(
             " wraps. `keys.NAME` is the key NAME of tables. Keep a copy outside the cluster."
         ),
         "kmsSocketName": Text(
-            f"The socket of a KMS v2 plugin in {KMS_PATH} of each machine. It takes the Secret's"
-            " place. The namespace must allow hostPath volumes.",
+            f"The socket of a KMS v2 plugin in {KMS_PATH} of each machine. It replaces the"
+            " Secret. The namespace must allow hostPath volumes.",
             40,
             1,
             "^[a-z0-9][-a-z0-9._]*$",
@@ -41,7 +41,7 @@ ENCRYPTION = Structure(
         ),
         Rule(
             "has(self.kmsSocketName) || !has(oldSelf.kmsSocketName)",
-            "kmsSocketName cannot be taken away",
+            "kmsSocketName cannot be removed",
         ),
         Rule(
             "!has(oldSelf.kmsSocketName) || !has(self.kmsSocketName)"

@@ -140,7 +140,7 @@ def test_a_table_waits_while_two_zones_are_silent() -> None:
     world.fail("c1", seconds_ago=20)
 
     assert planned(world) == ()
-    assert texts(world) == ["waits for nodes: 1 of 3 replicas have a place"]
+    assert texts(world) == ["waits for nodes: 1 of 3 replicas are placed"]
 
 
 def test_a_node_that_is_given_up_gets_no_new_replica() -> None:

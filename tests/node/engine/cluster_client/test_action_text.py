@@ -31,7 +31,7 @@ LINES: dict[Action, str] = {
     CREATED: "partition 7 of Music on aaaaaaaa, bbbbbbbb, cccccccc",
     AddLearner(7, 1, EPOCHS, NODES[0]): "partition 7 gets a replica on aaaaaaaa",
     PromoteLearner(7, 1, EPOCHS, 4, None): "replica 4 of partition 7 gets a vote",
-    PromoteLearner(7, 1, EPOCHS, 4, 2): "replica 4 of partition 7 takes the place of 2",
+    PromoteLearner(7, 1, EPOCHS, 4, 2): "replica 4 of partition 7 replaces 2",
     RemoveReplica(7, 1, EPOCHS, 2): "partition 7 gives up replica 2",
     TransferLeader(7, 1, 3, *NODES[:2]): "bbbbbbbb leads partition 7, instead of aaaaaaaa",
     SplitPartition(7, 1, EPOCHS, 1 << 63, 8): (

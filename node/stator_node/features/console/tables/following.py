@@ -73,7 +73,9 @@ class Place:
                 told["arn"], shards, [*map(str, told["finished"])], bool(told.get("may_skip"))
             )
         except (ValueError, TypeError, KeyError, AttributeError):
-            raise Problem("The place in the stream cannot be read. Load the page again.") from None
+            raise Problem(
+                "The position in the stream cannot be read. Load the page again."
+            ) from None
 
     def text(self) -> str:
         return orjson.dumps(self).decode()
