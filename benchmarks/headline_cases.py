@@ -95,7 +95,9 @@ def speed(run: Run) -> tuple[dict[str, Any], list[Line]]:
         for server, of_one, of_many in zip(found.values(), alone, many, strict=True):
             server[request] = {"one": _medians(of_one), "many": _medians(of_many)}
         for clients, turns in (("one client", alone), (f"{run.clients} clients", many)):
-            lines.append(by_rate(f"three zones, {name}, {clients}, beside etcd", "", *turns[-2:]))
+            lines.append(
+                by_rate(f"three zones, {name}, {clients}, compared with etcd", "", *turns[-2:])
+            )
     return found, lines
 
 
@@ -115,13 +117,13 @@ def hundred_partitions(run: Run) -> Iterator[Line]:
     check_count(Zones(one), 1)
     yield _follower_beside_leader(Zones(one), single)
     one.stop()
-    yield by_rate("three zones, puts over 100 partitions, beside one", "0.7", spread, single)
+    yield by_rate("three zones, puts over 100 partitions, compared with one", "0.7", spread, single)
     case = f"three zones, items over 100 partitions by BatchWriteItem of {BATCH}"
-    case += f" from {BATCH_CLIENTS} clients, beside PutItem"
+    case += f" from {BATCH_CLIENTS} clients, compared with PutItem"
     yield by_rate(case, "2.0", *run.turns(_batched_items(many), puts))
     spread, etcd = run.turns(puts, etcd_side(run.start_etcd(), "put"))
     check_count(Zones(many), 100)
-    yield by_rate("three zones, puts over 100 partitions, beside etcd", "0.85", spread, etcd)
+    yield by_rate("three zones, puts over 100 partitions, compared with etcd", "0.85", spread, etcd)
 
 
 def _follower_beside_leader(zones: Zones, turns: list[Turn]) -> Line:
@@ -129,7 +131,7 @@ def _follower_beside_leader(zones: Zones, turns: list[Turn]) -> Line:
     leader = storage_pid(zones.data, zones.wait("a leader", zones.leader_zone))
     place = processes_of(zones.server).index(leader)
     pairs = [((sum(used[1:]) - used[place]) / 2, used[place]) for _, used in turns]
-    case = "three zones, CPU time of a put in one partition: a follower beside its leader"
+    case = "three zones, CPU time of a put in one partition: a follower compared with its leader"
     return of_pairs(case, "at most 0.5", pairs, "{:,.0f} µs")
 
 
@@ -153,7 +155,7 @@ def thousand_partitions(run: Run) -> Iterator[Line]:
         found += run.turns(_puts(server))
         check_count(Zones(server), count)
         server.stop()
-    yield by_rate("three zones, puts over 1,000 partitions, beside one", "0.7", *found)
+    yield by_rate("three zones, puts over 1,000 partitions, compared with one", "0.7", *found)
 
 
 def production(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
@@ -174,10 +176,10 @@ def production(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Lin
     for name, read in (("strong GetItem", strong_read), ("Query of ten", query)):
         sides = Load(full, requests_of(read, user)), Load(bare, requests_of(read, SIGNER))
         turns = run.turns(*sides, length=0.5)
-        yield by_rate(f"{where}, production beside bare: {name}", "0.85", *turns)
+        yield by_rate(f"{where}, production compared with bare: {name}", "0.85", *turns)
     archiving = Load(full, changing_puts(TABLE, user), FEED_WARM_UP_SECONDS, archived)
     turns = run.turns(archiving, _puts(bare), length=1.25)
-    yield by_rate(f"{where}, production beside bare: PutItem", "0.8", *turns)
+    yield by_rate(f"{where}, production compared with bare: PutItem", "0.8", *turns)
 
 
 def encryption(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
@@ -190,14 +192,14 @@ def encryption(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Lin
         ("PutItem", changing_puts(TABLE, SIGNER)),
     ):
         turns = run.turns(*(Load(each, signed) for each in both), length=0.5)
-        yield by_rate(f"{where}, encrypted beside plain: {name}", "", *turns)
+        yield by_rate(f"{where}, encrypted compared with plain: {name}", "", *turns)
 
 
 def trigger(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
     if run.tree is not None:
         raise Missing("triggers are measured in this tree only")
     _, pairs = triggers.measure(kind(), 2 * run.seconds, run.rounds)
-    case = f"{where}, puts with a trigger beside a stream alone"
+    case = f"{where}, puts with a trigger compared with a stream alone"
     line = of_pairs(case, "0.85", [(on.rate, off.rate) for off, on in pairs], "{:,.0f}/s")
     off, on = (
         statistics.median(it.server_cost for it in side) for side in zip(*pairs, strict=True)
@@ -211,7 +213,9 @@ def cache(run: Run) -> Iterator[Line]:
     cached, signed = replace(server, port=port), requests_of(get_item, SIGNER, 1_000)
     calls.send(cached, signed)
     turns = run.turns(Load(cached, signed), Load(server, signed), length=0.5)
-    yield by_rate("three zones, a hit of the cache by HTTP beside an eventual GetItem", "", *turns)
+    yield by_rate(
+        "three zones, a hit of the cache by HTTP compared with an eventual GetItem", "", *turns
+    )
 
 
 def peers(run: Run) -> Iterator[Line]:
@@ -221,7 +225,7 @@ def peers(run: Run) -> Iterator[Line]:
         run.start_etcd(),
     )
     turns = run.turns(_puts(stator), etcd_side(etcd, "put"), clients=1, length=0.5)
-    yield by_rate("three zones, one client's PutItem beside etcd", "0.8", *turns)
+    yield by_rate("three zones, one client's PutItem compared with etcd", "0.8", *turns)
     reads = requests_of(strong_read, SIGNER)
     sides = Load(stator, reads), Load(yardstick, reads), etcd_side(etcd, "get")
     for clients in (16, 64):
@@ -245,7 +249,7 @@ def transaction(run: Run) -> Iterator[Line]:
 
     turns = run.turns(transactions, _puts(server))
     check_count(Zones(server), 3)
-    case = "three zones, p50 of a transaction over three partitions, beside PutItem"
+    case = "three zones, p50 of a transaction over three partitions, compared with PutItem"
     yield by_p50(case, "at most 3", *turns)
 
 
@@ -257,16 +261,18 @@ def global_table(run: Run) -> Iterator[Line]:
     puts = changing_puts(regions.GLOBAL, SIGNER)
     replicated = Load(near, puts, FEED_WARM_UP_SECONDS / 2, pair.catch_up, [far])
     turns = run.turns(replicated, _puts(near))
-    yield by_rate("one process a Region, puts of a global table beside a plain one", "0.75", *turns)
+    yield by_rate(
+        "one process a Region, puts of a global table compared with a plain one", "0.75", *turns
+    )
 
 
 def neighbour(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
     server, other = (run.start(kind(), "--enforce-capacity") for _ in range(2))
     seen = capacity.measure(server, other, [capacity.AMPLE], 2.5 * run.seconds, run.rounds)
     here, apart = seen[capacity.AMPLE]
-    case = f"{where}, a neighbour's p99 beside a flood, over that with the flood elsewhere"
+    case = f"{where}, a neighbour's p99 during a flood, over that with the flood elsewhere"
     yield _of(case, "at most 1.2", here.p99, apart.p99, "{:.1f} ms")
-    yield _of(f"{where}, that flood beside the one elsewhere", "0.8", here.rate, apart.rate)
+    yield _of(f"{where}, that flood compared with the one elsewhere", "0.8", here.rate, apart.rate)
 
 
 def expired_items(
@@ -277,16 +283,18 @@ def expired_items(
     if count > 1:
         split_evenly(Zones(server), count)
     found = expiry.measure(server, 3_000 * run.rounds, 2 * run.seconds)
-    yield _of(f"{where}, expired items removed beside puts", "1.0", found.removed, found.puts)
+    yield _of(
+        f"{where}, expired items removed compared with puts", "1.0", found.removed, found.puts
+    )
     at_once = found.removed_beside_puts, found.puts_beside_sweep
     yield _of(f"{where}, the same, both at once", "1.0", *at_once)
     p99s = found.read_p99_ms_beside_sweep, found.read_p99_ms
-    yield _of(f"{where}, one reader's p99 beside that sweep, and without", "", *p99s, "{:.1f} ms")
+    yield _of(f"{where}, one reader's p99 during that sweep, and without", "", *p99s, "{:.1f} ms")
 
 
 def no_sync(run: Run) -> Iterator[Line]:
     both = run.start(stator_unsynced()), run.start(dynoxide_in_memory())
-    case = "`--no-sync` beside Dynoxide in memory"
+    case = "`--no-sync` compared with Dynoxide in memory"
     for server in both:
         prepare(server.port, SIGNER)
         check(server.port, SIGNER)

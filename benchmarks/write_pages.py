@@ -86,9 +86,9 @@ def summary(figures: Figures) -> str:
     def ratio(part: str, case: str) -> str:
         return f"{figures[part]['lines'][f'three zones, {case}']['ratio']:.2f}"
 
-    spread = ratio("partitions-100", "puts over 100 partitions, beside one")
-    writes = ratio("production-3", "production beside bare: PutItem")
-    reads = ratio("production-3", "production beside bare: strong GetItem")
+    spread = ratio("partitions-100", "puts over 100 partitions, compared with one")
+    writes = ratio("production-3", "production compared with bare: PutItem")
+    reads = ratio("production-3", "production compared with bare: strong GetItem")
     return (
         f"Servers and clients share {origin['cores']} cores ({origin['processor']}), and items "
         f"have 1 KB. Rates are of {origin['clients']} clients,\nand latencies one client's median. "

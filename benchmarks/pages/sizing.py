@@ -103,7 +103,7 @@ def replacement(cases: Figures, megabytes: int) -> str:
         ]
         for name, it in cases.items()
     ]
-    return text_table(("folders", "a pod with 100 GB", "CPU time, over all pods"), rows)
+    return text_table(("directories", "a pod with 100 GB", "CPU time, over all pods"), rows)
 
 
 def duration(seconds: float) -> str:

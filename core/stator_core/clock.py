@@ -48,7 +48,7 @@ def last_stamp_at(milliseconds: int) -> int:
 
 
 def counter_of(timestamp: int) -> int:
-    """A timestamp's place within its millisecond."""
+    """A timestamp's position within its millisecond."""
     return timestamp % (1 << COUNTER_BITS)
 
 

@@ -9,7 +9,7 @@ from typing import Final, TypeVar, TypeVarTuple
 Arguments = TypeVarTuple("Arguments")
 Parsed = TypeVar("Parsed")
 
-ENTRY_CHARACTERS: Final = 64  # what an entry counts for beside its texts
+ENTRY_CHARACTERS: Final = 64  # what an entry counts for besides its texts
 
 
 def text_cache(

@@ -1,6 +1,6 @@
 """Says which build runs, and finds the edits that a compiled build would hide.
 
-Python prefers a compiled module to the source beside it. So a compiled build has a record of the
+Python prefers a compiled module to the source next to it. So a compiled build has a record of the
 checksums of its sources, and `stator` does not start if one of them has changed.
 """
 

@@ -373,8 +373,8 @@ def _channel(target: str, tls: bool | grpc.ChannelCredentials) -> grpc.aio.Chann
         # A peer that vanished without a word is noticed while a call waits for it.
         ("grpc.keepalive_time_ms", 30_000),
         ("grpc.keepalive_timeout_ms", 10_000),
-        # gRPC's own pauses between two tries to connect grow to two minutes: a server that was away
-        # for one would stay away for its clients long after it has come back.
+        # gRPC's own pauses between two tries to connect grow to two minutes: a server that was down
+        # for one would stay unavailable for its clients long after it has come back.
         ("grpc.max_reconnect_backoff_ms", RECONNECT_MILLISECONDS_MAX),
     )
     if tls is False:

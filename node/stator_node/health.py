@@ -4,7 +4,7 @@ In: plain HTTP on a port of its own, from a kubelet's probes and from `cli/drain
 or 503, and the phase as the reason.
 
     GET  /started   200 once the pod has begun to serve
-    GET  /alive     200 as long as its loop turns
+    GET  /alive     200 as long as its event loop runs
     GET  /ready     200 while it serves, has caught up with its peers, and is not asked to go;
                     503 and the problem while a storage pod's clock is wrong or its disk hangs
     GET  /metrics   its metrics, as Prometheus reads them, once it serves
@@ -71,9 +71,9 @@ class Health:
         hand_over: Callable[[], Coroutine[Any, Any, None]] | None,
         figures: Collect | None = None,
     ) -> None:
-        """The pod has begun to serve; `hand_over` gives away what it leads, and returns then.
+        """The pod has begun to serve; `hand_over` transfers what it leads, and returns then.
 
-        `figures`: what it can tell of itself in numbers.
+        `figures`: what it can report of itself in numbers.
         """
         self.catches_up(hand_over, figures)
         self.has_caught_up()

@@ -36,7 +36,7 @@ class StorageDamaged(StorageFailed):
 
 
 class StorageLocked(StorageFailed):
-    """What is stored under `key` is whole, but its table's key is away, perhaps `briefly`."""
+    """The value under `key` is intact, but its table's key is unavailable, perhaps `briefly`."""
 
     def __init__(self, text: str, key: bytes = b"", *, briefly: bool = False) -> None:
         super().__init__(text)
@@ -118,7 +118,7 @@ AskRegion = Callable[[str, dict[str, Any]], Awaitable[dict[str, Any] | None]]
 # Answers one member of such a message. It is given the sender's Region first.
 RegionListener = Callable[[str, Any], Awaitable[dict[str, Any]]]
 
-# Told of a request that is refused before it is executed: operation or "", body, error.
+# Called for a request that is refused before it is executed: operation or "", body, error.
 RefusalCallback = Callable[[str, dict[str, Any], BaseException], None]
 
 
@@ -137,7 +137,7 @@ class Clock(Protocol):
 
 
 class Cursor(Protocol):
-    """A walk over the entries of a range in key order, or against it, as they were at its start."""
+    """A scan of the entries of a range in key order, or against it, as they were at its start."""
 
     is_exhausted: bool  # whether the last `take` has met the end of the range
 
@@ -200,7 +200,7 @@ class SeekingStore(DiskStore, Protocol):
 
 
 class ScratchCipher(Protocol):
-    """What keeps the scratch files of an encrypted folder unreadable: `encryption/scratch.py`."""
+    """Encrypts the scratch files of an encrypted directory: `encryption/scratch.py`."""
 
     def encrypt(self, plain: bytes) -> bytes: ...
 

@@ -1,7 +1,7 @@
 """Limits connections so that the database always has file descriptors left.
 
 The kernel gives each new file the lowest number that is free, and the limit is one on that number.
-So nothing is counted: a server turns a connection away when the next numbers lie in the upper part.
+So nothing is counted: a server refuses a connection when the next numbers lie in the upper part.
 Of that part a quarter of the limit is gRPC's, which accepts in threads of its own and counts for
 itself; an eighth is the reserve, for the database, links to other pods, and probes.
 
@@ -23,7 +23,7 @@ logger = logging.getLogger(__name__)
 # Where the hard limit is none, or none to speak of: what Linux allows by default, what macOS does.
 LIMIT_TARGET = (1_048_576, 10_240)
 RESERVE_MIN = 64  # twice what the health port takes
-# The loop accepts one connection in a turn, and closes one that is turned away a few turns later.
+# The loop accepts one connection per iteration, and closes a refused one a few iterations later.
 # With fewer numbers than these kept free, its number would pass for free capacity, again and again.
 FREE_MIN = 8
 

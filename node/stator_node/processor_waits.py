@@ -1,4 +1,4 @@
-"""Tells whether the event loop's thread has had to wait for a CPU. Only Linux says so."""
+"""Reports whether the event loop's thread has had to wait for a CPU. Only Linux says so."""
 
 from __future__ import annotations
 

@@ -6,7 +6,7 @@
         ...  # one small step
 
 A slice ends when its work next awaits anything. Requests never call the scheduler: it learns of
-them from how long the loop's turns take. It does nothing while no work waits.
+them from how long the loop's iterations take. It does nothing while no work waits.
 
 Work that writes batches, which cost the disk and other nodes, uses `Batches` instead.
 """
@@ -36,7 +36,7 @@ class Scheduler:
         self._long_steps = asyncio.Lock()
         self._now = now
         self._schedule = Schedule(now())
-        # Each is called to put its work into the loop's next turn, and has waited since then.
+        # Each is called to put its work into the loop's next iteration, and has waited since then.
         self._waiting: dict[WorkClass, deque[tuple[Callable[[], object], float]]] = {
             each: deque() for each in WorkClass
         }
@@ -81,7 +81,7 @@ class Scheduler:
         self._enqueue(work_class, partial(self._loop.call_soon, work, context=copy_context()))
 
     async def after_batch(self, work_class: WorkClass, seconds: float) -> None:
-        """Charge a class for a batch beside clients, and return when its next one may begin."""
+        """Charge a class for a batch while clients are served. Return when its next may begin."""
         debt = self._schedule.charge_batch(work_class, self._loop.time(), seconds)
         self._waited_seconds[work_class] += debt
         await asyncio.sleep(debt)
@@ -125,7 +125,7 @@ class Scheduler:
         slices = self._schedule.slices(now, now - turn_began_at, waiting, is_scarce=is_scarce)
         if not slices:
             if is_scarce and (seconds := self._schedule.seconds_to_rest(waiting)) > 0:
-                # Timing empty turns would use the CPU that others wait for.
+                # Timing empty iterations would use the CPU that others wait for.
                 self._is_active = False
                 self._rest = self._loop.call_later(max(seconds, REST_SECONDS_MIN), self._activate)
             else:

@@ -1,4 +1,4 @@
-"""Tells when something has not been heard of for a while, such as a transfer whose sender died."""
+"""Reports when something has been silent for a while, such as a transfer whose sender died."""
 
 from __future__ import annotations
 

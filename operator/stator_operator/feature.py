@@ -1,4 +1,4 @@
-"""What a folder of `FEATURES` (`resources/custom_resources.py`) adds to the operator's process."""
+"""What a directory of `FEATURES` (`resources/custom_resources.py`) adds to the operator."""
 
 from __future__ import annotations
 

@@ -8,8 +8,8 @@ zone's clocks moves anybody's time. Without such a majority, the offset stays as
 
 A process that has just started does not know the time yet, and must timestamp and destroy nothing.
 It learns the time from a majority, or from any node that has. Nodes of an earlier release report no
-time. Beside them a process must assume, as they do, that its wall clock is right, but it does not
-pass that on as agreed. See docs/design/replication.md.
+time. Alongside them a process must assume, as they do, that its wall clock is right, but it does
+not pass that on as agreed. See docs/design/replication.md.
 """
 
 from __future__ import annotations

@@ -1,16 +1,17 @@
 """Decides which background work may use the event loop next, and for how long.
 
-The loop runs in turns. After each turn, `Schedule.slices` is told how long everything else took in
-it. The classes that are behind their least share get slices. If none is, and the turn was empty,
-then no client wants the loop, and the classes take turns. But where clients wait for a CPU,
-an empty turn is no free time: other processes want it. See docs/design/scheduling.md.
+The loop runs in iterations. After each iteration, `Schedule.slices` is given how long everything
+else took in it. The classes that are behind their least share get slices. If none is, and the
+iteration was empty, then no client wants the loop, and the classes take turns. But where clients
+wait for a CPU, an empty iteration is no free time: other processes want it. See
+docs/design/scheduling.md.
 
 A batch of writes costs the disk and other nodes more than it costs the loop. Its own replication
-also fills the loop's turns, so those do not tell whether there are clients: `Clients` does. While
-there are, a class is charged for the whole time of its batches (`Schedule.charge_batch`).
+also fills the loop's iterations, so those do not show whether there are clients: `Clients` does.
+While there are, a class is charged for the whole time of its batches (`Schedule.charge_batch`).
 
 Invariants: a class that waits gets its least share of the time, however busy the loop is; a class
-that has had its share gets no slice after a turn in which clients were served.
+that has had its share gets no slice after an iteration in which clients were served.
 """
 
 from __future__ import annotations
@@ -40,11 +41,11 @@ LEAST_SHARES: Final = {
     WorkClass.HOUSEKEEPING: 0.05,
 }
 
-# These use empty turns even when CPUs are scarce, since a client waits or data lacks a copy.
+# These use empty iterations even when CPUs are scarce, since a client waits or data lacks a copy.
 URGENT: Final = frozenset({WorkClass.PAGES, WorkClass.REPAIR})
 
-# The worker process's share of a core beside clients. A low priority is not enough, because worker
-# and loop use up the same limit on the pod's CPU time.
+# The worker process's share of a core while clients are served. A low priority is not enough,
+# because worker and loop use up the same limit on the pod's CPU time.
 WORKER_SHARE: Final = 0.5
 # Its shares when CPUs are scarce. Priority does not help a loop that wakes while the worker
 # runs, or that runs on the other thread of the same core.
@@ -53,26 +54,29 @@ SCARCE_WORKER_SHARES: Final = LEAST_SHARES | {WorkClass.REPAIR: 0.2}
 SLICE_SECONDS: Final = 0.000_2
 # A step of work counts as at least this long, so a slice ends also where the clock stands still.
 STEP_SECONDS_MIN: Final = 0.000_001
-# A turn counts as empty up to twice the shortest turn plus this. No request is that quick.
+# An iteration counts as empty up to twice the shortest iteration plus this. No request is that
+# quick.
 EMPTY_TURN_SECONDS: Final = 0.000_02
 SAVED_SECONDS_MAX: Final = 0.1  # A class can save up its share of so much time.
 # A slice may seem long only because the process was preempted, so little of it is held against it.
 DEBT_SECONDS_MAX: Final = 0.001
-# A slice follows every second turn, and all classes together may take a little longer than those.
+# A slice follows every second iteration, and all classes together may take a little longer than
+# those.
 TURNS_PER_SLICE: Final = 5
 
-BATCH_SHARE: Final = 0.2  # of the time, in which a class may have batches under way beside clients
-# A batch may have taken long only because its leader was away, so little of it is held against it.
+BATCH_SHARE: Final = 0.2  # of the time: a class's limit for batches while clients are served
+# A batch may have taken long only because its leader was unavailable, so little of it is held
+# against it.
 BATCH_DEBT_SECONDS_MAX: Final = 0.2
 BATCH_ITEMS = 256
 BATCH_BYTES: Final = 256 << 10
-BATCH_DIVISOR: Final = 8  # Batches shrink by this factor beside clients, who wait for them.
+BATCH_DIVISOR: Final = 8  # Batches shrink by this factor while clients wait for them.
 CLIENTS_UNITS_MIN: Final = 20  # a second
 CLIENTS_LOOK_SECONDS: Final = 0.25
 
 
 class Clients:
-    """Tells whether clients are served, from a count of their units that only grows."""
+    """Reports whether clients are served, from a count of their units that only grows."""
 
     def __init__(self, units: Callable[[], float]) -> None:
         self._units = units
@@ -115,7 +119,7 @@ class Schedule:
     def __init__(self, now: float) -> None:
         self._credits = dict.fromkeys(WorkClass, 0.0)  # The class that ran last is the last key.
         self._credited_at = now
-        self._shortest_turn = math.inf  # what an empty turn takes on this machine
+        self._shortest_turn = math.inf  # what an empty iteration takes on this machine
         self._next_batch_at = dict.fromkeys(WorkClass, -math.inf)
 
     def slices(
@@ -123,8 +127,8 @@ class Schedule:
     ) -> list[Slice]:
         """Return the slices to run next.
 
-        `turn` is the last turn's length in seconds, and `waiting` counts each class's waiting work.
-        `is_scarce` means that clients are served and the process has to wait for a CPU.
+        `turn` is the last iteration's length in seconds, and `waiting` counts each class's waiting
+        work. `is_scarce` means that clients are served and the process has to wait for a CPU.
         """
         self._add_credit(now)
         self._shortest_turn = min(self._shortest_turn, turn)
@@ -150,7 +154,7 @@ class Schedule:
         self._credits[work_class] = max(least, credit - seconds)
 
     def charge_batch(self, work_class: WorkClass, now: float, seconds: float) -> float:
-        """Charge a batch that took `seconds` beside clients. Return how long its work must wait.
+        """Charge a batch of `seconds` while clients are served. Return how long its work must wait.
 
         The debts of a class's batches add up. They never delay its slices.
         """
@@ -165,7 +169,10 @@ class Schedule:
             self._credits[each] = min(credit, share * SAVED_SECONDS_MAX)
 
     def _owed(self, work_class: WorkClass, turn: float, waiting: int) -> list[Slice]:
-        """Return a class's due slices. They grow with the turns, or it would miss its share."""
+        """Return a class's due slices.
+
+        They grow with the iterations, or it would miss its share.
+        """
         credit = self._credits[work_class]
         if credit < SLICE_SECONDS:
             return []

@@ -1,7 +1,7 @@
 """Tracks when a replica was last sure to have applied all that its group had committed.
 
-This bounds the age of eventual reads. No safety of Raft rests on it. An append tells a follower the
-leader's commit index, and Quiesce tells it that nothing follows. A heartbeat tells neither, because
+This bounds the age of eventual reads. No safety of Raft rests on it. An append gives a follower the
+leader's commit index, and Quiesce tells it that nothing follows. A heartbeat says neither, because
 its commit index stops at what the follower is known to have. A follower that has once had
 everything stays `in_step` while no message is lost, since the leader sends each new entry unasked.
 

@@ -132,7 +132,7 @@ def _of_a_pre_vote(message: Message) -> bool:
 
 
 def _answer_old_term(state: ReplicaState, message: Message) -> None:
-    """Tell a sender with an old term the current one, where it could otherwise stay stuck."""
+    """Send a sender with an old term the current one, where it could otherwise stay stuck."""
     state.ignore("message of an old term")
     if type(message) in FROM_LEADER:
         # The sender still leads an old term. This replica's pre-votes would never raise that term,

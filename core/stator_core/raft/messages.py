@@ -18,8 +18,8 @@ from dataclasses import dataclass
 from enum import Enum, IntEnum
 from typing import Any, Final, TypeAlias
 
-NO_REPLICA: Final = 0  # in the place of a vote or a leader: nobody
-NO_CONTEXT: Final = 0  # in the place of a read context: no read waits for the answer
+NO_REPLICA: Final = 0  # instead of a vote or a leader: nobody
+NO_CONTEXT: Final = 0  # instead of a read context: no read waits for the answer
 ENTRY_OVERHEAD_BYTES: Final = 24  # index, term, kind and length, as limits count an entry
 
 

@@ -54,7 +54,7 @@ class Progress:
     acknowledged_send_time: int = NEVER  # when the newest message that it answered was sent
     withheld_until: int = NEVER  # it gets no entries before this time
     read_context: int = NO_CONTEXT  # the newest read context that it has confirmed
-    commit_sent: int = 0  # the highest commit index that it was told
+    commit_sent: int = 0  # the highest commit index that it was sent
 
     @property
     def paused(self) -> bool:

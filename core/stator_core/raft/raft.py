@@ -280,7 +280,7 @@ class Raft:
         self._state.urgent_index = index
 
     def has_room_for(self, size: int) -> bool:
-        """Return whether `propose` would accept data of this size, beside what is uncommitted."""
+        """Return whether `propose` would accept data of this size on top of the uncommitted."""
         waiting, limit = self._state.uncommitted_bytes, self._state.settings.uncommitted_bytes_max
         # An entry above the limit is accepted when nothing else waits, or it never would be.
         return not waiting or waiting + size + ENTRY_OVERHEAD_BYTES <= limit

@@ -48,11 +48,11 @@ class MessageRefused(Refusal):
 
 
 class Compacted(Exception):
-    """The log no longer reaches back to this index: a snapshot has taken its place."""
+    """The log no longer reaches back to this index: a snapshot has replaced it."""
 
 
 class ReplicaDamaged(Exception):
-    """The replica's disk contradicts itself, or what the replica has told its peers.
+    """The replica's disk contradicts itself, or what the replica has reported to its peers.
 
     Typically a disk has lost writes that it reported durable. This `Raft` must not be used again,
     and the shell must rebuild or replace the replica.

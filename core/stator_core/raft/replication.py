@@ -159,7 +159,7 @@ def postpone_heartbeat(state: ReplicaState) -> bool:
 
 
 def notify_commit(state: ReplicaState) -> None:
-    """Send the commit index to the peers that no append has told of it."""
+    """Send the commit index to the peers that have not had it in an append."""
     state.commit_notice_at = None
     for peer in state.others:
         if peer.commit_sent < min(peer.match, state.log.commit):

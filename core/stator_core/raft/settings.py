@@ -42,8 +42,8 @@ class Settings:
     inflight_bytes_max: int = 16 << 20  # their bytes
     uncommitted_bytes_max: int = 64 << 20  # proposed and not yet committed
     tail_bytes_max: int = 16 << 20  # durable entries kept in memory for slower peers
-    # The shell keeps this many applied entries, so that a peer that was briefly away needs no
-    # snapshot. It compacts the log each time it has applied `compact_every` more.
+    # The shell keeps this many applied entries, so that a peer that was briefly unavailable needs
+    # no snapshot. It compacts the log each time it has applied `compact_every` more.
     log_entries_kept: int = 2_000
     compact_every: int = 1_000
     # The same in bytes. Whichever limit keeps less applies.

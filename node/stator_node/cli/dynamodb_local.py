@@ -180,8 +180,8 @@ def _folder(path: Path, home: str | None) -> tuple[Path, list[str]]:
             "TABLE --source-endpoint-url http://localhost:8100 --target-endpoint-url THIS_SERVER "
             "--enable-stream --finish`"
         )
-    # Docker on Linux gives a mounted folder to root, or leaves it to its owner. Data that is there
-    # already is never passed over: the server then fails to open it, and says so.
+    # Docker on Linux gives a mounted directory to root, or leaves it to its owner. Data that is
+    # there already is never passed over: the server then fails to open it, and says so.
     if home and not os.path.lexists(folder) and _is_closed(path):
         folder = Path(home, DATA_FOLDER)
         warnings.append(

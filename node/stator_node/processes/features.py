@@ -13,7 +13,7 @@ from stator_node.roles.settings import GatewaySettings, LocalSettings, ServerSet
 
 
 class Features:
-    """A process opens its folder through `encryption`, and gets its servers' keys from `access`."""
+    """A process opens its directory through `encryption`, and gets access keys from `access`."""
 
     def __init__(self, settings: ServerSettings | None = None) -> None:
         """With `settings` they read their files. Raises CannotStart."""

@@ -28,7 +28,10 @@ _REMOVE: Final = 'read -r _; for pause in 1 2 0; do rm -rf -- "$0"; sleep $pause
 
 
 def new_name() -> Path:
-    """A data folder that does not exist yet. `temporary` makes the private folder around it."""
+    """A data directory that does not exist yet.
+
+    `temporary` makes the private directory around it.
+    """
     try:
         parent = tempfile.gettempdir()
     except FileNotFoundError:

@@ -165,7 +165,7 @@ class ClusterFileWriter:
 
 
 def _cluster_id(settings: LocalSettings, control: DataFolder) -> str:
-    """Return the id in the nodes' folders, because they outlive a control folder that is lost.
+    """Return the id in the nodes' directories, because they outlive a lost control directory.
 
     Raises CannotStart.
     """

@@ -177,7 +177,7 @@ class NodeProcesses:
             await asyncio.sleep(next(pauses))
 
     async def _replace_if_safe(self, each: NodeProcess, problem: Problem) -> None:
-        """The folder is renamed in one step: half of one would be a node that forgot its votes."""
+        """Rename the directory in one step: half of one would be a node that forgot its votes."""
         if (node_id := each.node_id) is None:
             return
         self.on_note(of_ended_node(node_id, each.zone, problem))

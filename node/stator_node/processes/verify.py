@@ -245,7 +245,7 @@ def _check_files(store: RocksItemStore, findings: Findings) -> None:
 
 
 def _walk(store: RocksItemStore, family: Family, start: bytes, findings: Findings) -> bytes | None:
-    """Walk a family from `start`; where to go on behind a damaged file, or None at the end."""
+    """Scan a family from `start`; where to go on behind a damaged file, or None at the end."""
     try:
         for _ in store.cursor(family, start, KEY_END):
             pass
@@ -572,4 +572,4 @@ def _check_entry(
         elif orjson.loads(item_format.payload_of(change.put_key, stored)) != change.entry:
             findings.add(f"{where}: the entry of item {key} differs from the item")
     except (StorageFailed, Damaged, ValueError):
-        return  # The damaged file, or entry, is named by the walk over it.
+        return  # The damaged file, or entry, is named by the scan of it.

@@ -13,8 +13,8 @@ from stator_operator.resources.storage_pool_resource import STORAGE_POOL
 from stator_operator.resources.table_resource import TABLE
 from stator_operator.resources.trigger_resource import TRIGGER
 
-# Folders that nothing else imports, so each can be taken out together with its line. Such a folder
-# has a `resource.py` with `RESOURCE` and `VERBS`, and a `feature.py` with `attach`.
+# Directories that nothing else imports, so each can be taken out together with its line. Such a
+# directory has a `resource.py` with `RESOURCE` and `VERBS`, and a `feature.py` with `attach`.
 FEATURES: list[str] = [
     "caches",
 ]

@@ -1,4 +1,4 @@
-"""Items of another Region's replica in a run. They keep the stamps and Regions of their versions.
+"""Packs items of another Region's replica into a run, with their timestamps and Regions.
 
 A piece whose slice is named `NAME` has them in zstd: an object of `formats/object_format.py` with
 that name, whose entries are stored keys and stored items. Regions of two releases exchange these.

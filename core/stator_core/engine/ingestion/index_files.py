@@ -1,4 +1,4 @@
-"""Why table files can fill a global index beside live writes, and the entries that go into them.
+"""Why table files can fill a global index during live writes, and the entries that go into them.
 
 In an index the newest timestamp wins (`feeds/index_entries.py`), but a file replaces whatever lies
 under its keys. The promise: a file replaces nothing that is newer than itself, so it neither hides

@@ -27,7 +27,7 @@ ALL_HASHES: Final = (0, HASH_SPACE)
 
 
 class Cover(NamedTuple):
-    """States that a segment has every change to hashes [start, end) with after < stamp <= until.
+    """States that a segment has every change to hashes [start, end) with after < `stamp` <= until.
 
     `watermark` promises that no later change to these hashes has a commit time up to it. It
     stays below every open lock, whose transaction may have committed without having written its
@@ -42,7 +42,7 @@ class Cover(NamedTuple):
 
 
 class Reach(NamedTuple):
-    """How far all hashes are covered: up to the stamp `until` and the commit time `watermark`."""
+    """All hashes are covered up to the timestamp `until` and the commit time `watermark`."""
 
     until: int
     watermark: int

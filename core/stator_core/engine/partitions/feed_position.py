@@ -97,7 +97,7 @@ def last_shard_end(shards: Shards, until: int = STAMPS) -> int:
 
 
 class Pace:
-    """Tells which changes a consumer must read now, if it is not to fall further behind.
+    """Decides which changes a consumer must read now, if it is not to fall further behind.
 
     The *due* changes are the oldest ones, spanning as much time as has passed since the last read.
     They do not wait for the scheduler, or writers could outrun the consumer's share. The rest is

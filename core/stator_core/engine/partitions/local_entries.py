@@ -1,7 +1,7 @@
 """Makes the local index entries and collection sizes of items that were stored without them.
 
 A large restore or import stores items so (`Fill.defers_indexes`). Sizes are written whole and not
-added to, so a walk may be repeated from the beginning of any hash.
+added to, so a scan may be repeated from the beginning of any hash.
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@ Out: an `Evaluation`, with the exact bytes to write and the exact answer. Only t
 (`commit/item_executor.py`), and it answers once the write is durable. Followers just store the
 bytes.
 
-Invariants: evaluating changes nothing, and may be repeated. An item and what is written beside it
+Invariants: evaluating changes nothing, and may be repeated. An item and what is written with it
 form one Evaluation, so they are stored together or not at all.
 """
 

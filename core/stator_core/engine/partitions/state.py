@@ -1,4 +1,4 @@
-"""A partition's replicated state beside its items: its descriptor, its table, its feed.
+"""A partition's replicated state other than its items: its descriptor, its table, its feed.
 
 This module has the state, the stored keys that it owns, and its stored form. `changes.py` applies
 entries to it, and `storage/log_store.py` stores it in the same batch as the applied index.

@@ -11,7 +11,7 @@ balancing fills the new node afterwards. While a repair waits, no optional move 
 begins, except away from a full node.
 
 Invariants: a voter leaves only if the remaining good copies are a majority of the remaining voters.
-A good copy leaves only if another takes its place, or all the others are good.
+A good copy leaves only if another replaces it, or all the others are good.
 """
 
 from __future__ import annotations
@@ -301,7 +301,7 @@ class ReplicaRules:
                     traffic[swap.target.node_id] += own
                     traffic[swap.victim.node_id] -= own
         if is_hot_one_next:
-            return  # Cold ones would take its place on the emptier node while it ends another move.
+            return  # Cold ones would replace it on the emptier node while it ends another move.
         # The rest goes coldest first. Much hotter ones do not jump in while a cold one is held up.
         heat_max = math.inf
         for partition in movable:

@@ -41,7 +41,7 @@ class NodeState(Enum):
     ALIVE = "ALIVE"
     SUSPECT = "SUSPECT"  # not heard for a moment: nothing is planned with it or against it
     DEAD = "DEAD"
-    DRAINING = "DRAINING"  # alive, and asked to give everything away
+    DRAINING = "DRAINING"  # alive, and asked to give up all its replicas
     REMOVED = "REMOVED"  # never comes back under this id
 
 
@@ -162,7 +162,7 @@ class Configuration:
     split_bytes_in_memory: int = GIBIBYTE // 2  # It bounds a graph, and the time to load one.
     split_read_units: float = float(PARTITION_READ_UNITS_PER_SECOND)
     split_write_units: float = float(PARTITION_WRITE_UNITS_PER_SECOND)
-    hot_key_share_max: float = 0.5  # above, no cut takes half of the traffic away
+    hot_key_share_max: float = 0.5  # above, no cut halves the traffic
     split_rest_seconds: float = 60.0  # so that the window of traffic is the partition's own
     merges: bool = True  # whether small, cold neighbours are merged at all
     merge_fraction: float = 0.25  # both neighbours together, of the split's size and heat

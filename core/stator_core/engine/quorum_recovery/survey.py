@@ -1,4 +1,4 @@
-"""What a storage node holds and whom it reaches, as it tells the coordinator of a recovery."""
+"""What a storage node holds and whom it reaches, as it reports to the coordinator of a recovery."""
 
 from __future__ import annotations
 

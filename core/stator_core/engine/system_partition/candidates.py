@@ -99,7 +99,7 @@ class Candidates:
 
 
 class Resigning:
-    """Decides when a supervisor resigns. One instance serves all of a process's turns as leader."""
+    """Decides when a supervisor resigns. One instance serves all of a process's terms as leader."""
 
     def __init__(self) -> None:
         self._looks = 0

@@ -44,7 +44,7 @@ class Verdict:
 
 
 class Votes(NamedTuple):
-    """What the gateway tells the primary about the actions that other partitions have prepared.
+    """The gateway's report to the primary on the actions that other partitions have prepared.
 
     `answers` are in request order, with None for the primary's own actions. `anchors` (table and
     hash) locate the locks, and `stamp` is the latest timestamp at which one was taken.
@@ -74,7 +74,7 @@ def step_body(
     *,
     is_alone: bool = False,
 ) -> bytes:
-    """`is_alone`: the attempt has no locks beside this step's. Releases ignore that."""
+    """`is_alone`: the attempt has no locks other than this step's. Releases ignore that."""
     told = votes.answers, [each.hex() for each in votes.anchors], votes.stamp, votes.all_agree
     sent, sizes = [each.sent for each in actions], [each.size for each in actions]
     named = [*map(bytes.hex, attempt)]

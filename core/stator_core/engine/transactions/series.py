@@ -11,7 +11,7 @@ of a number, and a *mark* is the position below which all writes have been appli
 
 A write's memo lies with its item, so it follows splits and merges. A mark lies at the start of the
 partition's range, so the sweep meets it before the memos that it releases. The right half of a
-split has no mark until it is told one, and keeps its memos meanwhile. Code that knows nothing of
+split has no mark until it receives one, and keeps its memos meanwhile. Code that knows nothing of
 series keeps both kinds until their time is over.
 """
 

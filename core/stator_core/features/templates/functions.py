@@ -161,7 +161,10 @@ def _setting(stack: Stack, resource: Value, name: str) -> Value:
 
 
 def _code(stack: Stack, resource: Value) -> tuple[str, str | None] | None:
-    """Its folder, and its text if the template has that. None: it is in a bucket or an archive."""
+    """Its directory, and its text if the template has that.
+
+    None: it is in a bucket or an archive.
+    """
     properties, file = resource["Properties"], stack.root.place.file
     path = resource["Metadata"]["aws:asset:path"].otherwise(properties["Code"])
     inline = properties["InlineCode"]

@@ -94,7 +94,10 @@ class StreamRecords:
         return self._record(change.stamp, shard, stream.record(self._stream, shard, change))
 
     def of_item(self, key: bytes, stored: bytes, at: int | None = None) -> Record | None:
-        """An INSERT at the stamp `at`, or else of its last write. Raises item_format.Damaged."""
+        """An INSERT at the timestamp `at`, or else of its last write.
+
+        Raises item_format.Damaged.
+        """
         if not self._shards:
             return None
         item, shard = item_format.read(key, stored), self._shards[0]

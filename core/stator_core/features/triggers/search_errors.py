@@ -19,7 +19,7 @@ from stator_core.json_types import Json
 
 _DOCUMENT_TYPES: Final = re.compile(
     "(mapper|mapper_parsing|document_parsing|strict_dynamic_mapping"
-    # These are the causes when a processor or a script of a pipeline cannot use a value.
+    # These are the causes when a CPU or a script of a pipeline cannot use a value.
     "|number_format|json_parse|json_e_o_f|date_time_parse|class_cast|null_pointer|arithmetic"
     r"|\w*index_out_of_bounds)_exception"
 )
@@ -28,7 +28,7 @@ _DOCUMENT_REASONS: Final = re.compile(
     r"mapper (for )?\[|can't merge a non.object|object (mapping|field) |field name |limit of "
     # from Lucene
     r"|document contains |docvaluesfield |inconsistency of field |cannot change |startoffset must "
-    # from the processors of a pipeline
+    # from the CPUs of a pipeline
     r"|((map|list) type )?field \[|unable to (convert|parse) |provided grok |dynamic method "
     r"|cannot (resolve|set|remove) \[|(\[.*\]|'.*') is (not an? |out of bounds)|empty docs",
     re.IGNORECASE | re.DOTALL,
@@ -54,7 +54,7 @@ def is_caused_by_document(status: int, error: Any, key_names: Collection[str]) -
     """Every document has `key_names`, so a strict mapping that lacks one of them refuses all."""
     causes = [*_causes(error)]
     if status != 400:
-        return type_of(error) == "find_match"  # The dissect processor reports a mismatch as 500.
+        return type_of(error) == "find_match"  # The dissect CPU reports a mismatch as 500.
     for _, reason in causes:
         not_mapped = _NOT_MAPPED.match(reason)
         if _TEMPLATE_REASONS.match(reason) or (not_mapped and not_mapped[1] in key_names):
@@ -73,7 +73,7 @@ def refusal_of(error: Any) -> str:
 def failure_of(status: int, error: Any) -> Outcome:
     """Return the outcome of an error that is waited out.
 
-    Only a pipeline's `fail` processor uses a retry: its author may mean one document, or all.
+    Only a pipeline's `fail` CPU uses a retry: its author may mean one document, or all.
     """
     kind, reasons = type_of(error), _reasons_of(error)
     cause = f"The index answers {status}" + (kind and f": {kind}")

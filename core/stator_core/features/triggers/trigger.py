@@ -25,7 +25,8 @@ NEEDS_NEW_IMAGES: Final = (
     "A search index needs the items: map a stream of NEW_IMAGE or NEW_AND_OLD_IMAGES"
 )
 HAS_NO_WINDOWS: Final = "A search index takes no tumbling window: set TumblingWindowInSeconds to 0"
-# The names in a folder of credentials, in a Secret, and in the `headers` of a target with a scheme.
+# The names in a directory of credentials, in a Secret, and in the `headers` of a target with a
+# scheme.
 CREDENTIALS: Final = (
     *("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"),
     *("username", "password", "api_key"),

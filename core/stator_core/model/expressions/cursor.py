@@ -1,4 +1,4 @@
-"""A parser's place in the tokens, and what all expressions have in common: paths and names.
+"""A parser's position in the tokens, and what all expressions have in common: paths and names.
 
 In: the text of one expression. Out: tokens and document paths, one after the other. Used by
 `parser.py`, `update_parser.py` and `projection.py`. Complaints about names and paths rank below a

@@ -55,7 +55,7 @@ Computes = Callable[[Item, Values], AttributeValue]
 
 
 class _Removed:
-    """What a target becomes if it goes away."""
+    """What a target becomes if it is removed."""
 
 
 _REMOVED: Final = _Removed()

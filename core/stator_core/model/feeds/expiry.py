@@ -1,7 +1,7 @@
 """Time to live: when an item expires, and the bytes of the index by expiry, version 1.
 
 In: an item and the attribute that says when it ends. Out: the second from which it may go, and the
-entry of the family `expiries` that a write puts beside the item (`partition.py`). The sweep reads
+entry of the family `expiries` that a write stores with the item (`partition.py`). The sweep reads
 the entries that are due, in their order, and looks at each item again (`expiry_sweep.py`). Golden
 bytes in tests/core/model/feeds/test_expiry.py pin the layout: DO NOT CHANGE IT, make a version 2.
 

@@ -6,7 +6,7 @@ stored there. Called by the feeder (`index_feeder.py`) on one side and by the in
 leader on the other.
 
 The newest timestamp wins, and what is not newer does nothing. So entries may come twice, late, from
-two senders or beside a backfill: an entry's key holds the key of its item, and an item's changes
+two senders or during a backfill: an entry's key holds the key of its item, and an item's changes
 have growing timestamps. A removed entry leaves a tombstone, in the family `indexes` under its own
 key, so that an older entry which comes later finds it. It goes TOMBSTONE_SECONDS after it was
 stored; a batch that was on its way for longer than BATCH_SECONDS_MAX is refused, so no tombstone is
@@ -60,7 +60,7 @@ class IndexEntry(NamedTuple):
 
 
 class Tombstone(NamedTuple):
-    """A removed entry: the stamp of its removal, and when that came here, in seconds since 1970."""
+    """A removed entry: its removal's timestamp, and when that arrived, in seconds since 1970."""
 
     stamp: int
     stored_at: int

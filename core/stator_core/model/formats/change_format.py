@@ -46,7 +46,7 @@ Version = tuple[int, int]  # of an item of a global table: its timestamp, and it
 
 
 class ChangeFlag(IntFlag):
-    """What a record says beside its images. DO NOT REUSE: the bits are stored."""
+    """What a record says besides its images. DO NOT REUSE: the bits are stored."""
 
     EXISTED = 1  # there was an item before
     EXISTS = 2  # there is one afterwards

@@ -37,14 +37,14 @@ class _Candidate(NamedTuple):
 
 
 class ByteCuts:
-    """Keeps a bounded, evenly spread choice of the places at which a count could cut."""
+    """Keeps a bounded, evenly spread choice of the positions at which a count could cut."""
 
     def __init__(self) -> None:
         self._candidates: list[_Candidate] = []
         self._offered, self._stride = 0, 1
 
     def offer(self, before: int, left: bytes, right: bytes) -> None:
-        """Offer the place between two neighbouring keys. Places must come in their order."""
+        """Offer the position between two neighbouring keys. Positions must come in their order."""
         if self._offered % self._stride == 0:
             self._candidates.append(_Candidate(before, left, right))
             if len(self._candidates) > CANDIDATES_MAX:

@@ -91,7 +91,7 @@ def identifier_of(key: bytes) -> int:
 
 
 def hash_of(key: bytes) -> int:
-    """The place in the hash space of a stored key."""
+    """The position in the hash space of a stored key."""
     return _big_endian(key[IDENTIFIER_BYTES:PREFIX_BYTES])
 
 

@@ -106,7 +106,7 @@ def collection_counter_key(table: Table, key: Item) -> bytes:
 
 
 def hash_place(table: Table, key: Item) -> int:
-    """The place of an item in the hash space, which says whose partition it is."""
+    """The position of an item in the hash space, which says whose partition it is."""
     return hash_of(item_key(table, key))
 
 
@@ -201,7 +201,7 @@ def scan_bounds(
 
 
 def _place_key(opening: bytes, place: int) -> bytes:
-    """The least key of a table at or above a place in the hash space."""
+    """The least key of a table at or above a position in the hash space."""
     if place == HASH_SPACE:
         return successor(opening)
     return opening + place.to_bytes(HASH_BYTES, "big")

@@ -134,7 +134,8 @@ def check_key(table: Table, key: Item) -> None:
 def check_index_keys(table: Table, item: Item) -> None:
     """PutItem: an attribute that is an index key, if present, is a legal value for it.
 
-    Of several indexes that the item breaks, global ones are told first, and then the first by name.
+    Of several indexes that the item breaks, global ones are reported first, and then the first by
+    name.
     """
     try:
         _check_index_keys(table.indexes, item)

@@ -1,4 +1,4 @@
-"""Reading a policy's JSON. Whatever is not understood is refused, with its place and the reason.
+"""Reading a policy's JSON. Whatever is not understood is refused, with its position and the reason.
 
 Nothing is skipped: a member that a reader ignored could be the condition that keeps someone out.
 """
@@ -165,7 +165,7 @@ def _strings(value: Any, place: str, scalars: bool = False) -> list[str]:
 
 
 def _either(members: _Object, name: str, place: str) -> tuple[Any, str, bool]:
-    """The value of `name` or of its negation, its place, and whether it is the negation."""
+    """The value of `name` or of its negation, its position, and whether it is the negation."""
     given = [one for one in (name, f"Not{name}") if one in members]
     if len(given) != 1:
         raise PolicyRefused(place, f"it must have either {name} or Not{name}")

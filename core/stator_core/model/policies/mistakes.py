@@ -70,7 +70,7 @@ def unknown_key(key: str, as_variable: bool = False) -> str | None:
 
 
 def impossible(condition: Condition, earlier: Sequence[Condition]) -> str | None:
-    """Why the condition cannot do its work, alone or beside those before it in its statement."""
+    """Return why the condition cannot work, alone or with those before it in its statement."""
     if reason := unknown_key(condition.key) or _unreadable(condition):
         return reason
     for other in earlier:

@@ -1,7 +1,7 @@
 """Texts with `*`, `?` and `${variables}`, and matching them without backtracking.
 
 A policy's author and a request's sender may both be hostile. So the runs between stars are found
-from left to right, each at its first place, and no character of the text is visited twice.
+from left to right, each at its first position, and no character of the text is visited twice.
 """
 
 from __future__ import annotations

@@ -136,7 +136,7 @@ def index_members(index: Index) -> dict[str, Any]:
 
 
 def on_demand_members(caps: OnDemandThroughput | None) -> dict[str, int]:
-    """The caps that are set; -1, which takes a cap away, is shown as given."""
+    """The caps that are set; -1, which removes a cap, is shown as given."""
     if caps is None:
         return {}
     members = {

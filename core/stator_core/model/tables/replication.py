@@ -54,7 +54,7 @@ class Strong:
 class Replication:
     """`region` is this replica's own. Tombstones with timestamps below `forgets_before` may go.
 
-    `agreed` is JSON: what the Regions tell each other about members and settings. The rest follows
+    `agreed` is JSON: what the Regions send each other about members and settings. The rest follows
     from it: DescribeTable shows `status` in place of the table's own, and the members of `shown`.
     A replica `is_closed` to clients while it is filled, and while it is drained for its deletion.
     """

@@ -43,7 +43,7 @@ INDEX_TRANSITIONS: dict[tuple[str, Event], str] = {
 }
 
 DELETED = "DELETED"
-# Behind the name of such a table, which may be another's by now, wherever people are told of it.
+# Behind the name of such a table, which may be another's by now, wherever it is shown to people.
 DELETED_MARK = " (deleted)"
 IN_USE = "Attempt to change a resource which is still in use"
 _STREAM_TAIL = " Table: {table} Stream: {stream} Operation: {operation}"
@@ -132,7 +132,7 @@ def table_active(table: Table) -> Table:
 
 
 def index_backfilling(table: Table, name: str) -> Table:
-    """The new index `name` has its place and begins to read the table (Backfilling true)."""
+    """The new index `name` has its partitions and begins to read the table (Backfilling true)."""
     index = global_index_of(table, name)
     assert index.status == "CREATING"
     assert index.backfilling is not None
@@ -253,7 +253,7 @@ def replicas_in_use() -> DynamoDBError:
 
 
 def check_change_allowed(table: Table, change: Change) -> None:
-    """UpdateTable: refuse what cannot start beside that which is under way."""
+    """UpdateTable: refuse what cannot start while another change is under way."""
     created = [index.name for index in table.global_indexes if _is_being_allocated(index)]
     deleted = [index.name for index in table.global_indexes if index.status == "DELETING"]
     under_way: list[tuple[str, list[str]]] = []

@@ -71,7 +71,7 @@ class KeySchema:
 
 @dataclass(frozen=True, slots=True)
 class IndexProjection:
-    """What of an item an index entry holds, beside the keys of index and table."""
+    """What of an item an index entry holds, besides the keys of index and table."""
 
     type: Literal["ALL", "KEYS_ONLY", "INCLUDE"]
     non_key_attributes: tuple[str, ...] = ()

@@ -1,7 +1,7 @@
 """Parses a stored item without its lists and maps that a request does not look at.
 
 Parsing 20,000 values and freeing them again takes 10 ms, and cannot be interrupted. Finding where a
-list ends takes a fraction of that, because it builds no objects. So a counter beside a large
+list ends takes a fraction of that, because it builds no objects. So a counter next to a large
 document is updated, or a key projected, without parsing the document.
 """
 

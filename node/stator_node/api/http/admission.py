@@ -1,14 +1,14 @@
 """Admission: under more load than it can serve, a gateway begins what it can and refuses the rest.
 
 Asked by `connection.py` before a request's JSON or signature is looked at, so that a refusal costs
-little. Usually there is room and the request begins at once. While too many have begun in one turn
-of the loop, or are under way, new ones wait by table and operation, and these queues take turns. So
-the loop goes on reading, and storage nodes get no more than they can take between two heartbeats.
-A queue that holds more than two seconds' work is overloaded, and is then kept short (`Overload`).
-A refusal takes a good part of a write's time, most of it in system calls. So each request that
-begins allows a few refusals, or clients that try again at once would leave no time to serve. A
-refusal that has to wait must cost no more than another. Otherwise less would begin, fewer refusals
-would be allowed, and they would never catch up.
+little. Usually there is room and the request begins at once. While too many have begun in one
+iteration of the loop, or are under way, new ones wait by table and operation, and these queues take
+turns. So the loop goes on reading, and storage nodes get no more than they can take between two
+heartbeats. A queue that holds more than two seconds' work is overloaded, and is then kept short
+(`Overload`). A refusal takes a good part of a write's time, most of it in system calls. So each
+request that begins allows a few refusals, or clients that try again at once would leave no time to
+serve. A refusal that has to wait must cost no more than another. Otherwise less would begin, fewer
+refusals would be allowed, and they would never catch up.
 
 Invariants: a request that is refused was not begun; requests begin in their queue's order; no
 overload begins while fewer than `WAITING_MIN` wait, however slow the machine; time counts in ticks

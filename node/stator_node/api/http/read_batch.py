@@ -2,7 +2,7 @@
 
 System calls between two requests leave the CPU's caches cold for the second, so this takes a
 fifth less time than one request after the other. A request that is answered at once opens the
-batch, and what other connections receive in the same turn of the loop joins it. So a lone read
+batch, and what other connections receive in the same iteration of the loop joins it. So a lone read
 waits for nobody, and writes alone make no batch.
 """
 
@@ -33,7 +33,7 @@ class ReadBatch:
         self.answers: list[tuple[Member, bytes]] | None = None
 
     def open(self) -> None:
-        """Collect for the rest of this turn of the loop."""
+        """Collect for the rest of this iteration of the loop."""
         if self.received is None and self.answers is None:
             self.received = []
             asyncio.get_running_loop().call_soon(self._serve, self.received)

@@ -20,7 +20,7 @@ ANSWER_SECONDS_MAX = 1.0
 
 
 class ClusterClock:
-    """Tells every pod of a view how far the clock is ahead."""
+    """Notifies every pod of a view how far the clock is ahead."""
 
     def __init__(self, clock: MovableClock, view: ClusterView) -> None:
         self._clock = clock

@@ -79,7 +79,7 @@ class Scattered(Exception):
 
 
 class KeySpan:
-    """The keys [low, high) of a call, where hashes do not tell their partition.
+    """The keys [low, high) of a call, where hashes do not determine their partition.
 
     The call goes to the owner of the first key, or with `is_reverse` to that of the last.
     """
@@ -376,7 +376,7 @@ class PartitionCall(Pending[bytes]):
         is_search = self._operation is OperationCode.SEARCH_VECTORS
         error = refused_error(body)
         is_passing = isinstance(error, ServiceUnavailable)
-        if is_search or is_passing:  # The client is told this cause if the time runs out.
+        if is_search or is_passing:  # The client gets this cause if the time runs out.
             self._refusal = error
         if is_search and is_passing:
             return False

@@ -25,7 +25,7 @@ NOTE: Final = "note"  # the member of a request for a report
 NOTES: Final = "notes"  # the member of a report
 RUNNING_SECONDS: Final = 8.0  # A process that runs asks each node every four seconds at least.
 ENDED_SECONDS: Final = 360.0  # Kubernetes starts a failing pod again after five minutes at most.
-NOTES_MAX: Final = 32  # Every report repeats them, and more would tell nothing new.
+NOTES_MAX: Final = 32  # Every report repeats them, and more would say nothing new.
 
 
 def of_process(name: str, zone: str, problems: Iterable[Problem]) -> list[PartProblem]:

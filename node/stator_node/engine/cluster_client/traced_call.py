@@ -51,7 +51,7 @@ class TracedCall(PartitionCall):
         super()._ask(node_id, now, ended)
 
     def _announce(self, node_id: str) -> Step:
-        """Begin the span of a try, and tell the node of it."""
+        """Begin the span of a try, and notify the node of it."""
         view, partition_id = self._calls.view, self._partition.partition_id
         name = name_of(self._operation)
         attributes = spans.of_database(name)

@@ -93,7 +93,7 @@ class ClusterView:
         self.hints = LeaderHints()
         self.changes = 0  # grows when partitions, leaders or tables change; not with figures
         self.epoch = 0  # of the latest supervisor that any node has reported
-        self.supervisor_host: str | None = None  # of that supervisor; older nodes do not tell it
+        self.supervisor_host: str | None = None  # of that supervisor; older nodes do not report it
         self.feeds: dict[int, FeedView] = {}  # by partition
         self.old_reads = 0  # eventual reads that a replica served though it may be out of date
         self._clock, self._zone, self._pauses = clock, zone, PollPauses(clock, POLL_SECONDS)
@@ -273,7 +273,7 @@ class ClusterView:
         return statistics_of(table, self._counting)
 
     def _counting(self, identifier: int) -> list[ReportedReplica]:
-        """Pick one replica of each partition: its leader, unless that is away or has no count."""
+        """Pick one replica of each partition: its leader, unless that is down or has no count."""
         heard = self.replicas_of(identifier)
         fresh = [each for each in heard if each.node_id in self._believed] or heard
         fresh.sort(key=lambda each: (each.has_counted, each.said["term"], each.said["leads"]))
@@ -416,7 +416,7 @@ class ClusterView:
             asked, seconds = b"", max(REPORT_SECONDS_MAX, len(self.nodes) * WHOLE_REPORT_SECONDS)
         else:
             if reached := list(filter(self.links.is_up, node.report.get(UNREACHED, ()))):
-                more = {**more, "reached": reached}  # Lets it tell a cut link from a dead node.
+                more = {**more, "reached": reached}  # Shows whether a node is cut off or dead.
             asked = orjson.dumps({"book": node.book, **more, **self._note()})
             seconds = REPORT_SECONDS_MAX + more.get("hold", 0)
         return self.links.request(node.node_id, 0, OperationCode.REPORT, 0, asked, seconds)

@@ -1,9 +1,9 @@
 """Group commit: many writes share one batch and one sync, and are answered once durable.
 
-The writes of one turn of the event loop form a group, as do all that arrive during a sync. The loop
-writes the group, and a thread syncs it, because RocksDB releases the interpreter lock there. The
-loop itself syncs a lone write, unless the disk is slow (`sync_pace.py`) or other tables would wait.
-While RocksDB stalls writes, the group stays open and is offered again, and reads go on.
+The writes of one iteration of the event loop form a group, as do all that arrive during a sync. The
+loop writes the group, and a thread syncs it, because RocksDB releases the interpreter lock there.
+The loop itself syncs a lone write, unless the disk is slow (`sync_pace.py`) or other tables would
+wait. While RocksDB stalls writes, the group stays open and is offered again, and reads go on.
 
 Invariants: groups become durable in order, and are answered after their sync. Reads return only
 durable data: those of keys in the syncing group wait for it, and run before the next group is
@@ -111,7 +111,7 @@ class WaitObserver(Protocol):
         """Return what to wait on instead of `answer`. `group` is None for a strong read."""
 
     def proposed(self, group: Group) -> None:
-        """Note that the group is written to the leader's log in this turn."""
+        """Note that the group is written to the leader's log in this iteration."""
 
 
 class Commit(Protocol):
@@ -182,7 +182,7 @@ class GroupCommit:
         self.failed: str | None = None  # the store's own message, while it refuses
         self.reads_failed = False  # set after a failed sync: the store may show lost writes
         self.large_bytes_read = 0  # always 0: one process has no leadership that a long step loses
-        self.reopenings = 0  # after each, the store may lack what `on_written` was told
+        self.reopenings = 0  # after each, the store may lack what `on_written` was given
         self.times = SyncTimes()  # of the syncs in the thread
         self._mark = StampMark(store)
         self.stamps = self._mark.stamps  # the source of the writes' timestamps
@@ -228,9 +228,9 @@ class GroupCommit:
         return syncing if syncing is not None and key in syncing.values else None
 
     def stage(self, key: bytes, value: bytes | None, operations: Sequence[Operation]) -> Group:
-        """Put one item write, and `operations` beside it, into the group that is being collected.
+        """Put one item write, and `operations` with it, into the group that is being collected.
 
-        The caller must ask for `answer_after` the group in the same turn of the event loop.
+        The caller must ask for `answer_after` the group in the same iteration of the event loop.
         """
         group = self.collecting
         group.values[key] = value
@@ -371,7 +371,7 @@ class GroupCommit:
             tell(group)
         if inline:
             self._pace.end()
-            # Writes that these answers cause are committed in a later turn, like any others.
+            # Writes that these answers cause are committed in a later iteration, like any others.
             group.answer()
             _read(group)
             return
@@ -391,8 +391,8 @@ class GroupCommit:
             return
         # Reads that waited come first: the next group's writes, not durable yet, must not be seen.
         _read(group)
-        # The next group is written a turn later, so that requests which arrived meanwhile join it.
-        # Fewer and larger groups gain more than a disk that never rests.
+        # The next group is written an iteration later, so that requests which arrived meanwhile
+        # join it. Fewer and larger groups gain more than a disk that never rests.
         if self.collecting.waiters and self.failed is None and not self._scheduled:
             self._scheduled = True
             self._loop.call_soon(self._commit)

@@ -114,7 +114,8 @@ class ItemExecutor:
         self._clock = clock
         self._stamps = stamps
         self.strong_items: StrongTableItems = _NoStrongTables()
-        # Told the key and units of a read that may cost more than one, for the partition's heat.
+        # Called with the key and units of a read that may cost more than one, for the partition's
+        # heat.
         self.on_large_read: Callable[[bytes, float], None] = lambda _key, _units: None
         self.disk_reads = disk_reads_of(commit.store)
         is_one_of_many = partition_id is not None
@@ -179,7 +180,7 @@ class ItemExecutor:
     def fetched_by(self, read: RangeRead) -> Further:
         """Yield the items that a page of a local index is likely to fetch, from its entries.
 
-        An entry does not tell its item's size, so the last item of each round stands for the next.
+        An entry does not show its item's size, so the last item of each round stands for the next.
         """
         entries, bytes_left = min(read.limit or FETCHED_ITEMS, FETCHED_ITEMS), read.page_bytes_max
         with suppress(*STORAGE_ERRORS):  # Reading the page will meet the same error, and report it.
@@ -250,7 +251,10 @@ class ItemExecutor:
         return every
 
     def write_view(self) -> WriteView:
-        """Return the view for a transaction's step, valid in this turn. Raises DynamoDBError."""
+        """Return the view for a transaction's step, valid in this iteration.
+
+        Raises DynamoDBError.
+        """
         commit = self.commit
         if commit.failed is not None:
             raise InternalServerError(STORAGE_FAILED)
@@ -374,7 +378,10 @@ class PageInSlices:
         return self._reader.response(self._reader.consumed_capacity())
 
     def begin_later(self, syncing: Group | None) -> Pending[bytes]:
-        """Answer in later turns of the loop. Most pages never get here: one slice is enough."""
+        """Answer in later iterations of the loop.
+
+        Most pages never get here: one slice is enough.
+        """
         self.answer: Pending[bytes] = Pending()
         self.go_on_later(syncing)
         return self.answer

@@ -11,7 +11,7 @@ fails together with all that were evaluated on top of it.
 When leadership is lost, groups that were not proposed fail with NotLeading, and may be retried. If
 a newer term is known, a proposed group becomes *uncertain*. An index and a term identify one entry
 (Ongaro's thesis, 3.5), so the group succeeded if that entry is committed, and failed if another
-takes its place. Without a newer term, or after a second, it fails with OutcomeUnknown. NotLeading
+replaces it. Without a newer term, or after a second, it fails with OutcomeUnknown. NotLeading
 would be wrong there: the next leader may commit the entry, and a retry would write twice.
 """
 
@@ -73,7 +73,7 @@ class RaftCommit:
     def __init__(
         self, store: ItemStore, propose_soon: Callable[[], None], has_lease: Callable[[], bool]
     ) -> None:
-        """`propose_soon` must cause a call of `take` in a later turn of the event loop."""
+        """`propose_soon` must cause a call of `take` in a later iteration of the event loop."""
         self.store = store
         self.of_pod = WritesInFlight()  # The replica replaces it by its pod's.
         self._in_flight_bytes = 0  # its own part of that
@@ -180,7 +180,7 @@ class RaftCommit:
         return None
 
     def stage(self, key: bytes, value: bytes | None, operations: Sequence[Operation]) -> Group:
-        """Put one item write, and `operations` beside it, into the group being collected."""
+        """Put one item write, and `operations` with it, into the group being collected."""
         group = self.collecting
         if self.collecting_bytes > GROUP_BYTES_MAX:
             group = self._close()
@@ -308,7 +308,7 @@ class RaftCommit:
         return bool(self._waiting or self.collecting.waiters)
 
     def was_proposed(self, index: int, term: int, group: Group) -> None:
-        """Record the group's place in the log."""
+        """Record the group's position in the log."""
         assert not self._proposed or self._proposed[-1][0] < index
         self._proposed.append((index, term, group))
         group.waits_since = SLOW_REQUESTS.now()
@@ -331,8 +331,9 @@ class RaftCommit:
     def applied_up_to(self, index: int, term: int) -> None:
         """Fail with NotLeading the uncertain groups that this applied entry rules out.
 
-        Those are groups up to its index, whose places other entries took, and groups of an earlier
-        term, because terms never fall along a log. Both can safely be retried at the new leader.
+        Those are groups up to its index, whose positions other entries took, and groups of an
+        earlier term, because terms never fall along a log. Both can safely be retried at the new
+        leader.
         """
         if self._uncertain:
             for place in [each for each in self._uncertain if each[0] <= index or each[1] < term]:

@@ -1,7 +1,7 @@
-"""Walks a range of the store in the scheduler's slices, for work that writes as it goes.
+"""Scans a range of the store in the scheduler's slices, for work that writes as it goes.
 
-Each slice opens its own cursor. So an entry is read and acted on in one turn of the loop, when only
-a write in flight can be newer. And no cursor keeps the database from reopening between slices.
+Each slice opens its own cursor. So an entry is read and acted on in one iteration of the loop, when
+only a write in flight can be newer. And no cursor keeps the database from reopening between slices.
 """
 
 from __future__ import annotations
@@ -81,7 +81,7 @@ class SlicedWalk:
         """Pass slices to `stage` until it has had `count` entries, then wait for their commit.
 
         Waiting after every slice would leave the work less than its share. `bounds` is called
-        before each slice. Returns False if the walk is over or there were no bounds. Raises the
+        before each slice. Returns False if the scan is over or there were no bounds. Raises the
         commit's error, or StorageFailed.
         """
         staged: list[Pending[bytes]] = []
@@ -103,6 +103,6 @@ class SlicedWalk:
         bounds: Bounds,
         stage: Callable[[Entries], Group | None],
     ) -> None:
-        """Write batch after batch, until the walk is over or there are no bounds."""
+        """Write batch after batch, until the scan is over or there are no bounds."""
         while await self.write_batch(commit, work_class, count, bounds, stage):
             pass

@@ -14,7 +14,7 @@ from stator_node.interfaces import ItemStore, Operation
 
 MARK_KEY: Final = b"stamps"  # in the family "meta": the mark, 8 bytes
 # How far the mark is set ahead. It must be shorter than a restart takes, or later writes would be
-# stamped in the future, and a restore to their real time would miss them.
+# timestamped in the future, and a restore to their real time would miss them.
 AHEAD_MILLISECONDS: Final = 50
 
 

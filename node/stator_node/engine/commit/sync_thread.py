@@ -1,6 +1,6 @@
 """The thread that runs a store's syncs and reports their end to the event loop.
 
-An executor would cost two futures and one more turn of the loop for each sync, and every write
+An executor would cost two futures and one more iteration of the loop for each sync, and every write
 waits for that. Invariant: one sync runs at a time, and the loop calls `done` once for each `begin`.
 """
 

@@ -27,7 +27,7 @@ class TracedWaits:
     """Traces waits for the disk of one process or, with `after_sync`, for a leader's quorum."""
 
     def __init__(self, after_sync: Callable[[Callable[[], None]], None] | None = None) -> None:
-        """`after_sync` calls back when what is written in this turn is durable on this pod."""
+        """`after_sync` calls back when what is written in this iteration is durable on this pod."""
         self._after_sync = after_sync
         self._name = DISK if after_sync is None else QUORUM
         self._waits: dict[Group, dict[Step, Step]] = {}  # by the request's step

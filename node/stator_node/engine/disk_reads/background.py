@@ -25,10 +25,10 @@ from stator_node.pending import Pending
 THREADS_MAX: Final = 16
 STEP_BYTES: Final = 256 * 1024  # more than a slice of the scheduler reads
 STEP_BYTES_MAX: Final = 16 * 1024 * 1024
-AHEAD_BYTES: Final = 768 * 1024  # so that a long walk does not wait before every step
+AHEAD_BYTES: Final = 768 * 1024  # so that a long scan does not wait before every step
 LOOK_SECONDS: Final = 0.02
 WARM_CHECKS_MAX: Final = 2  # in LOOK_SECONDS, while no device is read
-COLD_SECONDS: Final = 10.0  # A walk that gets little time reads the device seldom.
+COLD_SECONDS: Final = 10.0  # A scan that gets little time reads the device seldom.
 
 
 class BackgroundReads:
@@ -62,7 +62,7 @@ class BackgroundReads:
 
 
 class ReadAhead:
-    """Keeps the next part of one long walk in memory, with a check every few steps."""
+    """Keeps the next part of one long scan in memory, with a check every few steps."""
 
     def __init__(self, store: ItemStore, size: int = STEP_BYTES) -> None:
         """`size`: how many bytes a check covers, unless the steps turn out to be larger."""
@@ -71,7 +71,7 @@ class ReadAhead:
         self._covered = self._step_bytes = 0
 
     def note(self, size: int) -> None:
-        """Note that a step of the walk has read `size` bytes."""
+        """Note that a step of the scan has read `size` bytes."""
         self._covered -= size
         self._step_bytes = size
 
@@ -96,7 +96,7 @@ def loading(
 async def load(
     store: ItemStore, reads: Iterable[PointRead] = (), walks: Iterable[Walk] = ()
 ) -> bool:
-    """Bring these keys and walks into memory, and return whether that had to wait.
+    """Bring these keys and scans into memory, and return whether that had to wait.
 
     Without a check, neither iterable is consumed. Raises only what the iterables raise.
     """
@@ -111,7 +111,7 @@ async def load_range(
 
 
 def next_part(family: Family, start: bytes, end: bytes, size: int = STEP_BYTES) -> Walk:
-    """Return the walk of one step. It loads ahead unless it is smaller than STEP_BYTES."""
+    """Return the scan of one step. It loads ahead unless it is smaller than STEP_BYTES."""
     return Walk(family, start, end, False, size, AHEAD_BYTES if size >= STEP_BYTES else 0)
 
 

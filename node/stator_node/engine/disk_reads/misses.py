@@ -1,4 +1,4 @@
-"""The types with which a store tells which reads would wait for its disk."""
+"""The types with which a store reports which reads would wait for its disk."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import NamedTuple, Protocol
 from stator_node.interfaces import Family
 
 PointRead = tuple[Family, bytes]
-# Yields the keys that a request reads after its walks, in rounds. It may read what is loaded.
+# Yields the keys that a request reads after its scans, in rounds. It may read what is loaded.
 Further = Iterator[Iterable[PointRead]]
 
 

@@ -1,8 +1,8 @@
 """Backfills the index by expiry with the items from before time to live was enabled.
 
 Clients' writes maintain the index meanwhile (`partition.py`). The backfill reads an item's newest
-version, even one in flight, and stages its entry in the same turn of the event loop, so no write
-comes between. `local/expiries.py` and `cluster_expiries.py` remember how far it has come.
+version, even one in flight, and stages its entry in the same iteration of the event loop, so no
+write comes between. `local/expiries.py` and `cluster_expiries.py` remember how far it has come.
 """
 
 from __future__ import annotations

@@ -2,12 +2,12 @@
 
 The promise: an item is deleted only if it is due at that moment, and every due item is deleted in
 the end. Each write maintains an index by expiry in its own batch, and `expiry_filling.py` adds the
-older items, so the sweep finds them all without walking over items.
+older items, so the sweep finds them all without scanning items.
 
 An entry is only a hint. The sweep reads the item again, with the writes in flight, and stages the
-delete in the same turn of the event loop. If it trusted the entry, or waited in between, it could
-delete an item whose time to live a client had just extended. The delete is an ordinary DeleteItem,
-marked as the service's own, so indexes and streams see it. Stale entries are removed.
+delete in the same iteration of the event loop. If it trusted the entry, or waited in between, it
+could delete an item whose time to live a client had just extended. The delete is an ordinary
+DeleteItem, marked as the service's own, so indexes and streams see it. Stale entries are removed.
 
 One batch is under way at a time, and is made in the scheduler's slices. A slice takes one more
 entry for each write to its table since the last slice, so writers cannot outrun the sweep. What
@@ -128,7 +128,7 @@ class _Batch:
 
 
 class SweepPass(Pass):
-    """One walk over what is due in one partition."""
+    """One scan of what is due in one partition."""
 
     def __init__(
         self, partition: SweptPartition, clock: Clock, counts: SweepCounts, sizes: SliceSizes

@@ -20,13 +20,13 @@ class FillTurns:
         self._queues: dict[str, dict[asyncio.Event, None]] = {}  # in the order of arrival
 
     def is_turn(self, name: str, news: asyncio.Event) -> bool:
-        """Queue up, and return whether it is this consumer's turn; if not, `news` will tell."""
+        """Queue up, and return whether this consumer has a slot; if not, `news` is set later."""
         queue = self._queues.setdefault(name, {})
         queue[news] = None
         return news in islice(queue, AT_ONCE)
 
     def leave(self, name: str, news: asyncio.Event) -> None:
-        """End a consumer's turn, or take it out of the queue if it is there."""
+        """End a consumer's slot, or take it out of the queue if it is there."""
         queue = self._queues.get(name, {})
         queue.pop(news, None)
         for waiting in islice(queue, AT_ONCE):

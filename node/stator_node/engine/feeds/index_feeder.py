@@ -8,9 +8,9 @@ the index's partitions (INDEX_WRITE). An index that does not answer holds up no 
 - `index_writes.py` keeps the newest timestamp for each key, and a removal leaves a tombstone. So
   entries may come twice and in any order: from a retry, an old leader or both halves of a split.
 - A new index is backfilled while changes go on. The fill begins only when the writes from before
-  the index are applied, since those have no change record. An item's entry is stamped no later than
-  the cursor, so every change still to come wins over it. A large partition is filled by table files
-  (`index_rounds.py`), and its changes wait for the end of each round.
+  the index are applied, since those have no change record. An item's entry is timestamped no later
+  than the cursor, so every change still to come wins over it. A large partition is filled by table
+  files (`index_rounds.py`), and its changes wait for the end of each round.
 
 Without tombstones, a delayed put that came after its item's removal would stay in the index for
 good. `tombstone_sweep.py` therefore keeps them for longer than a batch may be under way. A batch
@@ -244,7 +244,8 @@ class IndexConsumer(BatchConsumer):
         self._waits_since: float | None = None  # by the loop's time, if its beginning was seen
         self._began_at = self.now()
         self._rounds = IndexRounds(self.reader, feeder.resources, feeder.file_sink, self._deliver)
-        # The last round's result and stamp, until the changes up to that stamp are delivered.
+        # The last round's result and timestamp, until the changes up to that timestamp are
+        # delivered.
         self._filled: tuple[Filled, int] | None = None
         # How long changes have waited for a round, also a former leader's. That throttles no write.
         self._excused_seconds = 0.0 if cursor.filled is None else math.inf

@@ -4,10 +4,11 @@
     batch = [change_format.decode(key, value) async for key, value in changes]
     ...  # deliver it, and go on behind `changes.until`
 
-A portion is a snapshot, taken in the turn in which `changes` or `items` returns. So what the caller
-asks of the source before it next awaits anything belongs to that snapshot. A portion gives only
-what is durable. Threads load what is not in memory, and the caller's work on a backlog is done in
-the scheduler's slices. Reading raises NotLeading and StorageFailed, or fails as a write does.
+A portion is a snapshot, taken in the loop iteration in which `changes` or `items` returns. So what
+the caller asks of the source before it next awaits anything belongs to that snapshot. A portion
+gives only what is durable. Threads load what is not in memory, and the caller's work on a backlog
+is done in the scheduler's slices. Reading raises NotLeading and StorageFailed, or fails as a write
+does.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ from stator_node.scheduler import running_scheduler
 
 TURN_ENTRIES: Final = 128
 RUN_ENTRIES: Final = 16
-ENTRY_BYTES: Final = 2 << 10  # In a turn, a larger entry counts as several.
+ENTRY_BYTES: Final = 2 << 10  # In an iteration, a larger entry counts as several.
 FILL_SECONDS_MAX: Final = 0.5  # for one portion of items, because changes wait meanwhile
 
 
@@ -48,7 +49,10 @@ class Limit(NamedTuple):
 
 
 class FeedReader:
-    """One consumer's reads. Outside slices, it reads `turn_entries` in each turn of the loop."""
+    """One consumer's reads.
+
+    Outside slices, it reads `turn_entries` in each iteration of the loop.
+    """
 
     def __init__(self, source: Source, turn_entries: int = TURN_ENTRIES) -> None:
         self.source = source
@@ -86,7 +90,7 @@ class FeedReader:
         return last_stamp(store, partition_id, after, until + 1) or after
 
     def is_turn_used_up(self, size: int, entries: int) -> bool:
-        """Count entries read outside slices, and return whether this turn's share is used up."""
+        """Count entries read outside slices. Return whether this iteration's share is used up."""
         if not self._in_this_turn:
             asyncio.get_running_loop().call_soon(self._begin_turn)
         self._in_this_turn += entries * (1 + size // ENTRY_BYTES)

@@ -1,6 +1,6 @@
 """The partitions that this process leads, as all that follows their feeds sees them.
 
-`LedPartitions` finds them and tells of their changes, and a `Source` is one of them. What uses only
+`LedPartitions` finds them and reports their changes, and a `Source` is one of them. What uses only
 these two runs unchanged on a storage node and in one process. This module implements them for a
 storage node, and `local/streams.py` for one process, where each table is one partition.
 """
@@ -60,7 +60,7 @@ class Source(Protocol):
         """Begin to store a consumer's cursor, without waiting until it is durable."""
 
     def note_bundled(self, stamp: int) -> None:
-        """Note that the archive has all changes up to this stamp, though its cursor is behind."""
+        """Note that the archive has all changes up to `stamp`, though its cursor is behind."""
 
     def repair(self, damage: Exception) -> bool:
         """Begin to rebuild a damaged partition. Return False if there is no other copy."""

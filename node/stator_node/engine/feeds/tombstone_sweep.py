@@ -1,6 +1,6 @@
 """Deletes the tombstones of global indexes once no late entry can arrive for them.
 
-Every ten minutes it walks each index partition that this pod leads, and deletes through the log the
+Every ten minutes it scans each index partition that this pod leads, and deletes through the log the
 tombstones that are older than TOMBSTONE_SECONDS. One that a write in flight replaces is left alone,
 or the delete would remove its successor.
 

@@ -38,7 +38,7 @@ class FileMaker:
             walker.has_worker(ALWAYS_WORTH_A_WORKER) or isinstance(walker.staging, MemoryStaging)
         ):
             return "it has no worker process"  # Its loop would wait for the disk at a file's end.
-        # A file would put a second form of a key beside the plain one (`encryption/store.py`).
+        # A file would put a second form of a key next to the plain one (`encryption/store.py`).
         if "items" in getattr(walker.store, "plain", ()):
             return "its directory is being encrypted"
         return None

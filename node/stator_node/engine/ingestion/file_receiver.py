@@ -102,7 +102,7 @@ class FileReceiver:
             if step is Stage.DROP:
                 await self._kept.remove(name.text)
             return b""
-        # Its turn may have run out while another node built the file, which needs no memory here.
+        # Its slot may have expired while another node built the file, which needs no memory here.
         if step is Stage.FETCH and name not in self._transfers:
             self._transfers[name] = _Transfer(self._table_of(name))
         if (transfer := self._transfers.get(name)) is None:

@@ -107,11 +107,12 @@ class LocalFileSink:
     async def write(self, table: Table, run: Run, batches: Batches) -> Written | None:
         if self._files.obstacle():
             return None
-        while self._staging.is_behind():  # noqa: ASYNC110  # RocksDB tells nobody.
+        while self._staging.is_behind():  # noqa: ASYNC110  # RocksDB has no callback.
             await asyncio.sleep(LOOK_SECONDS)
         check_disk_space(self._room_bytes())
         commit, stamp = self._executor.commit, self._executor.write_view().stamp()
-        # Any group stores a mark above that stamp, so that stamps keep growing after a restart.
+        # Any group stores a mark above that timestamp, so that timestamps keep growing after a
+        # restart.
         await commit.answer_after(commit.stage_together(()), b"")
         place = await self._staging.new_place(table.identifier)
         try:
@@ -245,7 +246,7 @@ class _Staging:
             await self._ask(nodes[0], self._message(Stage.CLOSE))
 
     async def _open(self) -> dict[str, str]:
-        """Wait for a turn at each node. Returns the name of each one's seal."""
+        """Wait for a slot at each node. Returns the name of each one's seal."""
         now, body = asyncio.get_running_loop().time, self._message(Stage.OPEN)
         began = now()
         while True:

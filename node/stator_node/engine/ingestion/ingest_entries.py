@@ -4,7 +4,7 @@
 
 1. holds the entry back, and syncs all before it, so that no restart replays them over the file;
 2. ingests its file, which is durable at once;
-3. counts the entry as applied, in the same turn;
+3. counts the entry as applied, in the same iteration;
 4. deletes the file when that is durable. After a crash until then, it ingests the file again.
 
 A replica whose file is missing or damaged is rebuilt from its peers.

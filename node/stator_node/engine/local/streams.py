@@ -206,7 +206,7 @@ class LocalStreams:
         self.feeds[feed.table.identifier] = feed
 
     def _stored(self, feed: Feed) -> list[Operation]:
-        """Return the writes that store a feed, with the stamp mark that covers its stamps."""
+        """Return the writes that store a feed, with the mark that covers its timestamps."""
         mark = self._commit.stamp_mark()
         return [feed_operation(feed), *([] if mark is None else [mark])]
 

@@ -88,10 +88,10 @@ class LocalTableWork:
                 self._executor.store.delete_range("transactions", kind + start, kind + end)
 
     async def fill_index(self, table: Table, index: Index) -> None:
-        """Backfill: walk the table in slices, and write each item's entry.
+        """Backfill: scan the table in slices, and write each item's entry.
 
         Clients' writes maintain the index meanwhile, since the descriptor names it. An item is read
-        and its entry written in one turn of the loop, so no write comes between.
+        and its entry written in one iteration of the loop, so no write comes between.
         """
         name = table.name
         # Writes evaluated before the descriptor named the index know nothing of it: they must be

@@ -95,7 +95,7 @@ class CloudBucket:
         )
 
     async def _list(self, prefix: str) -> list[Tagged]:
-        """List a prefix. obstore lists whole folders, so begin just before it and stop after."""
+        """List a prefix. obstore lists whole prefixes, so begin just before it and stop after."""
 
         async def some_more(client: clouds.Client | LocalStore, path: str) -> list[Tagged]:
             found: list[Tagged] = []

@@ -61,7 +61,7 @@ ItemOperation = Callable[[dict[str, Any]], Answer]
 ParseWrite = Callable[[dict[str, Any]], WriteRequest]
 
 
-# Members that a gateway adds to a Scan, beside those of `translated.py`.
+# Members that a gateway adds to a Scan, besides those of `translated.py`.
 IS_OWN: Final = "StatorIsOwn"  # whether the body was an `OwnScan`
 IS_STATEMENT: Final = "StatorIsStatement"  # whether it was `Translated` from PartiQL
 # With a Limit, what exceeds this for each item is not loaded ahead.

@@ -66,7 +66,7 @@ class StreamSource(Protocol):
         """Read the shard's records from the timestamp `position` on, and pass them to `answer`."""
 
     def last_stamp(self, shard: Shard, answer: Callable[[int], bytes]) -> Answer:
-        """Pass to `answer` a stamp that is at or above all past writes, and below future ones."""
+        """Pass to `answer` a timestamp at or above all past writes, and below future ones."""
 
 
 def records_walk(shard: Shard, position: int, limit: int) -> Walk:

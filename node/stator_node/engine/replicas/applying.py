@@ -2,7 +2,7 @@
 
 Writes are stored as they are. An entry of a registered kind (`ReplicaHost.register`) is applied
 by its own package. Any other changes the partition itself, as the core's `partitions/changes.py`
-decides. Entries that are all writes wait for the end of the pod's turn, when `replica_host.py`
+decides. Entries that are all writes wait for the end of the pod's iteration, when `replica_host.py`
 stores those of all partitions in one batch, between `gather` and `stored`.
 
 Invariant: the stored state and the applied index change in the same batch.
@@ -54,7 +54,7 @@ class Applying(Generic[Hosted]):
         self._context = replica_context
         self._proposing = proposing
         self.committed = Committed()
-        self.has_only_writes = False  # `committed` holds only writes, left to the turn's end
+        self.has_only_writes = False  # `committed` holds only writes, left to the iteration's end
         self._unfinished: Batch | None = None  # This stays set only if `gather` raises.
         self._durably_frozen_for: Generation | None = None
         self.sizes = LogSizes(hosted.log.applied)
@@ -92,7 +92,7 @@ class Applying(Generic[Hosted]):
         return frozen_for is not None and frozen_for == self._durably_frozen_for
 
     def take(self, entries: list[Entry], configuration: Configuration | None) -> None:
-        """Apply newly committed entries, or leave them to the turn's end if all are writes."""
+        """Apply newly committed entries, or leave them to the iteration's end if all are writes."""
         self.has_only_writes = not self.committed and are_writes(entries)
         self.committed.add(entries, configuration)
         if self.has_only_writes:
@@ -198,7 +198,7 @@ class Applying(Generic[Hosted]):
         return True
 
     def stored(self, batch: Batch) -> None:
-        """Tell Raft, the writers and the pod that the batch from `gather` is stored."""
+        """Notify Raft, the writers and the pod that the batch from `gather` is stored."""
         hosted, before = self._hosted, batch.state_before
         assert hosted.state is not None
         last = hosted.log.applied

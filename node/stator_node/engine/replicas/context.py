@@ -71,7 +71,7 @@ class SplitsAndMerges(Protocol):
     ) -> bool:
         """Add the first records of a split's child to `operations`. `child_stored` must follow.
 
-        Returns False if the child has no place here, or the pod knows it already. Then
+        Returns False if the child cannot be hosted here, or the pod knows it already. Then
         `child_refused` must follow instead, once the parent's smaller range is stored.
         """
 
@@ -125,8 +125,8 @@ class ReplicaContext(ABC, Generic[Hosted]):
 
     @abstractmethod
     def process_soon(self, partition: Hosted) -> None:
-        """Call `partition.process()` in a later turn of the event loop."""
+        """Call `partition.process()` in a later iteration of the event loop."""
 
     @abstractmethod
     def apply_soon(self, partition: Hosted) -> None:
-        """Apply its committed writes at the end of the pod's turn, with those of all others."""
+        """Apply its committed writes at the end of the loop iteration, with all the others."""

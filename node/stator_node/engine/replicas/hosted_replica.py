@@ -254,7 +254,7 @@ class HostedReplica(ReplicaParts):
             if not ready.committed:
                 return  # Only applying makes more for Raft to do.
             if self.applying.has_only_writes and ready.committed[-1].index == raft.commit_index:
-                return  # All that is committed waits for the end of the turn.
+                return  # All that is committed waits for the end of the iteration.
 
     def apply_deferred(self) -> None:
         """Apply at once the committed writes that this follower has kept back."""

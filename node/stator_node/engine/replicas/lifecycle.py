@@ -164,7 +164,7 @@ class ReplicaLifecycle:
             return False
         if partition_id in self._leaving:
             return False  # The old replica's pending deletions would hit the new one.
-        # One that is being created will have a state. An empty one must not take its place.
+        # One that is being created will have a state. An empty one must not replace it.
         return partition_id not in self._coming
 
     def begin_empty(self, partition_id: int, replica_id: int) -> HostedReplica:

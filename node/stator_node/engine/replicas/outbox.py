@@ -1,4 +1,4 @@
-"""Collects a pod's Raft messages during a turn of the event loop, and sends one frame to each peer.
+"""Collects a pod's Raft messages during a loop iteration, and sends one frame to each peer.
 
 A peer whose HELLO lacks `knows_batches` gets a frame for each message, as releases expect.
 Invariants: the messages for one node leave in order. `lost` is called for each that cannot be sent.

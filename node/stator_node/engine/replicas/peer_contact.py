@@ -1,4 +1,4 @@
-"""Tells this pod's replicas of lost and new connections, and works out how current they are.
+"""Notifies this pod's replicas of lost and new connections, and works out how current they are.
 
 Quiet groups send no heartbeats, so the contact between two nodes stands in for them, in both
 directions (`transport/contacts.py`). Invariants: a replica whose leader's node is out of contact is

@@ -141,7 +141,10 @@ class Proposing(Generic[Hosted]):
                     raise ServiceUnavailable(str(refusal))
 
     def _timestamp(self) -> int:
-        """Return the next entry's timestamp. All earlier entries were applied or stamped here."""
+        """Return the next entry's timestamp.
+
+        All earlier entries were applied or timestamped here.
+        """
         timestamp = self._context.stamps.next(self._context.now_milliseconds())
         assert timestamp > self._hosted.log.newest_timestamp
         return timestamp

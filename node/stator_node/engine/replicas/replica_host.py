@@ -1,8 +1,8 @@
 """Runs all replicas of one pod, which share its disk, links and timers.
 
 It delivers Raft messages, and creates an empty replica if a peer addresses one that is not here
-yet. Replicas with events do their work once per turn of the event loop, so that the pod writes one
-batch for their logs, sends one frame to each peer, and stores one batch of applied writes.
+yet. Replicas with events do their work once per iteration of the event loop, so that the pod writes
+one batch for their logs, sends one frame to each peer, and stores one batch of applied writes.
 `lifecycle.py` creates and ends replicas, and `snapshots.py` copies them.
 
 Invariant: damage that one replica finds stops no other (`guard`).
@@ -130,7 +130,7 @@ class ReplicaHost(Host):
         # Each is called with the id of a partition that has left this pod, to forget it.
         self.on_dropped: list[Callable[[int], None]] = [self._snapshot_requests.forget]
         self._outbox = Outbox(links, self._message_lost)
-        sync.on_synced = self._outbox.flush  # Acknowledgements need no turn of their own.
+        sync.on_synced = self._outbox.flush  # Acknowledgements need no iteration of their own.
         self._stopped = False
         self.is_started = False
         self.is_ending = False  # the pod is handing over, and should lead nothing again
@@ -312,7 +312,10 @@ class ReplicaHost(Host):
         return int(self.clock.now() * 1000)
 
     def send(self, partition: HostedReplica, message: Message) -> None:
-        """Send a Raft message at the end of the turn. If it is dropped instead, Raft is told."""
+        """Send a Raft message at the end of the iteration.
+
+        If it is dropped instead, Raft is notified.
+        """
         if type(message) is InstallSnapshot:
             self.snapshots.send(partition, message)
             return
@@ -394,7 +397,7 @@ class ReplicaHost(Host):
             # A node holds one replica per partition, so a greater id means that ours was removed.
             self.lifecycle.destroy(partition_id, hosted.replica_id, lambda: None)
 
-    # Turns of the event loop, and time.
+    # Iterations of the event loop, and time.
 
     def _schedule(self) -> None:
         self._scheduled = True
@@ -413,7 +416,7 @@ class ReplicaHost(Host):
             while self._to_apply and not self._stopped:
                 if not self._apply_writes() or self._apply_share.is_used_up():
                     break
-            if not self.is_busy:  # A busy pod lets the next turns' writes share the sync.
+            if not self.is_busy:  # A busy pod lets the next iterations' writes share the sync.
                 self.sync.begin_now()
         finally:
             self._scheduled = False

@@ -1,7 +1,7 @@
 """Applies SCRUB entries: every replica takes a digest of what it holds at that index.
 
-The walk runs in the background, and leaves its digest with the replica for the pod's report. A
-replica has at most two walks: the oldest, so that one always ends, and the newest, which its peers
+The scan runs in the background, and leaves its digest with the replica for the pod's report. A
+replica has at most two scans: the oldest, so that one always ends, and the newest, which its peers
 also take.
 """
 
@@ -30,7 +30,7 @@ class Sizes(Protocol):
 
 
 class Scrubbing:
-    """The walks that are under way on one pod."""
+    """The scans that are under way on one pod."""
 
     def __init__(self, walker: Walker, sizes: Sizes, host: ReplicaHost) -> None:
         self._walker = walker
@@ -47,7 +47,7 @@ class Scrubbing:
         return True
 
     def _walk(self, partition: HostedReplica, body: bytes, _index: int) -> None:
-        """Start digesting the partition as it is now. Damage that the walk meets rebuilds it."""
+        """Start digesting the partition as it is now. Damage that the scan meets rebuilds it."""
         assert partition.state is not None
         ranges = partition.state.content_ranges()
         if body == WITHOUT_MINUTES:

@@ -72,10 +72,10 @@ class FileWanted:
     rest: tuple[OwnedRange, ...]
     bytes_max: int
     is_sealed: bool  # whether the asker's directory is encrypted
-    seal_name: str = ""  # of the asker's place
+    seal_name: str = ""  # of the asker's staging area
 
     def suits(self, seal_name: str) -> bool:
-        """Whether the asker can ingest the table files of a place with this seal."""
+        """Whether the asker can ingest the table files of a staging area with this seal."""
         return (self.is_sealed, self.seal_name) == (bool(seal_name), seal_name)
 
     def to_json(self) -> Members:

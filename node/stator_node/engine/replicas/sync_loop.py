@@ -1,7 +1,7 @@
 """Syncs the batches of all partitions of a pod together, one sync at a time.
 
-Everything that arrives within two turns of the event loop, or during a sync, shares one batch. A
-pod with little to do spares those turns by `begin_now`. Syncs run in a thread, where RocksDB
+Everything that arrives within two iterations of the event loop, or during a sync, shares one batch.
+A pod with little to do spares those iterations by `begin_now`. Syncs run in a thread, where RocksDB
 releases the interpreter lock, because a loop that waited for a slow disk would miss heartbeats and
 lose its leaderships.
 
@@ -91,7 +91,7 @@ class SyncLoop:
         self._thread.close()
 
     def _commit(self) -> None:
-        """Called by the event loop, two turns after the first batch came."""
+        """Called by the event loop, two iterations after the first batch came."""
         self._scheduled = False
         self.begin_now()
 

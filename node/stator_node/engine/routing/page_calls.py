@@ -2,7 +2,7 @@
 
 It asks one partition after the other, and only until the page is full. Each request names the keys
 that it is for, and a partition that no longer has them all refuses it. The next request begins
-exactly where the last one ended. So splits, merges and new leaders amid a page lose no key and
+exactly where the last one ended. So splits, merges and new leaders during a page lose no key and
 repeat none.
 """
 

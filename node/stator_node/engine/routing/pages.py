@@ -1,6 +1,6 @@
 """Joins the pages of several partitions into one page of a Scan or Query, for `page_calls.py`.
 
-Limit and the 1 MB count over all parts. The parts of a global index tell the bytes that they have
+Limit and the 1 MB count over all parts. The parts of a global index report the bytes that they have
 read, so its page ends where an unsplit index's would, and costs the same units. A table's bytes are
 counted as JSON, so its page may be a little shorter than one from a single partition.
 Invariant: a page that ends before its range does has a LastEvaluatedKey.

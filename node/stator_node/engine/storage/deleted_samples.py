@@ -36,6 +36,6 @@ class DeletedSamples:
         self._until_next = (self._until_next - len(deleted)) % DELETIONS_PER_SAMPLE
 
     def after(self, key: bytes, count: int, end: bytes) -> bytes:
-        """Return the sample that is `count` places behind `key`, or `end` if that comes first."""
+        """Return the sample `count` positions after `key`, or `end` if that comes first."""
         at = bisect_right(self._sorted, key) + count - 1
         return min(self._sorted[at], end) if at < len(self._sorted) else end

@@ -1,15 +1,15 @@
-"""The data folder: its lock and its format version.
+"""The data directory: its lock and its format version.
 
     FOLDER/FORMAT     one JSON line: format version and level, a random id, creation time, checksum
-    FOLDER/LOCK       locked (flock) by the process that has the folder open; holds its process id
+    FOLDER/LOCK       locked (flock) by the process that uses the directory; holds its process id
     FOLDER/rocksdb/   the database (`rocksdb.py`)
-    FOLDER/keys/      the wrapped data keys of an encrypted folder (`encryption/key_files.py`)
+    FOLDER/keys/      the wrapped data keys of an encrypted directory (`encryption/key_files.py`)
     FOLDER/kept/      table files that a log entry may name (`kept_files.py`)
     FOLDER/staging/   table files on their way into the database (`folder_staging.py`)
     FOLDER/worker/    there for a moment, when a worker process starts (`worker_walks.py`)
 
-Opened by `local.py` and `verify.py` before anything else touches the folder. Invariant: two
-processes never have one folder open, and a folder of a newer format is left untouched.
+Opened by `local.py` and `verify.py` before anything else touches the directory. Invariant: two
+processes never have one directory open, and a directory of a newer format is left untouched.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ class DataFolder:
         """Lock the directory and check its format, making it first if `create`.
 
         Raises FolderRefused. `now` (epoch seconds) and the format `level` are written into a new
-        directory. That of a cluster begins at the first level, and is told the cluster's.
+        directory. That of a cluster begins at the first level, and receives the cluster's.
         """
         self.path = path
         self._lock: int | None = None
@@ -106,13 +106,19 @@ class DataFolder:
         return self._is_marked_encrypted() or any((self.path / KEYS).glob("[0-9]*"))
 
     def mark_encrypted(self) -> None:
-        """Mark the folder as encrypted. Call before the first encrypted entry. Raises OSError."""
+        """Mark the directory as encrypted.
+
+        Call before the first encrypted entry. Raises OSError.
+        """
         if not self._is_marked_encrypted():
             is_first = self.version == FORMAT_VERSION
             self._change_format({"format": ENCRYPTED_VERSION} if is_first else {"encrypted": True})
 
     def mark_copy(self) -> None:
-        """Mark the folder before its control record is moved or replaced. Raises StorageFailed."""
+        """Mark the directory before its control record is moved or replaced.
+
+        Raises StorageFailed.
+        """
         self._raise({"format": COPY_VERSION})
 
     def _raise(self, numbers: dict[str, int]) -> None:

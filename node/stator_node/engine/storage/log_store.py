@@ -37,7 +37,7 @@ NOTHING_PROMISED: Final = HardState(BOOTSTRAP_TERM, vote=0, commit=BOOTSTRAP_IND
 
 @dataclass(frozen=True, slots=True)
 class ReplicaRecord:
-    """A replica's durable state beside its log and items.
+    """A replica's durable state other than its log and items.
 
     - `needs_snapshot`: the replica has no state, and is at most a witness until it has a snapshot
       of at least this index.
@@ -170,7 +170,7 @@ class LogStore:
         # The last index and the hard state as they will be after the writes under way.
         self._submitted_last = self._last
         self._submitted_hard_state = self._hard_state
-        self._under_way = 0  # writes that `written` has not been told of
+        self._under_way = 0  # writes that `written` has not been called for
         self._overtaken = 0  # those among them whose entries an `install` has replaced
         self._forgotten = 0  # those that a `wipe` has replaced
 

@@ -22,7 +22,8 @@ from stator_node.engine.storage.folder import (
 
 FILE_NAME = "NODE"
 IDENTITY_VERSION = 1
-# Marks the folder of an excluded node. As a version, it keeps older releases from serving it too.
+# Marks the directory of an excluded node. As a version, it keeps older releases from serving it
+# too.
 EXCLUDED_VERSION = 2
 
 

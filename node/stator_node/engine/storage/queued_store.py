@@ -96,7 +96,7 @@ class QueuedStore:
     def cursor(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
     ) -> SeekingCursor:
-        """A walk over the entries with start <= key < end, as of now. Raises StorageFailed."""
+        """A scan of the entries with start <= key < end, as of now. Raises StorageFailed."""
         if self._queue:
             overlay = self._overlays[family]
             newer = {key: value for key, value in overlay.values.items() if start <= key < end}

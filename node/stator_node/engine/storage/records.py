@@ -1,4 +1,4 @@
-"""Stores settings durably beside the catalog, such as alarms and scaling policies.
+"""Stores settings durably next to the catalog, such as alarms and scaling policies.
 
     KIND/NAME   in the family "meta", in the item format: {"version": 1, "record": JSON}
 

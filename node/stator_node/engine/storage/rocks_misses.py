@@ -1,7 +1,7 @@
-"""Tells which reads of the database would wait for the disk: the product's `Misses`.
+"""Reports which reads of the database would wait for the disk: the product's `Misses`.
 
 RocksDB can say whether it has a key in memory, and can read a list of keys without holding the
-GIL. For an iterator it can do neither. So for a walk, the indexes of the table files say which
+GIL. For an iterator it can do neither. So for a scan, the indexes of the table files say which
 bytes it will read, and a thread reads those into the page cache.
 """
 
@@ -49,7 +49,7 @@ class _Run:
     files: list[_File]
 
     def first_of(self, walk: Walk) -> _File | None:
-        """The file in which a walk begins."""
+        """The file in which a scan begins."""
         at = bisect_left(self.last_keys, walk.end if walk.reverse else walk.start)
         if walk.reverse and (at == len(self.files) or self.files[at].first_key >= walk.end):
             at -= 1
@@ -84,7 +84,7 @@ class RocksMisses:
         return misses
 
     def of_walk(self, walk: Walk) -> list[Miss]:
-        """Return a walk's misses. Files newer than the last listing are taken to be cached."""
+        """Return a scan's misses. Files newer than the last listing are taken to be cached."""
         if walk.start >= walk.end:
             return []
         self._list_if_changed()
@@ -105,7 +105,7 @@ class RocksMisses:
             time.sleep(SKIPPING_PAUSE_SECONDS)
 
     def _miss_in(self, file: _File, walk: Walk) -> Miss | None:
-        """Return a walk's miss in one file, or None if its bytes are cached or unknown.
+        """Return a scan's miss in one file, or None if its bytes are cached or unknown.
 
         The index is usually cached, so the extent is computed here and the thread only reads it.
         """

@@ -205,7 +205,7 @@ class RocksItemStore:
         self.statistics: Callable[[], Any] = str  # RocksDB's counters as text, since it was opened
         self._writing = threading.Lock()  # `empty_ranges.py` says why
         self._readers: dict[Family, ColumnReader] = {}
-        self.read_ahead_bytes = 0  # for a store whose cursors all walk far, and only once
+        self.read_ahead_bytes = 0  # for a store whose cursors all scan far, and only once
         self._database: Any = None  # None: closed
         self._handles: dict[Family, Any] = {}
         self._families: dict[Family, Any] = {}
@@ -298,7 +298,7 @@ class RocksItemStore:
     def cursor(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
     ) -> SeekingCursor:
-        """A walk over the entries with start <= key < end, as of now. Raises StorageFailed."""
+        """A scan of the entries with start <= key < end, as of now. Raises StorageFailed."""
         if self._database is None:
             raise StorageFailed(CLOSED)
         kind = ReverseCursor if reverse else RocksCursor

@@ -113,7 +113,7 @@ class TableIndex:
     def extent(
         self, start: bytes, end: bytes, reverse: bool, size: int, read: Callable[[Extent], bytes]
     ) -> Extent:
-        """The data blocks of [start, end), up to `size` bytes beyond the one that a walk begins in.
+        """The data blocks of [start, end), up to `size` bytes beyond the one that a scan begins in.
 
         `read` gives the partitions of the index. Raises what it does, and ValueError.
         """
@@ -272,7 +272,7 @@ def _varint(content: bytes, position: int) -> tuple[int, int]:
 
 
 def _is_whole(content: bytes, offset: int, size: int, context: int) -> bool:
-    """Whether the checksum behind a block is that of its content at its place in this file."""
+    """Whether the checksum behind a block is that of its content at its offset in this file."""
     end = offset + size
     stored = content[end + 1 : end + TRAILER_BYTES]
     expected = (_checksum(content[offset : end + 1]) + _of_place(context, offset)) & _U32
@@ -286,7 +286,7 @@ def _checksum(content: bytes) -> int:
 
 
 def _of_place(context: int, offset: int) -> int:
-    """What RocksDB adds to a checksum, so that a block copied to another place does not pass."""
+    """What RocksDB adds to a checksum, so that a block copied to another offset does not pass."""
     if context == 0:
         return 0
     return context ^ ((offset & _U32) + (offset >> 32) & _U32)

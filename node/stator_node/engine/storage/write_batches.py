@@ -14,7 +14,7 @@ from stator_node.interfaces import Family, Operation
 def batch_of(
     operations: Sequence[Operation], handles: dict[Family, Any], readers: dict[Family, ColumnReader]
 ) -> tuple[WriteBatch, dict[Family, list[bytes]]]:
-    """Return the batch, and the keys that it deletes. Tells the readers which keys are put."""
+    """Return the batch, and the keys that it deletes. Notifies the readers of keys that are put."""
     batch = WriteBatch(raw_mode=True)
     put = batch.put
     deleted: dict[Family, list[bytes]] = {}

@@ -41,5 +41,5 @@ class Fence:
 
     async def until(self, *, is_up: bool) -> None:
         """Wait until the pod is fenced, or until it no longer is."""
-        if self.is_up() != is_up:  # A file tells nobody.
+        if self.is_up() != is_up:  # A file has no callback.
             await periodic.every(self._look_seconds, lambda: self.is_up() == is_up)

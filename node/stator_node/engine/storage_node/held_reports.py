@@ -1,4 +1,4 @@
-"""Holds back a report that would tell no news, for as long as its asker allows.
+"""Holds back a report that has no news, for as long as its asker allows.
 
 In a large pool every gateway asks every pod. So gateways ask to be answered when a leader, a range,
 a table or a problem has changed, or else after some seconds. So does the supervisor of a calm pool.

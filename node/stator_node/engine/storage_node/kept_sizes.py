@@ -25,7 +25,7 @@ VERSION: Final = 1
 
 
 class Sizes(NamedTuple):
-    """What the last walk found at an index of the log, and the estimates from later samples."""
+    """What the last scan found at an index of the log, and the estimates from later samples."""
 
     walked_index: int
     found: RangeSize
@@ -35,7 +35,7 @@ class Sizes(NamedTuple):
     figures: RangeSize
     local: dict[str, list[int]]
     local_walks: Mapping[str, Walk] = {}  # Records of 0.3.0 have none.
-    exact_at: int | None = None  # the log's newest timestamp, if the walk saw all entries
+    exact_at: int | None = None  # the log's newest timestamp, if the scan saw all entries
     may_need_byte_cut: bool = True  # No hash halves it well, or 0.3.0 has not looked.
 
 

@@ -48,11 +48,11 @@ class Load:
     hot_share: float = 0.0
     hot_hash: int = 0  # the hash that has that share
     traffic_cuts: TrafficCuts | None = None  # only of a global index
-    unwalked_writes: int = 0  # of items since the last walk began, while this replica led
+    unwalked_writes: int = 0  # of items since the last scan began, while this replica led
     size_bytes: int = 0
     byte_median: int | None = None
     byte_cut: Bound | None = None
-    lacks_byte_cut: bool = False  # The stored sizes hold no keys, so only a walk finds it again.
+    lacks_byte_cut: bool = False  # The stored sizes hold no keys, so only a scan finds it again.
     figures: RangeSize | None = None  # None until the first sample
     local: dict[str, list[int]] = field(default_factory=dict)  # the figures of each local index
     local_samples: dict[str, Sample] = field(default_factory=dict)
@@ -69,11 +69,11 @@ class Load:
     walk: Walk | None = None
     walked_index: int = 0
     exact_at: int | None = None  # of the sizes that were stored before the start
-    walk_at: float = 0.0  # the earliest next walk (monotonic)
-    round_index: int | None = None  # the applied index at the last round of walks
+    walk_at: float = 0.0  # the earliest next scan (monotonic)
+    round_index: int | None = None  # the applied index at the last round of scans
     is_busy: bool = False  # entries were applied between the last two rounds
-    was_being_filled: bool = False  # by a restore, an import or a snapshot, at the last walk
-    is_spared: bool = False  # It is large, and has not been walked since the pod's start.
+    was_being_filled: bool = False  # by a restore, an import or a snapshot, at the last scan
+    is_spared: bool = False  # It is large, and has not been scanned since the pod's start.
     has_met_damage: bool = False
     is_kept: bool = True  # the stored record is up to date
     keep_at: float = 0.0  # the earliest next write of the record (monotonic)
@@ -92,7 +92,7 @@ class Load:
         self.all_writes += count
 
     def update_local(self) -> None:
-        """Compute the figures of the local indexes from their samples and walks."""
+        """Compute the figures of the local indexes from their samples and scans."""
         self.local = {
             name: list(carried_on(self.local_walks.get(name), sample))
             for name, sample in self.local_samples.items()
@@ -100,11 +100,11 @@ class Load:
 
     @property
     def is_walked(self) -> bool:
-        """Whether the last walk has seen all that the last sample has."""
+        """Whether the last scan has seen all that the last sample has."""
         return self.sampled is not None and self.sampled[1] == self.walked_index
 
     def is_exact_since(self, moment: float) -> bool:
-        """Return whether a sample since then has covered all items, and has had its walk."""
+        """Return whether a sample since then has covered all items, and has had its scan."""
         is_whole = self.sample is not None and self.sample.is_whole
         return self.is_walked and is_whole and self.is_kept and self.sampled_at > moment
 
@@ -156,7 +156,7 @@ class Load:
 
     @property
     def needs_no_walks(self) -> bool:
-        """Whether the partition is so small that each sample counts as its walk."""
+        """Whether the partition is so small that each sample counts as its scan."""
         return self.is_walked and self.is_all_sampled and not self.was_being_filled
 
     def take_count(self, count: Count, sample: Sample, applied: int, now: float) -> None:

@@ -224,7 +224,7 @@ class Node:
         """Wait up to LEADERS_GONE_SECONDS until no leadership is left to transfer."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(LEADERS_GONE_SECONDS):
-                while self.host.transfer_all():  # noqa: ASYNC110  # Raft tells nobody.
+                while self.host.transfer_all():  # noqa: ASYNC110  # Raft has no callback.
                     await asyncio.sleep(0.05)
 
     def _disk_failed(self, error: StorageFailed) -> None:

@@ -1,13 +1,13 @@
 """Measures each local partition's traffic and size, for the planner.
 
 Traffic comes from `partition_requests.py`, as a few hundred sampled hashes for each partition.
-Sizes come from frequent *samples* and rare *walks* of the stored entries (`tables/range_count.py`).
-A sample that has read all of a small partition counts as its walk.
+Sizes come from frequent *samples* and rare *scans* of the stored entries (`tables/range_count.py`).
+A sample that has read all of a small partition counts as its scan.
 After a start they come from `kept_sizes.py`, or from a very short sample, until
 `tables/quiet_start.py` lets the partition be counted.
 
 Invariants: all numbers are lagging estimates, and only placement and descriptions depend on them. A
-byte median always comes from a walk, so the planner never splits for an estimated size.
+byte median always comes from a scan, so the planner never splits for an estimated size.
 """
 
 from __future__ import annotations
@@ -69,10 +69,10 @@ FEW_ENTRIES_SECONDS: Final = 300.0
 FOLLOWER_SECONDS: Final = 30.0  # A follower takes a routine sample no more often than this.
 ALL_SECONDS: Final = 20.0  # between two looks at one of many replicas that applies nothing
 SLIGHT_RATE: Final = 0.5  # Among as many, fewer operations a second cause no report of their own.
-WALK_RESTS: Final = 2  # the rest between two walks of a partition, as a multiple of a walk's time
-# The same while a restore or a new index outdates each walk at once.
+WALK_RESTS: Final = 2  # the rest between two scans of a partition, as a multiple of a scan's time
+# The same while a restore or a new index outdates each scan at once.
 FILLING_WALK_RESTS: Final = 100
-# A walk also takes the worker from the making of table files.
+# A scan also takes the worker from the making of table files.
 FILLING_REST_SECONDS_MIN: Final = 60.0
 KEEP_SECONDS: Final = 10.0  # between two stored records of a partition's estimates
 UNREADABLE_SECONDS: Final = 60.0
@@ -92,7 +92,7 @@ class PartitionLoads:
         self._folder = folder
         self._holds_many, self._round_at = False, 0.0  # as of the last look at all replicas
         self._settled: dict[int, int] = {}  # by partition: an applied index that needs no sample
-        self._walked: set[int] = set()  # the partitions that have needed no walk since
+        self._walked: set[int] = set()  # the partitions that have needed no scan since
         self.measured: set[int] = set()  # the partitions whose figures may be new to the reports
         self._loads: dict[int, Load] = {}
         self.on_damage: Callable[[HostedReplica, StorageDamaged], None] = lambda *_: None
@@ -189,7 +189,7 @@ class PartitionLoads:
         return self._present(hosted).size_bytes
 
     def is_spared(self, hosted: HostedReplica) -> bool:
-        """Whether a partition is not to be walked now, because this pod has just started."""
+        """Whether a partition is not to be scanned now, because this pod has just started."""
         if self._quiet.is_over or hosted.range_since is not None:
             return False
         load = self._present(hosted)
@@ -202,7 +202,7 @@ class PartitionLoads:
         return machine.part(shutil.disk_usage)(self._folder).free
 
     async def run(self, partitions: dict[int, HostedReplica]) -> None:
-        """Measure sizes, forever. A long walk keeps no partition from being sampled."""
+        """Measure sizes, forever. A long scan keeps no partition from being sampled."""
         sampling = itertools.chain(FIRST_SAMPLES_SECONDS, itertools.repeat(SAMPLE_ROUND_SECONDS))
         largest_first = partial(self._to_walk, partitions)
         await asyncio.gather(
@@ -266,7 +266,7 @@ class PartitionLoads:
             return True
         load, applied = self._loads[hosted.partition_id], hosted.log.applied
         if load.walk is not None and load.sampled is not None and load.sampled[1] != applied:
-            return load.was_being_filled  # Otherwise the walk waits for the next sample.
+            return load.was_being_filled  # Otherwise the scan waits for the next sample.
         is_quiet = load.round_index == applied and not (load.is_busy or load.was_being_filled)
         return not is_quiet or self._is_walk_due(load, applied)
 
@@ -292,7 +292,7 @@ class PartitionLoads:
             self._forget_all_but(partitions)
 
     def _report(self, hosted: HostedReplica, damage: StorageDamaged) -> None:
-        """Report damage once until a walk succeeds: a neighbour's block outlasts the rebuild."""
+        """Report damage once until a scan succeeds: a neighbour's block outlasts the rebuild."""
         load = self._present(hosted)
         if not load.has_met_damage and not hosted.has_ended:
             load.has_met_damage = True
@@ -340,7 +340,7 @@ class PartitionLoads:
 
     async def _sample_and_keep(self, hosted: HostedReplica, load: Load) -> None:
         assert hosted.state is not None
-        if hosted.rebuilding:  # A walk that is under way may miss items.
+        if hosted.rebuilding:  # A scan that is under way may miss items.
             load.was_being_filled, load.sample_at = True, 0.0
         if load.sample is None or not (hosted.state.is_being_filled or hosted.received):
             await self._sample(hosted, load)
@@ -409,7 +409,7 @@ class PartitionLoads:
             await periodic.tick(SAMPLE_REST_SECONDS)
 
     async def _walk(self, hosted: HostedReplica, load: Load) -> None:
-        """Walk a partition's items to find their number, their bytes and their median hash.
+        """Scan a partition's items to find their number, their bytes and their median hash.
 
         This is skipped if nothing has changed, and done seldom if it takes long.
         """
@@ -419,7 +419,7 @@ class PartitionLoads:
             return
         is_resting = load.was_being_filled and self._clock.monotonic() < load.walk_at
         if is_resting and hosted.state is not None and hosted.state.is_being_filled:
-            return  # A sample would tell little, and be outdated at once.
+            return  # A sample would show little, and be outdated at once.
         if self._is_walk_due(load, hosted.log.applied):
             load.sample_at = 0.0  # Later estimates are scaled by this one, so it must be fresh.
         await self._sample(hosted, load)
@@ -427,7 +427,7 @@ class PartitionLoads:
         if counted is None or sample is None or hosted.state is None:
             return
         assert load.sampled is not None
-        # Writes since the sample skew the estimates until the next walk.
+        # Writes since the sample skew the estimates until the next scan.
         _, applied = load.sampled
         is_being_filled = load.sampled[0].is_being_filled or hosted.rebuilding
         if load.was_being_filled and not is_being_filled:
@@ -440,7 +440,7 @@ class PartitionLoads:
         if can_wait and not self._quiet.admits_first_walk(size_bytes):
             return
         load.is_spared = False
-        load.walk_at = began + UNREADABLE_SECONDS  # This stays if the walk fails.
+        load.walk_at = began + UNREADABLE_SECONDS  # This stays if the scan fails.
         writes, state, local_samples = load.unwalked_writes, load.sampled[0], load.local_samples
         count = await self._walker.recent(counted.job(size_bytes))
         local_walks = await self._walk_local(state, local_samples, size_bytes)
@@ -458,7 +458,7 @@ class PartitionLoads:
     async def _walk_local(
         self, state: PartitionState, samples: dict[str, Sample], size_bytes: int
     ) -> dict[str, Walk]:
-        """Count all local indexes in one walk, unless their samples are exact."""
+        """Count all local indexes in one scan, unless their samples are exact."""
         if all(each.is_whole for each in samples.values()):
             return {}
         shared = _ranges_of(state)[1].key_range

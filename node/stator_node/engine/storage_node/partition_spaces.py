@@ -13,7 +13,7 @@ from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.peer_health import PeerHealth
 
-ASK_SECONDS = 1.0  # between the questions by which nodes tell each other of a full disk
+ASK_SECONDS = 1.0  # between the questions by which nodes notify each other of a full disk
 # A replica that has paused this long may lack more than an exhausted disk can take, so it waits for
 # room even when it is needed. Nodes that filled up together know of each other by then.
 FAR_BEHIND_SECONDS = 5.0

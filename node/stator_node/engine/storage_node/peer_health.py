@@ -80,7 +80,7 @@ class PeerHealth:
     def _is_too_old(self, node_id: str) -> bool:
         """Release 0.2.0 fails at the question if it leads the system partition.
 
-        Snapshots by files came with the same release as the question, so their flag tells.
+        Snapshots by files came with the same release as the question, so their flag shows it.
         """
         route = self._host.links.route(node_id)
         return route is not None and route.peer is not None and not route.peer.knows_files

@@ -1,4 +1,4 @@
-"""Has a storage node tell its time, follow the agreed time, and propose nothing until it has it."""
+"""Has a storage node report its time, follow the agreed time, and propose nothing without it."""
 
 from __future__ import annotations
 

@@ -76,7 +76,7 @@ class ClusterActions:
     async def delete(self, action: DeletePartition, table_id: str) -> bool:
         """Have every node destroy its replica, unless that belongs to another table."""
         body = orjson.dumps({"replica_id": ANY_REPLICA, "table_id": table_id})
-        # The planner does not see a replica without a state, and later nothing tells whose it was.
+        # The planner does not see a replica without a state, and later nothing shows whose it was.
         with_empty = [
             node.node_id
             for node in self._view.fresh()
@@ -160,7 +160,7 @@ class ClusterActions:
                     self._joined[node.node_id] = members
 
     async def tell_addresses(self) -> None:
-        """Tell the nodes that answer of each other's addresses. This needs no epoch."""
+        """Send the nodes that answer each other's addresses. This needs no epoch."""
         fresh = [node.node_id for node in self._view.fresh()]
         body = orjson.dumps(self._view.members(without=self._view.nodes.keys() - fresh))
         code = OperationCode.TELL_ADDRESSES

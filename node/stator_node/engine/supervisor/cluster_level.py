@@ -63,13 +63,13 @@ class ClusterLevel:
         return format_level.obstacles(_supported(heard), silent)
 
     async def raise_to(self, level: int) -> None:
-        """Record the level, and tell the nodes. Raises StorageFailed."""
+        """Record the level, and notify the nodes. Raises StorageFailed."""
         replace(self._record, format_level=level).write(self._store)
         self._record.format_level = level
         await self.tell(self.due())
 
     def due(self) -> list[str]:
-        """Return the nodes that are behind the level, and have not been told of it lately."""
+        """Return the nodes that are behind the level, and have not been notified of it lately."""
         now, level = self._view.links.clock.monotonic(), self.number
         behind = (it for it in self._view.fresh() if it.report.get(STORED_LEVEL, level) < level)
         self._retry_at = {it.node_id: self._retry_at.get(it.node_id, now) for it in behind}

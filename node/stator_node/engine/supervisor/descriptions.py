@@ -79,7 +79,7 @@ class Descriptions:
         The recorded description is not sent to them until `saved` is called.
         """
         self._coming[table.identifier] = table
-        # A partition that is between two leaders has not been told.
+        # A partition that is between two leaders has not been notified.
         return (
             self._describe_as(table)
             and table.identifier in self._ready

@@ -61,7 +61,7 @@ class Surroundings:
     - `unanswered`: the number of addresses at which nobody answers.
     - `is_dead`: whether the named supervisor is surely dead, so that its lease can be ignored.
     - `before_move`: shuts releases out of the directory.
-    - `on_standby`: is told whether another supervisor leads that this one could replace.
+    - `on_standby`: is called with whether another supervisor leads that this one could replace.
     - `fitness`: without it, the supervisor never resigns.
     - `has_started`: whether this process runs the named node, and so knows its present address.
     """
@@ -283,7 +283,10 @@ class Election:
             self._created_at = self._clock.monotonic()
 
     async def _prepare_move(self) -> None:
-        """Make sure that the folder holds the record to move in. Raises NotYet, RecordRefused."""
+        """Make sure that the directory holds the record to move in.
+
+        Raises NotYet, RecordRefused.
+        """
         state = folder_copy.state_of(self._folder)
         if state is FolderState.COPY:
             raise RecordRefused(old_record.ORPHANED)

@@ -1,4 +1,4 @@
-"""Tells how well this supervisor can lead, and makes it resign when another could do better.
+"""Rates how well this supervisor can lead, and makes it resign when another could do better.
 
 The core's `system_partition/candidates.py` has the rules. A standby does not listen, so only a
 leader can learn that gateways do not reach it. It remembers that until they reach another
@@ -33,7 +33,7 @@ SERVED_SECONDS: Final = 3.0  # A new leader of the system partition has heard al
 
 
 class Fitness:
-    """One per process, because what it knows outlasts each turn as the leader."""
+    """One per process, because what it knows outlasts each term as the leader."""
 
     def __init__(self, disk: DiskWatch, problems: Problems, clock: Clock, name: str) -> None:
         """`name` is what problems call this supervisor."""

@@ -48,7 +48,7 @@ class Membership:
 
     @property
     def members(self) -> dict[str, dict[str, Any]]:
-        """Each member's address, zone and pod, as nodes are told."""
+        """Each member's address, zone and pod, as they are sent to nodes."""
         return self._record.members
 
     @property
@@ -123,7 +123,7 @@ class Membership:
         return NodeState.DRAINING if node.node_id in self.draining else NodeState.ALIVE
 
     async def introduce(self, epoch: int = 0) -> None:
-        """Tell the nodes of each other and of the epoch, whenever those have changed.
+        """Notify the nodes of each other and of the epoch, whenever those have changed.
 
         This goes on while the control store is unavailable, because its replicas may need the
         addresses.

@@ -1,4 +1,4 @@
-"""The record that a release kept in the supervisor's folder, until it is in the system partition.
+"""Moves the record that a release kept in the supervisor's directory to the system partition.
 
 `election.py` first checks it against the nodes. A lost record is rebuilt from what they hold, as
 the releases did (`stator_core.engine.partitions.catalog_rebuilding`).

@@ -42,7 +42,7 @@ UNFILLED: Final = "it was being created or filled, so check that it has all its 
 
 
 class Entry(NamedTuple):
-    """`notes` is by table name. `is_followed_up`: the features have been told of its tables."""
+    """`notes` is by table name. `is_followed_up`: the features have been notified of its tables."""
 
     recovery: Recovery
     notes: dict[str, str]

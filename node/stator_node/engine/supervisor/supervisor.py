@@ -324,7 +324,8 @@ class Supervisor:
     async def let_go(self, table: Table) -> None:
         """Have the partitions of a DELETING table destroyed, once no lock needs them.
 
-        They are told of the deletion first, so that a rebuilt record knows of it (`old_record.py`).
+        They are notified of the deletion first, so that a rebuilt record knows of it
+        (`old_record.py`).
         """
         record = self._record
         if table.identifier not in record.leaving:

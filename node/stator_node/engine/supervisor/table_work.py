@@ -173,7 +173,7 @@ class ClusterTableWork:
         logger.error("the control store refuses: %s", error)
 
     async def _until(self, is_so: Callable[[], bool]) -> None:
-        while not is_so():  # It depends on other processes, so no event tells.
+        while not is_so():  # It depends on other processes, so no event signals it.
             await self._pause()
 
     async def _pause(self) -> None:

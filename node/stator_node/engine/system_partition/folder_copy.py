@@ -66,7 +66,10 @@ class FolderCopy:
         self.head = head
 
     async def move_in(self) -> None:
-        """Replace the system partition's records by the folder's. The last write marks it whole."""
+        """Replace the system partition's records by the directory's.
+
+        The last write marks it whole.
+        """
         for section in (Section.ACCOUNT, Section.RECORDS, Section.MINUTES):
             async for left in self._pages(section):
                 await self._write([stored_write(name, None, self._pool_key) for name in left])

@@ -58,7 +58,7 @@ class Leadership:
         return True
 
     async def confirm(self) -> None:
-        """Wait until it is safe to tell others than nodes of the records. Raises StoreAway."""
+        """Wait until it is safe to show the records to others than nodes. Raises StoreAway."""
 
     async def minutes_loaded(self) -> None:
         """Wait until the store has CloudWatch's minutes."""

@@ -21,7 +21,7 @@ def answer(operation: str, body: dict[str, Any], _: Caller) -> bytes:
 
 
 def refusal(what: str) -> ValidationException:
-    """`stator apply` tells a server without Regions by this type of error."""
+    """`stator apply` recognizes a server without Regions by this type of error."""
     return ValidationException(
         f"{what} needs Regions, and this server has none. Start stator local with --regions, or a "
         "cluster with --own-region."

@@ -2,7 +2,7 @@
 
 Its caches are cold then and its replicas are catching up, so its clients need the disk most. Of the
 ranges that were on disk at the start, only small ones are counted in the first minute, up to
-`SMALL_BYTES` in all. After that minute, the others' first walks are spaced out by their sizes.
+`SMALL_BYTES` in all. After that minute, the others' first scans are spaced out by their sizes.
 Used by `statistics.py` in one process and by `partition_load.py` in a storage pod.
 """
 
@@ -37,7 +37,7 @@ class QuietStart:
         self.bytes_left = max(0, self.bytes_left - size_bytes)
 
     def admits_first_walk(self, size_bytes: int) -> bool:
-        """Return whether a range's first walk may begin now. If so, the next one waits for it."""
+        """Return whether a range's first scan may begin now. If so, the next one waits for it."""
         now = self._clock.monotonic()
         if is_due := now >= self._next_walk_at:
             self._next_walk_at = now + size_bytes / FIRST_WALKS_BYTES_PER_SECOND

@@ -1,12 +1,12 @@
-"""Estimates the entries and bytes of a key range, by rare full walks and samples in between.
+"""Estimates the entries and bytes of a key range, by rare full scans and samples in between.
 
 Keys lie in the order of their hashes, so the first thousand entries of a range, and the share of
-the hashes that they cover, tell the size of all of it within some percent. The counts of the last
-walk grow and shrink as that estimate does. Writes pay nothing for it. A sample does not see a
-large item collection further on, so many writes bring the next walk forward whatever it shows.
+the hashes that they cover, give the size of all of it within some percent. The counts of the last
+scan grow and shrink as that estimate does. Writes pay nothing for it. A sample does not see a
+large item collection further on, so many writes bring the next scan forward whatever it shows.
 Used by `statistics.py` in one process and by `partition_load.py` in a storage pod.
 
-Invariants: a range that fits one sample is exact; so is one that has not changed since its walk;
+Invariants: a range that fits one sample is exact; so is one that has not changed since its scan;
 counts are never below what the sample has seen.
 """
 
@@ -38,14 +38,14 @@ SAMPLE_LOAD_BYTES = 128 << 10  # at first; more where the entries are large
 USUAL_ENTRY_BYTES = 1_200
 SAMPLE_HASHES_MIN = 20  # Fewer partition keys than this give no estimate.
 ESTIMATE_MAX = 1 << 53  # so that an estimate fits a JSON number, whatever the hashes
-# Walking an entry takes about a microsecond, so walks get a thousandth of the time.
+# Scanning an entry takes about a microsecond, so scans get a thousandth of the time.
 REST_SECONDS_PER_ENTRY = 0.001
 BUSY_REST_SECONDS_PER_ENTRY = 0.1
 REST_SECONDS_MAX = 6 * 3_600.0
-DRIFT_MAX = 0.25  # counts that have moved by this share are walked again
-DOUBT_SHARE = 0.05  # Counts that may have moved by this share are walked after a shorter rest.
+DRIFT_MAX = 0.25  # counts that have moved by this share are scanned again
+DOUBT_SHARE = 0.05  # Counts that may have moved by this share are scanned after a shorter rest.
 DOUBT_REST_SECONDS_PER_ENTRY = 0.000_2
-WALK_BYTES_PER_ENTRY = 4_096  # Walking this many bytes takes about as long as another entry.
+WALK_BYTES_PER_ENTRY = 4_096  # Scanning this many bytes takes about as long as another entry.
 
 Border = tuple[float, int, int]  # the weight before it, and the hashes on its two sides
 
@@ -88,7 +88,7 @@ class Count(NamedTuple):
 
 
 class Walk(NamedTuple):
-    """A full walk's counts, the sample's estimate at that time, and when the walk ended."""
+    """A full scan's counts, the sample's estimate at that time, and when the scan ended."""
 
     found: RangeSize
     estimate: RangeSize | None
@@ -115,7 +115,7 @@ class CountedRange:
         return self.family, self.start, self.end
 
     def job(self, size_bytes: int) -> RangeJob[Count]:
-        """Return the job that walks the whole range, which holds about `size_bytes`."""
+        """Return the job that scans the whole range, which holds about `size_bytes`."""
         return RangeJob(partial(Counting, self), [self.key_range], size_bytes)
 
     def figures(self, found: Entries) -> RangeSize:
@@ -208,7 +208,7 @@ class Counting:
         self._counted = counted
         self._found = RangeSize()
         self._stored_bytes = 0
-        # Some of the places where the hash changes: the bytes before, and the two hashes.
+        # Some of the positions where the hash changes: the bytes before, and the two hashes.
         self._borders: list[tuple[int, int, int]] = []
         self._last_hash: int | None = None
         self._key_cuts = ByteCuts()
@@ -233,7 +233,7 @@ class Counting:
             self._borders.append((size, _hash_of_entry(entries[at - 1]), last))
 
     def _offer_key_cuts(self, entries: Entries) -> None:
-        """Offer the place before a slice, and the one in its middle."""
+        """Offer the position before a slice, and the one in its middle."""
         if self._last_key:
             self._key_cuts.offer(self._stored_bytes, self._last_key, entries[0][0])
         if middle := len(entries) // 2:
@@ -266,7 +266,7 @@ class LocalCounting:
 def halving_hash(borders: Sequence[Border], total: float) -> int | None:
     """Return the hash at which a split gives the most even halves, or None if there is no border.
 
-    The cut lies right beside the heavier side, so two splits leave a huge item collection alone in
+    The cut lies right next to the heavier side, so two splits leave a huge item collection alone in
     its partition.
     """
     if (border := _halving_border(borders, total)) is None:
@@ -282,7 +282,7 @@ def _halving_border(borders: Sequence[Border], total: float) -> Border | None:
 
 
 def carried_on(walk: Walk | None, sample: Sample) -> RangeSize:
-    """Return the current size: the last walk's counts, scaled by how the estimate has moved."""
+    """Return the current size: the last scan's counts, scaled by how the estimate has moved."""
     if sample.is_whole:
         return sample.seen
     best = sample.estimate or sample.seen
@@ -295,7 +295,7 @@ def carried_on(walk: Walk | None, sample: Sample) -> RangeSize:
 
 
 def _moved(found: int, now: int, then: int) -> int:
-    """Move a walk's figure as the estimate has moved since then."""
+    """Move a scan's figure as the estimate has moved since then."""
     if not then or then < (1 - DRIFT_MAX) * found:
         return found + now - then  # The rest is in large collections that no sample sees.
     return found * now // then
@@ -310,7 +310,7 @@ def is_walk_due(
     is_busy: bool = False,
     writes: int = 0,
 ) -> bool:
-    """Return whether to walk a range that has had this many `changes` since its last walk.
+    """Return whether to scan a range that has had this many `changes` since its last scan.
 
     `is_busy` says that writes go on, so an exact count would be outdated at once. `writes` is the
     number of items that the changes are known to have written.
@@ -335,14 +335,14 @@ def is_walk_due(
 
 
 def can_walk_wait(walk: Walk | None, sample: Sample) -> bool:
-    """Whether a walk would be long, and the size is known well enough without it."""
+    """Whether a scan would be long, and the size is known well enough without it."""
     if walk is None:
         return sample.estimate is not None
     return not sample.is_whole and not _has_drifted(walk, sample)
 
 
 def _is_even(walk: Walk) -> bool:
-    """Return whether the sample at the time of a walk foretold what that found."""
+    """Return whether the sample at the time of a scan foretold what that found."""
     pairs = zip(walk.estimate or RangeSize(), walk.found, strict=True)
     return all(abs(estimate - found) <= DRIFT_MAX * found for estimate, found in pairs)
 

@@ -1,10 +1,10 @@
 """Counts each table's items and bytes in the background, in one process.
 
-    figures/IDENTIFIER   in the family "meta", in the item format, JSON: the last walks over a
-                         large table and its indexes. Not synced: what is lost is walked again.
+    figures/IDENTIFIER   in the family "meta", in the item format, JSON: the last scans over a
+                         large table and its indexes. Not synced: what is lost is scanned again.
 
 DynamoDB refreshes these counts about every six hours. Here a small table is counted when it is
-described. A large one is walked seldom, in the background, and `range_count.py` estimates its size
+described. A large one is scanned seldom, in the background, and `range_count.py` estimates its size
 in between. The tables that were there at the start are left alone for a while (`quiet_start.py`).
 """
 
@@ -72,7 +72,7 @@ class TableCounter:
         self._store = store
         self._walker = walker or Walker(store)
         self._quiet = QuietStart(clock)
-        # The tables and indexes that were there at the start, and have not been walked since.
+        # The tables and indexes that were there at the start, and have not been scanned since.
         self._inherited: set[int] = set()
         self._clock = clock
         self._known: dict[int, _Counted] = {}
@@ -80,7 +80,7 @@ class TableCounter:
         self.writes: dict[int, int] = {}
 
     def statistics(self, table: Table) -> TableStatistics:
-        """Return the counts, which are exact if the table is small or unchanged since its walk.
+        """Return the counts, which are exact if the table is small or unchanged since its scan.
 
         If a new sample would wait for the disk, the last counts are returned while it is loaded.
         """
@@ -115,7 +115,7 @@ class TableCounter:
         self.writes.pop(table.identifier, None)
 
     async def run(self, tables: dict[str, Table]) -> None:
-        """Walk the tables that are due, until cancelled. `tables` is the catalog's own dict."""
+        """Scan the tables that are due, until cancelled. `tables` is the catalog's own dict."""
         for each in tables.values():
             if each.identifier not in self.writes:
                 self._inherited |= {each.identifier, *(it.identifier for it in each.indexes)}
@@ -154,14 +154,14 @@ class TableCounter:
             rounds = sum(each.seen.entries for each in samples.values()) // ROUND_ENTRIES
             counted.rests_until = began + rounds * ROUND_SECONDS
         if table.is_being_filled:
-            return  # A restore or import would outdate a walk at once.
+            return  # A restore or import would outdate a scan at once.
         for index in (None, *table.indexes):
             identifier = (index or table).identifier
             sample = counted.samples.get(identifier)
             if sample is None or sample.is_whole or (index and index.backfilling is not None):
                 continue
             walk, writes = counted.walks.get(identifier), self.writes.get(table.identifier, 0)
-            # Writes between a stored walk and the start are unknown, so assume one.
+            # Writes between a stored scan and the start are unknown, so assume one.
             changes = writes - counted.walked_writes.get(identifier, -1)
             now = self._clock.now()
             if not is_walk_due(walk, sample, changes, now, is_busy=is_busy, writes=changes):

@@ -34,7 +34,7 @@ LOST_SECONDS_MAX = 2.0
 async def until_settled(
     partition_calls: PartitionCalls, table: Table, describe: Callable[[Table], Awaitable[bool]]
 ) -> None:
-    """Tell the partitions of a table that it is DELETING, and wait until no decision is open."""
+    """Notify the partitions of a table that it is DELETING, and wait until no decision is open."""
     view, clock = partition_calls.view, partition_calls.clock
     heard_at = clock.monotonic()
     while True:

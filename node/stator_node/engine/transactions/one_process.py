@@ -1,4 +1,4 @@
-"""Transactions where one process holds everything: one turn of the loop, one batch, one sync.
+"""Transactions where one process holds everything: one iteration of the loop, one batch, one sync.
 
 Nothing is locked, so nothing conflicts. A repeat of a token that is on its way to the disk waits
 for it, and is a replay. A transaction with many index entries computes them beforehand, in steps

@@ -1,7 +1,7 @@
 """One TCP connection between two pods, cut into frames.
 
 `server.py` (inbound) and `links.py` (outbound) make connections and are their `Owner`. All that is
-sent in one turn of the event loop leaves in one write, as do the answers to one read.
+sent in one iteration of the event loop leaves in one write, as do the answers to one read.
 Invariants: frames arrive whole and in order; at most `queue_bytes_max` wait to be sent; a peer of
 another protocol is told why, if possible, and disconnected; so is one whose certificate is for
 another cluster, before any other frame; after `refuse`, `close` or `abort` the owner gets no frame.
@@ -58,7 +58,7 @@ class FrameConnection(asyncio.Protocol):
         self.peer_host = "unknown"
         self.peer_name = "a peer"
         self.compresses = False  # Set by the owner once both ends are known to take such frames.
-        # Told of an answer that was too large, with its partition.
+        # Called for an answer that was too large, with its partition.
         self.on_too_large: Callable[[TooLarge, int], None] = lambda _refusal, _partition_id: None
         self.tls: object = None  # the transport's `ssl_object`
         self._owner = owner
@@ -139,7 +139,7 @@ class FrameConnection(asyncio.Protocol):
         return pack_frame_header(len(payload) + 1, Kind.COMPRESSED), b"", payload
 
     def flush(self) -> None:
-        """Write the queued frames now, and not in the next turn, unless the socket is full."""
+        """Write the queued frames now, and not in the next iteration, unless the socket is full."""
         if not self._paused:
             self._flush()
 
@@ -220,7 +220,8 @@ class FrameConnection(asyncio.Protocol):
         elif self._received_bytes < self._needed_bytes:
             self._received = [data]
             return
-        # Answers given during `_cut` are written right after it, and need no turn of their own.
+        # Answers given during `_cut` are written right after it, and need no iteration of their
+        # own.
         self._flushing = True
         try:
             rest = self._cut(data)

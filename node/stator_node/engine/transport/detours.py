@@ -31,7 +31,7 @@ PAUSE_SECONDS_MAX = 2.0
 # every pod tries every dead node. With up to six links it stays as it is.
 TRIES_UNTIL_DEAD = 6
 PAUSE_SECONDS_PER_LINK = 1 / 3
-# After this many the node has probably been removed; gateways are not told of removals.
+# After this many the node has probably been removed; gateways are not notified of removals.
 TRIES_UNTIL_GONE = 300
 PAUSE_SECONDS_GONE = 600.0
 TRIES_PER_SWEEP = 8

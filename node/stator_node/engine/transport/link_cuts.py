@@ -66,7 +66,7 @@ class LinkCuts:
         for link in self._links.all():
             node_id = link.node_id
             is_heard = node_id in heard
-            # A node that has never called may not have been told of this one yet.
+            # A node that has never called may not have been notified of this one yet.
             if link.is_up and (is_heard or node_id not in self._have_called):
                 continue
             signs = before.get(node_id)

@@ -294,7 +294,7 @@ class Link:
         self._settle(number, status, payload[ANSWER_BODY_AT:])
 
     def ponged(self, payload: bytes) -> None:
-        """Note which PING this PONG answers, and the time that it tells. Raises struct.error."""
+        """Note which PING this PONG answers, and the time that it carries. Raises struct.error."""
         self.answered_at = CLOCK.unpack_from(payload)[0] / 1000
         round_trip = self.links.clock.monotonic() - self.answered_at
         self.pings.peak_seconds = starvation.next_peak(self.pings.peak_seconds, round_trip)

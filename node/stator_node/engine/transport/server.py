@@ -209,7 +209,7 @@ class FrameServer:
                 connection.abort(f"node {node_id} is excluded")
 
     def announce_busy(self) -> None:
-        """Tell all peers at once that work on a large item may block this process for a while.
+        """Notify all peers at once that work on a large item may block this process for a while.
 
         Otherwise they would elect other leaders, which would fail at the same item in turn.
         """

@@ -22,7 +22,7 @@ logger = logging.getLogger(__name__)
 Deltas = dict[str, list[Any]]
 SAMPLES: Final = "samples"
 ROUND_SECONDS: Final = 5.0
-SAMPLES_AT_ONCE: Final = 500  # in one turn of the loop: a few milliseconds
+SAMPLES_AT_ONCE: Final = 500  # in one iteration of the loop: a few milliseconds
 
 
 class MinuteHistory(Protocol):

@@ -1,7 +1,7 @@
 """Answers `aws dax` in a control role, and stores its records.
 
 In one process a cluster stands for the DAX port. With an operator it is a `Cache` object.
-Invariant: a request is judged, stored and applied in one turn of the loop.
+Invariant: a request is judged, stored and applied in one iteration of the loop.
 """
 
 from __future__ import annotations

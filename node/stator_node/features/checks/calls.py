@@ -21,7 +21,8 @@ from stator_node.scheduler import running_scheduler
 # Each is a method of `Steps`.
 Verb = Literal["scan", "read_entries", "read_items", "verify", "delivered", "reset", "rewrite"]
 REPAIRS: Final = frozenset(("reset", "rewrite"))
-# For each hash that a partition was asked by: its id, and the stamp up to which it must deliver.
+# For each hash that a partition was asked by: its id, and the timestamp up to which it must
+# deliver.
 Marks = dict[str, Any]
 
 

@@ -199,7 +199,7 @@ class Steps:
         return {"start": hash_of(start), "mark": mark, "is_delivered": is_delivered}
 
     async def reset(self, rows: list[Observation]) -> None:
-        """Lower the stamps of wrong entries that are still as observed, so that a repair wins."""
+        """Lower the timestamps of wrong entries that are still as observed, so a repair wins."""
         commit, batch = self._commit, _Batch(self._partition)
         fed = [each for each in rows if each.stamp and self._is_fed(self._index(each.key))]
         async for row, key in self._loaded(fed, self._entry_reads):

@@ -32,7 +32,10 @@ RETRY_SECONDS = 0.25
 
 
 def open_key_sets(folder: DataFolder, source: KeySource) -> DataKeySets:
-    """It writes only to a folder that is not encrypted yet. Raises FolderRefused, StorageFailed."""
+    """It writes only to a directory that is not encrypted yet.
+
+    Raises FolderRefused, StorageFailed.
+    """
     key_files = FolderKeyFiles(folder.path)
     if folder.is_encrypted and FOLDER_KEY_SET not in key_files.read():
         raise FolderRefused(

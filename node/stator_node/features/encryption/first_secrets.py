@@ -1,13 +1,13 @@
-"""Draws the secret that all folders begin a new table with, so that they can share sealed files.
+"""Draws the secret with which all nodes begin a new table, so that they can share sealed files.
 
 The supervisor sends it with each new partition of the table, and a leader sends its own with each
-snapshot. A folder adopts it only if it has no secret for that table, and wraps it like any other.
+snapshot. A node adopts it only if it has no secret for that table, and wraps it like any other.
 No secret is sent over a link that others can overhear, or of a table with a key of its own.
 
-Nothing depends on that but speed. Folders compare the *seal names* of their secrets for each file,
+Nothing depends on that but speed. Nodes compare the *seal names* of their secrets for each file,
 and where those differ, the entries are opened and sealed again. They do for a table of an earlier
 release, or one whose partitions two supervisors have created. What would break it: replacing a
-folder's secret, or taking a sealed file without comparing the names.
+directory's secret, or taking a sealed file without comparing the names.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Lets a worker process read an encrypted folder, with secrets that its node hands it by a socket.
+"""Lets a worker process read an encrypted directory, with secrets that its node sends by a socket.
 
 The worker reads no key file and asks no KMS. A key set that the node has not opened stays closed.
 """

@@ -1,6 +1,6 @@
-"""The key sets of one folder: made or adopted before a table's first write, unwrapped at startup.
+"""A directory's key sets: made or adopted before a table's first write, unwrapped at startup.
 
-The source wraps the folder's key set, and those of tables that name a key. The folder's key set
+The source wraps the directory's key set, and those of tables that name a key. The directory's
 wraps all others, and a new one until `key_manager.py` has asked the source: a write never waits for
 a KMS. Invariants: a secret is in its key file before anything is encrypted with it; it is never
 replaced; a key set that is open stays so while anything is encrypted with it, since replicas must

@@ -1,4 +1,4 @@
-"""The status of encryption in one folder and in a cluster: as a report, metrics and sentences."""
+"""The status of encryption in a directory and in a cluster: as a report, metrics and sentences."""
 
 from __future__ import annotations
 

@@ -39,7 +39,8 @@ def unused(below: SeekingStore, owners: Owners, numbers: set[int]) -> set[int]:
         for prefix in _partitions(below, family) if found else ():
             if owners.of_partition.get(int.from_bytes(prefix[len(ENCRYPTED) :], "big")) in live:
                 continue
-            # A partition is of one table. Entries that came before that was known are the folder's.
+            # A partition is of one table. Entries that came before that was known are the
+            # directory's.
             cursor = below.cursor(family, prefix + kind, successor(prefix + kind))
             for count, (_, encrypted) in enumerate(cursor):
                 if key_set_of(encrypted) != FOLDER_KEY_SET:

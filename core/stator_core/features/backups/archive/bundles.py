@@ -53,7 +53,7 @@ def bundles_by(owner: str, writer: int) -> str:
 
 
 def bundle_name(owner: str, writer: int, number: int) -> str:
-    """Return a name that a copy of the data folder would choose too, so only one can create it."""
+    """Return a name that a copy of the directory would choose too, so only one can create it."""
     return f"{bundles_by(owner, writer)}{number:016x}"
 
 

@@ -76,7 +76,7 @@ def is_lasting(table: Table) -> bool:
 
 
 def record_at(stamps: Sequence[int], asked: int | None) -> int:
-    """Return the stamp of the record in force at `asked` (None: the newest), or 0 if none is."""
+    """Return the timestamp of the record in force at `asked` (None: the newest), or else 0."""
     return max((each for each in stamps if asked is None or each <= asked), default=0)
 
 

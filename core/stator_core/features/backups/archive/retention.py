@@ -34,7 +34,8 @@ def stretches(bases: Sequence[Base], kept: Iterable[Stretch]) -> list[Stretch]:
     within a range.
     """
     found: list[Stretch] = []
-    # A moment without a base keeps everything from stamp 0, because its base is still being taken.
+    # A moment without a base keeps everything from timestamp 0, because its base is still being
+    # taken.
     for began, last in sorted(((base_for(bases, at) or (0, 0))[0], last) for at, last in kept):
         if found and began <= found[-1][1]:
             found[-1] = found[-1][0], max(found[-1][1], last)

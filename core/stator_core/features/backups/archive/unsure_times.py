@@ -1,8 +1,8 @@
 """Finds the times of a timeline that its timestamps cannot be trusted for.
 
-Timestamps never go back. Once a clock has been ahead, or has been set back, writes are stamped just
-above the newest timestamp until the clock reaches it. Their timestamps keep their order, but no
-longer say when they were made, so a restore to a time among them would be wrong. Such a span is
+Timestamps never go back. Once a clock has been ahead, or has been set back, writes are timestamped
+just above the newest timestamp until the clock reaches it. Their timestamps keep their order, but
+no longer say when they were made, so a restore to a time among them would be wrong. Such a span is
 recorded, and restores to a time in it are refused. Backups and the latest state need only the
 order.
 """
@@ -123,7 +123,7 @@ class SureUntil:
     """Finds the last timestamp that can be trusted, from the changes after a trusted timestamp.
 
     A change with a timestamp from the future may have been made at any time after its partition's
-    last correctly stamped change. So the result is the earliest of those last changes.
+    last correctly timestamped change. So the result is the earliest of those last changes.
     """
 
     def __init__(self, sure: int, noticed: int) -> None:

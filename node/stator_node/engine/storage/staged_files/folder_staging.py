@@ -244,7 +244,7 @@ class FolderStaging:
         return False
 
     def close(self) -> None:
-        """Delete all places. Call this after the worker process has ended."""
+        """Delete all staging areas. Call this after the worker process has ended."""
         self._thread.submit(_delete, self._path).result()
 
     def _offer(self, place: FolderPlace, file: TableFile) -> Ingestion:

@@ -3,8 +3,8 @@
     FOLDER/kept/NAME.sst          a plain file
     FOLDER/kept/NAME.sealed.sst   an encrypted one
 
-A file comes here from a place of `staging.py`, complete and synced. Ingesting uses a hard link, so
-the file stays until it is removed, and can be ingested again after a crash.
+A file comes here from a staging area of `staging.py`, complete and synced. Ingesting uses a hard
+link, so the file stays until it is removed, and can be ingested again after a crash.
 """
 
 from __future__ import annotations
@@ -32,10 +32,10 @@ class KeptFiles(Protocol):
     def names(self) -> Collection[str]: ...
 
     async def keep(self, place: Place, name: str) -> None:
-        """Keep the place's file of that name, durably on return. The place still has it too."""
+        """Keep the staging area's file of that name, durably on return. It stays there too."""
 
     async def put_into(self, place: Place, name: str) -> None:
-        """Link a kept file into a place. Raises FileNotFoundError if it is not kept."""
+        """Link a kept file into a staging area. Raises FileNotFoundError if it is not kept."""
 
     async def remove(self, name: str) -> None:
         """Delete a file without syncing, so a crash may bring it back."""
@@ -67,7 +67,10 @@ async def ingest_kept(
 
 class FolderKeptFiles:
     def __init__(self, folder: Path, *, is_sealed: bool) -> None:
-        """List the files, and delete any from before the folder was encrypted. Raises OSError."""
+        """List the files, and delete any from before the directory was encrypted.
+
+        Raises OSError.
+        """
         self._path = folder / KEPT
         self._suffix = ".sealed.sst" if is_sealed else ".sst"
         self.names: set[str] = set()

@@ -1,4 +1,4 @@
-"""Files on their way into a store: written in a *place*, and then ingested as a whole.
+"""Files for a store are written in a staging area (`Place`), and then ingested as a whole.
 
     place = await staging.new_place(table_identifier)
     try:
@@ -7,7 +7,7 @@
     finally:
         staging.clear(place)
 
-A place is pickled for the worker process. Nothing in it outlives the process that made it.
+A staging area is pickled for the worker process. Nothing in it outlives the process that made it.
 `folder_staging.py` has the product's form of these interfaces, and `MemoryStaging` is its twin.
 """
 
@@ -26,7 +26,10 @@ Mode = Literal["rb", "wb", "ab", "w+b"]
 
 
 class TableFile(NamedTuple):
-    """A finished file of a place. The keys are those of the store's callers, never sealed ones."""
+    """A finished file of a staging area.
+
+    The keys are those of the store's callers, never sealed ones.
+    """
 
     name: str
     family: Family
@@ -63,7 +66,7 @@ class Place(Protocol):
 
     @property
     def seal_name(self) -> str:
-        """Names what encrypts its table files, which suit any directory's place of the same name.
+        """Names what encrypts its table files, which suit any staging area of the same name.
 
         It is empty if they are plain. Otherwise no file here may hold a plain value.
         """
@@ -82,7 +85,7 @@ class Place(Protocol):
 
 
 class Staging(Protocol):
-    """Makes places and ingests their files. Call it on the event loop."""
+    """Makes staging areas and ingests their files. Call it on the event loop."""
 
     is_sealed: bool
     file_bytes: int  # the size of the store's own table files
@@ -91,7 +94,7 @@ class Staging(Protocol):
         """Raises StorageFailed."""
 
     def seal_name(self, table_identifier: int) -> str:
-        """That of the table's places. Raises StorageFailed."""
+        """That of the table's staging areas. Raises StorageFailed."""
 
     def is_behind(self) -> bool:
         """Whether more files that overlap would soon stall all writes. Raises StorageFailed."""
@@ -100,7 +103,7 @@ class Staging(Protocol):
         """Have a file deleted soon, if it is there. Its name must not be used again."""
 
     def clear(self, place: Place) -> None:
-        """Have a place and its files deleted soon. A job that still writes there fails."""
+        """Have a staging area and its files deleted soon. A job that still writes there fails."""
 
     async def ingest(
         self, place: Place, file: TableFile, is_wanted: Callable[[], bool] = lambda: True
@@ -180,7 +183,7 @@ class MemoryPlace:
         return self.files[name]
 
     def sync(self, name: str) -> None:
-        """Nothing of a place outlives its process."""
+        """Nothing of a staging area outlives its process."""
 
 
 class _KeptBytes(io.BytesIO):

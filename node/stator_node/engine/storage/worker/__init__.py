@@ -1,1 +1,1 @@
-"""Walks of large key ranges, and the worker process that keeps them off the event loop."""
+"""Scans of large key ranges, and the worker process that keeps them off the event loop."""

@@ -1,4 +1,4 @@
-"""Walks key ranges of the store for a pure function of their entries, such as a count or a digest.
+"""Scans key ranges of the store for a pure function of their entries, such as a count or a digest.
 
 In: a `RangeJob`. Out: what its fold makes of the entries. `Walker` does that on the event loop, in
 the slices that the scheduler gives it. `worker_walks.py` has another process do it for large ones.
@@ -82,11 +82,11 @@ class Walker:
         return False
 
     async def recent(self, job: RangeJob[T]) -> T:
-        """Walk the entries as they are now or later. Writes meanwhile may or may not be seen."""
+        """Scan the entries as they are now or later. Writes meanwhile may or may not be seen."""
         return await fold_in_slices(self.store, job)
 
     def still(self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
-        """Walk a replica's entries exactly as they are at this call. Cancel the task to stop."""
+        """Scan a replica's entries exactly as they are at this call. Cancel the task to stop."""
         applied = applied_index(self.store, partition_id)
         cursors = [self.store.cursor(*each) for each in job.ranges]
 
@@ -109,7 +109,7 @@ class Walker:
     ) -> T:
         """Do a portion of a job on the store as it was at some moment after the mark `since`.
 
-        If `clients` tells that there are none, it may take a whole core.
+        If `clients` reports that there are none, it may take a whole core.
         """
         return await steps_in_slices(self.store, portion(self.store), work_class)
 
@@ -136,7 +136,7 @@ def applied_index(store: ItemStore, partition_id: int) -> int:
 def slices(store: ItemStore, walked: KeyRange, entries: int = SLICE_ENTRIES) -> Iterator[Entries]:
     """Yield all entries of a range, up to `entries` at a time. Raises StorageFailed.
 
-    Each slice uses a new cursor. A walk may take minutes, and a cursor held that long would pin old
+    Each slice uses a new cursor. A scan may take minutes, and a cursor held that long would pin old
     versions of everything, and keep the database from closing.
     """
     family, start, end = walked

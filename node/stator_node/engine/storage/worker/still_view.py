@@ -6,7 +6,7 @@ It shows every write that was in the log's file before it was opened, and maybe 
 a table file is damaged or gone, RocksDB silently goes back to an earlier set of files. So a view is
 complete only if its `table_files` equal those of the process that owns the database.
 
-rocksdict writes its own `rocksdict-config.json` anew at each opening, with the same content. The
+rocksdict writes its own `rocksdict-config.json` again at each opening, with the same content. The
 database opens whatever a kill leaves of that file.
 """
 
@@ -22,7 +22,7 @@ from stator_node.engine.storage.memory_budget import MIB, MemoryBudget
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.interfaces import StorageFailed
 
-# A walk reads each block once. The write buffers are as large as the logs make them.
+# A scan reads each block once. The write buffers are as large as the logs make them.
 BUDGET = MemoryBudget(cache_bytes=8 * MIB, write_buffers_bytes=384 * MIB)
 
 

@@ -146,7 +146,7 @@ def _work(incoming: IO[bytes], outgoing: IO[bytes]) -> NoReturn:
         if call.core_share != share.share:
             share = _CoreShare(call.core_share)  # It owes nothing for the calls before.
         send(outgoing, Done(_result_of(steps, share, outgoing)))
-        del call, steps  # The next call's megabytes take their place.
+        del call, steps  # The next call's megabytes replace them.
 
 
 def _result_of(steps: Steps[object], share: _CoreShare, outgoing: IO[bytes]) -> object:

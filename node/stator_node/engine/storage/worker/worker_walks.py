@@ -1,11 +1,11 @@
-"""Has large jobs done by a worker process (`worker_process.py`), one walk or portion at a time.
+"""Has large jobs done by a worker process (`worker_process.py`), one scan or portion at a time.
 
     FOLDER/worker/   RocksDB's info log, only while a worker opens its view
 
-A process is started for each walk and ends with it. After a portion it stays a few seconds for the
+A process is started for each scan and ends with it. After a portion it stays a few seconds for the
 next one, of any job. So an idle node has none. Invariant: every job is done, with the same result
 as on the event loop, whatever becomes of the worker. What fails there is done on the loop, so
-damage is always met and told by the node itself.
+damage is always met and reported by the node itself.
 See docs/design/storage.md.
 """
 
@@ -65,7 +65,7 @@ LOG_BYTES_PER_BYTE_MAX: Final = 4  # No view is opened if the logs are this many
 # A view has its own copy of the write buffers. A smaller budget leaves no room for that.
 WRITE_BUFFERS_BYTES_MIN: Final = 256 * MIB
 WORKER_BYTES: Final = 128 * MIB  # of memory, besides that copy
-WATCHED_MAX: Final = 4  # still walks at a time: each looks at every write
+WATCHED_MAX: Final = 4  # still scans at a time: each looks at every write
 ATTEMPTS: Final = 3  # If this many fail in a row, no worker is started for a while.
 PAUSE_SECONDS: Final = 600.0
 SILENCE_SECONDS: Final = 120.0
@@ -136,7 +136,7 @@ class WorkerWalker(Walker):
         decrypting: Callable[[], Decrypting | None],
         scratch: str = SCRATCH,
     ) -> None:
-        """`store` lies over `database`. Still walks need it to be a `WatchedItemStore`."""
+        """`store` lies over `database`. Still scans need it to be a `WatchedItemStore`."""
         super().__init__(store)
         self._database, self._scratch = database, database.path.with_name(scratch)
         self._write_buffers_bytes = budget.write_buffers_bytes
@@ -147,11 +147,11 @@ class WorkerWalker(Walker):
         self._worker: _Worker | None = None
         self._idle: asyncio.TimerHandle | None = None
         self._views = 0  # how many views were begun so far
-        self._walks = 0  # how many walks have the turn, or wait for it
+        self._walks = 0  # how many scans have the worker, or wait for it
         self._failures = 0  # in a row
         self._paused_until = float("-inf")
         self.command: Sequence[str] = COMMAND
-        self.read_ahead_bytes = 0  # of every cursor of a view; it halves the cost of a long walk
+        self.read_ahead_bytes = 0  # of every cursor of a view; it halves the cost of a long scan
         self.bytes_below_limit: Callable[[], float] = bytes_below_limit
         self.bytes_min, self.silence_seconds = BYTES_MIN, SILENCE_SECONDS
         self.idle_seconds, self.view_seconds_max = IDLE_SECONDS, VIEW_SECONDS_MAX
@@ -231,7 +231,7 @@ class WorkerWalker(Walker):
         overwritten: Overwritten | None = None,
         applied: tuple[int, int] | None = None,
     ) -> Done[T] | None:
-        """Have a worker do a walk. Return None if the event loop must do it."""
+        """Have a worker do a scan. Return None if the event loop must do it."""
 
         async def attempt() -> Done[T] | None:
             if overwritten is not None and overwritten.is_given_up:
@@ -253,7 +253,7 @@ class WorkerWalker(Walker):
     async def _portion(self, call: Call[T], since: int | None, job_bytes: int) -> Done[T] | None:
         """Have a worker do a portion. Return None if the event loop must do it.
 
-        That is also so while a walk has the worker, because a walk may take long.
+        That is also so while a scan has the worker, because a scan may take long.
         """
 
         async def attempt() -> Done[T] | None:

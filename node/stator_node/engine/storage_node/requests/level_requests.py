@@ -1,4 +1,4 @@
-"""Keeps a storage node at the format level of its cluster, which the supervisor tells it.
+"""Keeps a storage node at the format level of its cluster, which the supervisor sends it.
 
     RAISE_FORMAT_LEVEL   JSON: the level. It is answered when the node's directory has it.
 

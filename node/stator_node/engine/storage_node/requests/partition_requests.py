@@ -382,7 +382,7 @@ class PartitionRequests:
     def _settle_page(
         self, hosted: HostedReplica, raft: Raft, request: Request, page: Pending[bytes]
     ) -> None:
-        """Answer a page that took several turns. `raft` is what the replica had at the first.
+        """Answer a page that took several iterations. `raft` is what the replica had at the first.
 
         A batch, or a page of a local index, reads the store again in each slice. If the replica was
         destroyed or given a snapshot meanwhile, items may be missing, so the read must be retried.

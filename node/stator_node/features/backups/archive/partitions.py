@@ -1,4 +1,7 @@
-"""The archive manager's interface to a table's partitions, and their answers. Times are stamps."""
+"""The archive manager's interface to a table's partitions, and their answers.
+
+Times are timestamps.
+"""
 
 from __future__ import annotations
 
@@ -65,7 +68,7 @@ class Partitions(Protocol):
         """Make a DELETING table refuse further writes."""
 
     async def checkpoint(self, table: Table, above: int) -> Checkpoint:
-        """Checkpoint all partitions of a table, and return the greatest stamp and least watermark.
+        """Checkpoint a table's partitions, and return the greatest timestamp and least watermark.
 
         Waits until they feed the table's timeline. Raises DynamoDBError.
         """

@@ -161,7 +161,10 @@ class Jobs:
         return [job for job in self.running() if kind.includes(job)]
 
     def start(self, kind: Kind[F], name: str, facts: F) -> Job[F]:
-        """Save a new job. Its work begins in a later turn of the loop. Raises StorageFailed."""
+        """Save a new job.
+
+        Its work begins in a later iteration of the loop. Raises StorageFailed.
+        """
         job = Job(kind.name, name, facts, round(self._clock.now(), 3))
         self.save(job)
         self._jobs[kind.name, name] = job

@@ -1,9 +1,9 @@
 """Fairness at a gateway: one table's flood does not delay the other tables.
 
 Stands before the router where units are enforced. While several tables are in use, each has a slice
-of every turn of the loop; its further requests wait for later turns, in order. Before that they
-pass a window (`window.py`). Refusals cost time too, so a table gets only so many a second, and the
-others are held back: that slows its clients. Invariant: a request that is shed was not begun.
+of every iteration of the loop; its further requests wait for later turns, in order. Before that
+they pass a window (`window.py`). Refusals cost time too, so a table gets only so many a second, and
+the others are held back: that slows its clients. Invariant: a request that is shed was not begun.
 """
 
 from __future__ import annotations

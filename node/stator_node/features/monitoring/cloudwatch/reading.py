@@ -1,4 +1,4 @@
-"""Runs the core's `Work` on the history, a step in each turn of the loop."""
+"""Runs the core's `Work` on the history, a step in each iteration of the loop."""
 
 from __future__ import annotations
 

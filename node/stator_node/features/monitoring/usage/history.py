@@ -31,7 +31,7 @@ logger = logging.getLogger(__name__)
 
 MINUTE: Final = 60
 HOUR: Final = 3_600
-SLICE: Final = 250  # rows in one turn of the loop: a few milliseconds
+SLICE: Final = 250  # rows in one iteration of the loop: a few milliseconds
 LISTED_BYTES: Final = 64  # of a series' entry, besides its name
 
 

@@ -137,7 +137,7 @@ class ArchiveManager:
         # The clock may have been set back since the last round.
         unsure = unsure_times.with_future(self._record.unsure.get(timeline, ()), latest, now)
         if work and any(each.is_open for each in unsure):
-            latest = max(latest, work.newest)  # The least stamp would leave out writes of others.
+            latest = max(latest, work.newest)  # The least would leave out writes of others.
         earliest = min(max(kept.earliest, now - days * DAY), latest)
         return Window(timeline, earliest, latest, days, unsure, now if latest > now else 0)
 

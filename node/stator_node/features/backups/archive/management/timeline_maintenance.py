@@ -242,7 +242,10 @@ class TimelineMaintenance:
             self._record.save_unsure(self.name, unsure_times.joined(spans, self.kept.earliest))
 
     async def begin(self, table: Table) -> None:
-        """Record from which stamp all partitions feed it. Raises DynamoDBError, StorageFailed."""
+        """Record from which timestamp all partitions feed it.
+
+        Raises DynamoDBError, StorageFailed.
+        """
         if not self.kept.began:
             stamp, _ = await self._shared.partitions.checkpoint(table, 0)
             if not self.kept.began:

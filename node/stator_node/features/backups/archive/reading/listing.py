@@ -87,7 +87,8 @@ class SegmentsInTime:
 
     def __init__(self, store: ReadableObjects, timeline: str) -> None:
         self._segments = Segments(store, timeline)
-        # Of each partition: its next stamp, its id, the stamps after it, and whether those are all.
+        # Of each partition: its next timestamp, its id, the timestamps after it, and whether those
+        # are all.
         self._heap: list[tuple[int, int, deque[int], bool]] = []
 
     async def begin(self, stamp: int) -> None:

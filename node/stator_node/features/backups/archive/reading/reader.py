@@ -85,7 +85,7 @@ class Reader:
         return (await self._window_and_newest(timeline))[0]
 
     async def dated_window(self, timeline: Timeline, seconds: float) -> Window | None:
-        """Return the window at the time `seconds`, with unrecorded future stamps marked unsure."""
+        """Return the window at `seconds`, with unrecorded future timestamps marked unsure."""
         window, newest = await self._window_and_newest(timeline)
         if window is None:
             return None
@@ -130,7 +130,7 @@ class Reader:
         return None, 0
 
     async def whole_at(self, moment: Moment) -> int:
-        """Check that the store has all changes of a moment, and return the last stamp needed."""
+        """Check that the store has all changes of a moment. Return the last timestamp needed."""
         began, ended = await self._base_for(moment)
         return max(each.until for each in await self._whole(moment, began, ended))
 

@@ -76,7 +76,7 @@ class Archiver:
         self._watermark = self._desired = 0  # the watermark that segments have, and should have
         self._watermark_for: tuple[int, int, int] | None = None
         self._owed = 0  # the timestamp of a change that segments should have
-        self._bundled = self._bundled_bytes = 0  # last stamp bundled; bytes since the last segment
+        self._bundled = self._bundled_bytes = 0  # last timestamp bundled; bytes since a segment
         self._latest = self._moved = self._segments = self._size = 0
         self._caught_up_at = clock.monotonic()
         self.is_lost = False  # Its changes can never be archived on this timeline.
@@ -145,7 +145,10 @@ class Archiver:
         return cover
 
     async def until_stored(self, stamp: int) -> bool:
-        """Wait until the store has the change with this stamp. Return False if archiving fails."""
+        """Wait until the store has the change with this timestamp.
+
+        Return False if archiving fails.
+        """
         while self._stored() < stamp:
             if self.work in self._problems.present:
                 return False

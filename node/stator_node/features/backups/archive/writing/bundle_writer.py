@@ -39,7 +39,10 @@ Save = Callable[[Operation], Awaitable[None]]  # durable on return; fails as a w
 
 
 class Position(NamedTuple):
-    """A folder's writer name and highest bundle number. It must not feed the `lost` timelines."""
+    """A directory's writer name and highest bundle number.
+
+    It must not feed the `lost` timelines.
+    """
 
     owner: str
     writer: int

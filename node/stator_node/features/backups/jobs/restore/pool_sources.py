@@ -59,7 +59,10 @@ class PoolSources:
         return plan, record
 
     async def read(self, owner: str, stamp: int, asked: int | None) -> StoredPool:
-        """Read a pool with its record of this stamp, or without one for 0. Raises NotRestorable."""
+        """Read a pool with its record of this timestamp, or without one for 0.
+
+        Raises NotRestorable.
+        """
         record = await self._record(owner, stamp) if stamp else None
         timelines, unreadable = await self._reader.timelines(f"{owner}/")
         points, more = await self._reader.retained_points(f"{owner}/")

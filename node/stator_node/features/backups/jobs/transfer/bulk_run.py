@@ -221,7 +221,7 @@ class BulkRun:
             while share.at < share.end and not job.facts.get("is_cancelled"):
                 listed = objects[share.at]
                 note = partial(self._note, number, listed)
-                if not listed.size:  # Such as the mark of a folder, which no store lets one read.
+                if not listed.size:  # Such as a directory marker, which no store lets one read.
                     await note(Step(bulk_task.BEGINNING | {"is_done": True}, {}))
                     await running_scheduler().next_slice(WorkClass.JOBS)
                     continue
