@@ -40,7 +40,7 @@ groups:
           severity: critical
         annotations:
           runbook_url: docs/production/playbook.md#statorpoolnotready
-          summary: Storage pods of pool {{ $labels.namespace }}/{{ $labels.name }} do not serve.
+          summary: Pods of pool {{ $labels.namespace }}/{{ $labels.name }} do not serve.
           description: >-
             With one zone down, everything is served; with two, no write is taken.
       - alert: StatorCheckUndecided
@@ -140,7 +140,7 @@ groups:
         annotations:
           runbook_url: docs/production/playbook.md#statormessagetoolarge
           summary: Pod {{ $labels.namespace }}/{{ $labels.pod }} cannot send a large item to another pod.
-          description: The other pod runs an older release. `kubectl stator status` names it and the partition. Finish the upgrade.
+          description: "`kubectl stator status` names the other pod and the partition. If that pod runs an older release, finish the upgrade."
       - alert: StatorObjectStoreFailing
         expr: max by (namespace, pod) (stator_problem{cause="ObjectStoreFailing"}) == 1
         for: 1m
