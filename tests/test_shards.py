@@ -47,6 +47,14 @@ def test_a_failure_is_explained_and_counts_even_if_it_passes_the_second_time(cap
     assert "1 passed" in capfd.readouterr().out
 
 
+def test_a_test_that_hangs_ends_its_shard_and_is_named(monkeypatch, capfd):
+    Path("test_a.py").write_text("import threading\ndef test_hangs(): threading.Event().wait()")
+    monkeypatch.setattr(shards, "FIRST", [*shards.FIRST, "-o", "faulthandler_timeout=0.5"])
+
+    assert shards.run(1, ["test_a.py"]) == 1
+    assert "in test_hangs" in capfd.readouterr().err
+
+
 def test_a_shard_may_be_empty_but_not_all():
     assert shards.run(2, ["-k", "test_a.py"]) == 0
     assert shards.run(2, ["-k", "nothing"]) == shards.NO_TESTS

@@ -19,7 +19,10 @@ from pathlib import Path
 
 TESTS_FAILED, NO_TESTS = 1, 5  # pytest's exit codes
 OUTCOMES = "failed", "error", "passed", "skipped"
-FIRST = ["--assert=plain", "--showlocals"]
+# pytest-timeout raises once, and an event loop can swallow that. This ends the shard for certain,
+# and prints the stack of the test that hangs.
+WATCHDOG = ["-o", "faulthandler_timeout=300", "-o", "faulthandler_exit_on_timeout=true"]
+FIRST = ["--assert=plain", "--showlocals", *WATCHDOG]
 AGAIN = ["--last-failed", "--last-failed-no-failures=none", "--maxfail=3", "-rfEp"]
 
 
