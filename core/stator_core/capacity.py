@@ -60,7 +60,7 @@ def index_units(changes: Iterable[IndexChange]) -> tuple[dict[str, float], dict[
 
 
 def vector_write_bytes(changes: Iterable[IndexChange]) -> dict[str, float]:
-    """By vector index, of one write. Such an index counts bytes, and takes no units."""
+    """Return one write's bytes by vector index. Such an index takes no units."""
     return {
         each.index.name: float(
             max(VECTOR_REQUEST_BYTES_MIN, each.entry_size or each.old_entry_size)
@@ -78,7 +78,7 @@ def consumed(
     global_units: Mapping[str, float] = _NO_INDEXES,
     vector_bytes: Mapping[str, float] = _NO_INDEXES,
 ) -> dict[str, Any] | None:
-    """The ConsumedCapacity of one table, or None where the answer has no such member.
+    """Return the ConsumedCapacity of one table, or None where the answer has no such member.
 
     `mode` is ReturnConsumedCapacity; `table_name` what the caller named the table. Only INDEXES
     tells table and indexes apart, and names only indexes that were charged.
@@ -106,7 +106,7 @@ def _by_index(units: Mapping[str, float]) -> dict[str, dict[str, float]]:
 
 
 def merge_consumed(parts: Iterable[dict[str, Any]]) -> dict[str, Any]:
-    """One ConsumedCapacity out of several of one table: every number is added up."""
+    """Return one ConsumedCapacity out of several of one table: every number is added up."""
     total: dict[str, Any] = {}
     for part in parts:
         _add(total, part)

@@ -25,7 +25,7 @@ class HybridClock:
         self.last = last
 
     def next(self, now_milliseconds: int) -> int:
-        """A timestamp for an event at this time of the wall clock."""
+        """Return a timestamp for an event at this time of the wall clock."""
         assert 0 <= now_milliseconds <= MILLISECONDS_MAX
         wall = now_milliseconds << COUNTER_BITS
         self.last = wall if wall > self.last else self.last + 1
@@ -38,20 +38,20 @@ class HybridClock:
 
 
 def stamp_at(milliseconds: int) -> int:
-    """The least timestamp of this time (epoch milliseconds), whatever it is."""
+    """Return the least timestamp of this time (epoch milliseconds), whatever it is."""
     return min(max(milliseconds, 0), MILLISECONDS_MAX) << COUNTER_BITS
 
 
 def last_stamp_at(milliseconds: int) -> int:
-    """The greatest timestamp of this time (epoch milliseconds)."""
+    """Return the greatest timestamp of this time (epoch milliseconds)."""
     return stamp_at(milliseconds + 1) - 1
 
 
 def counter_of(timestamp: int) -> int:
-    """A timestamp's position within its millisecond."""
+    """Return a timestamp's position within its millisecond."""
     return timestamp % (1 << COUNTER_BITS)
 
 
 def milliseconds_of(timestamp: int) -> int:
-    """The wall clock's part of a timestamp."""
+    """Return the wall clock's part of a timestamp."""
     return timestamp >> COUNTER_BITS

@@ -37,7 +37,7 @@ class DynamoDBError(Exception):
         return cls.__name__
 
     def body(self) -> dict[str, Any]:
-        """The JSON object on the wire."""
+        """Return the JSON object on the wire."""
         body: dict[str, Any] = {"__type": self.prefix + self.name()}
         if self.message is not None:
             body[self.message_member] = self.message

@@ -66,17 +66,17 @@ class Histogram:
 
 
 def one(value: float) -> list[tuple[Labels, float]]:
-    """The samples of a metric that there is once."""
+    """Return the samples of a metric that there is once."""
     return [({}, value)]
 
 
 def by(label: str, values: Mapping[str, float]) -> list[tuple[Labels, float]]:
-    """The samples of a metric that there is for each value of one label."""
+    """Return the samples of a metric that there is for each value of one label."""
     return [({label: name}, value) for name, value in sorted(values.items())]
 
 
 def taken(families: Iterable[Family], most: int | None = SERIES_MAX) -> list[Family]:
-    """The metrics of this moment, for another thread to read: `most` series of each family."""
+    """Return a copy of the metrics for another thread, with `most` series of each family."""
     whole: dict[str, list[Reading]] = {}
     heads: dict[str, Family] = {}
     for family in families:

@@ -50,7 +50,7 @@ class Items(list[Any]):
 
 
 def place_of(value: Members | Items, path: Iterable[str | int]) -> Place:
-    """Where that member stands, or the nearest one above it that is there."""
+    """Return where that member stands, or the nearest one above it that is there."""
     place = value.place
     inner: Any = value
     for step in path:

@@ -45,7 +45,7 @@ class Problem:
 
 
 def forbid_leading(problems: Iterable[Problem]) -> bool:
-    """Whether a storage node with these problems should lead nothing that a well one could."""
+    """Return whether a storage node with these problems should leave leading to healthy ones."""
     causes = Cause.CLOCK_WRONG, Cause.DISK_HANGING, Cause.DISK_SLOW
     return any(each.cause in causes for each in problems)
 
@@ -99,7 +99,7 @@ class PartProblem:
 
 
 def family(problems: Iterable[Problem]) -> Family:
-    """The metric of one process, with a series for every cause."""
+    """Return the metric of one process, with a series for every cause."""
     present = {each.cause for each in problems}
     return family_of(by("cause", {each.value: int(each in present) for each in Cause}))
 

@@ -19,7 +19,7 @@ DAX: Final = "dax"
 
 
 def named(service: str, *operations: str) -> tuple[str, ...]:
-    """The names by which an executor knows these operations."""
+    """Return the names by which an executor knows these operations."""
     return tuple(f"{service}:{operation}" for operation in operations)
 
 

@@ -73,7 +73,7 @@ class RetryPolicy:
     seconds_max: float = 2.0
 
     def pause_seconds(self, failures: int, chance: float) -> float:
-        """How long to wait after so many failures. `chance` is even in [0, 1).
+        """Return how long to wait after so many failures. `chance` is even in [0, 1).
 
         All of the time is random ("full jitter"), so that clients that failed together do not
         return together.
@@ -302,7 +302,7 @@ class Client:
     async def call(
         self, name: str, members: Members, timeout_seconds: float | None = None
     ) -> Members:
-        """One operation by DynamoDB's name, repeated within its time where that is harmless."""
+        """Call an operation by DynamoDB's name, and retry within its timeout if that is safe."""
         operation = OPERATIONS[name]
         if name in WITH_TOKEN and members.get("ClientRequestToken") is None:
             members = {**members, "ClientRequestToken": str(uuid.uuid4())}
@@ -384,7 +384,7 @@ def _channel(target: str, tls: bool | grpc.ChannelCredentials) -> grpc.aio.Chann
 
 
 def _metadata(operation: Operation, members: Members) -> Metadata:
-    """What all attempts of one call carry."""
+    """Return what all attempts of one call carry."""
     room = (grpc_errors.ERROR_BYTES_MAX, str(grpc_errors.DETAIL_BYTES_CEILING))
     if operation.name in ("PutItem", "DeleteItem") and _is_repeatable(operation, members):
         return room, (INVOCATION_ID, os.urandom(16).hex())
@@ -419,7 +419,7 @@ def _may_repeat(error: DynamoDBError, operation: Operation, members: Members) ->
 
 
 def _is_repeatable(operation: Operation, members: Members) -> bool:
-    """Whether doing it twice is as doing it once, answer included."""
+    """Return whether doing it twice is as doing it once, answer included."""
     if operation.name in ("PutItem", "DeleteItem"):
         # A condition could be true the first time only, and the old item be gone the second time.
         old_item_wanted = members.get("ReturnValues", "NONE") != "NONE"

@@ -38,7 +38,7 @@ _BLANKS: Final = re.compile("^[ \xa0]+|:\xa0+|(?<!\xa0)\xa0+:\xa0*", re.MULTILIN
 def documents(
     data: bytes, file: str, *, is_template: bool = False, warnings: list[str] | None = None
 ) -> list[Any]:
-    """Those that hold something. Raises FileRefused.
+    """Return the documents that are not empty. Raises FileRefused.
 
     In a template, a tag is CloudFormation's short form of a function: `!Sub x` is `Fn::Sub: x`.
     Its scalars without quotes are `Unquoted`.
@@ -117,7 +117,7 @@ def _yaml_documents(text: str, file: str, reader: Callable[[Any], _Reader]) -> l
 
 
 def _paired(text: str, place: Place) -> str:
-    """With each pair of surrogates as the character that it stands for."""
+    """Replace each pair of surrogates by the character that it stands for."""
     try:
         return text if text.isascii() else text.encode("utf-16", "surrogatepass").decode("utf-16")
     except UnicodeDecodeError:

@@ -83,7 +83,7 @@ class Health:
         hand_over: Callable[[], Coroutine[Any, Any, None]] | None,
         figures: Collect | None = None,
     ) -> None:
-        """The same, but that it may lack what others wrote before: it serves, and is not ready."""
+        """Like `serves`, but the pod may lack earlier writes, so it is not ready yet."""
         assert self.phase not in (Phase.CATCHING_UP, Phase.SERVING)
         self.phase = Phase.CATCHING_UP
         self._hand_over, self._draining = hand_over, None
@@ -170,7 +170,7 @@ class HealthServer:
         await self._health.metrics.close()
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """One request, one answer."""
+        """Answer one request."""
         async with one_request(writer):
             if self._places.locked():
                 return
@@ -202,7 +202,7 @@ class HealthServer:
 
 
 def _is_own(peer: str) -> bool:
-    """Whether the asker is on this very machine, or in this very pod."""
+    """Return whether the asker is on this very machine, or in this very pod."""
     address = ip_address(peer.partition("%")[0])
     if isinstance(address, IPv6Address) and address.ipv4_mapped is not None:
         return address.ipv4_mapped.is_loopback

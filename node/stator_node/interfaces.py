@@ -110,7 +110,7 @@ class Executor(Protocol):
     def execute(
         self, operation: str, body: dict[str, Any], caller: Caller
     ) -> bytes | Pending[bytes]:
-        """The JSON answer, at once or later. Raises (or fails with) DynamoDBError."""
+        """Return the JSON answer, at once or later. Raises (or fails with) DynamoDBError."""
 
 
 # Sends a message to the controller of another Region. None: no such Region is known.
@@ -149,7 +149,7 @@ class Cursor(Protocol):
         """
 
     def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
-        """The entries one by one. Raises StorageFailed."""
+        """Yield the entries one by one. Raises StorageFailed."""
 
 
 class SeekingCursor(Cursor, Protocol):

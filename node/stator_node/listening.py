@@ -42,13 +42,13 @@ Serve = Callable[..., Awaitable[asyncio.Server]]
 
 
 def hosts_of(host: str) -> tuple[str, ...]:
-    """The first must be served, and the other if the machine has its family."""
+    """Return the addresses to listen on. The second is optional: its family may be missing."""
     first, *others = _HOSTS.get(host, (host,))
     return first, *filter(_is_here, others)
 
 
 def reachable(host: str) -> str:
-    """Where a program on this machine finds what listens on `host`."""
+    """Return where a program on this machine finds what listens on `host`."""
     return _LOOPBACK[0] if host in ("", *_EVERY) else host
 
 

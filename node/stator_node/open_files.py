@@ -39,17 +39,17 @@ def raise_limit() -> None:
 
 
 def grpc_connections_max() -> int:
-    """The share of the gRPC server."""
+    """Return the share of the gRPC server."""
     return _limit() // 4
 
 
 def table_files_max() -> int:
-    """How many table files may be kept open a second time: a quarter of the reserve."""
+    """Return how many table files may be kept open a second time: a quarter of the reserve."""
     return _limit() // 32
 
 
 def has_capacity() -> bool:
-    """Whether a connection that has just been accepted may stay."""
+    """Return whether a connection that has just been accepted may stay."""
     limit = _limit()
     free: list[int] = []
     try:

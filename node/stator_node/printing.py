@@ -35,17 +35,17 @@ def announce(text: str) -> None:
 
 
 def printable(line: str) -> str:
-    """With an escape for each character that a terminal would not just show."""
+    """Return the line with an escape for each character that a terminal would not show."""
     return "".join(one if one.isprintable() else ascii(one)[1:-1] for one in line)
 
 
 def host_and_port(host: str, port: int) -> str:
-    """As a URL has them: an IPv6 address stands in brackets."""
+    """Format them as in a URL, with an IPv6 address in brackets."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def duration(seconds: float) -> str:
-    """In its two largest units: 200 -> 3 min 20 s."""
+    """Format a duration in its two largest units: 200 -> 3 min 20 s."""
     minutes, rest = divmod(round(seconds), 60)
     if minutes >= 60:
         return f"{minutes // 60} h {minutes % 60} min"

@@ -23,7 +23,7 @@ class ProcessorWaits:
         self._long_at = float("-inf")
 
     def are_long(self, now: float) -> bool:
-        """Whether they were between its last two looks."""
+        """Return whether they were between its last two looks."""
         if now >= self._look_at:
             self._look_at = now + LOOK_SECONDS
             try:
@@ -37,5 +37,8 @@ class ProcessorWaits:
         return self._are_long
 
     def were_long(self, now: float) -> bool:
-        """Whether they were lately. Work that slows down for them also makes them shorter."""
+        """Return whether they were lately.
+
+        Work that slows down for them also makes them shorter.
+        """
         return self.are_long(now) or now - self._long_at < REMEMBERED_SECONDS

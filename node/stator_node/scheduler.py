@@ -88,7 +88,7 @@ class Scheduler:
         await self.next_slice(work_class)
 
     def is_scarce_for(self, clients: Clients) -> bool:
-        """Whether these are served, and the loop has lately had to wait for a CPU."""
+        """Return whether these are served, and the loop has lately had to wait for a CPU."""
         if self.waits is None:
             return False
         clients.look(self._loop.time())
@@ -193,7 +193,7 @@ class Batches:
 
 
 def scheduler_of(loop: asyncio.AbstractEventLoop, now: Callable[[], float] = float) -> Scheduler:
-    """The loop's scheduler. The first call makes it, with the clock `now`.
+    """Return the loop's scheduler. The first call makes it, with the clock `now`.
 
     A server process gives it the machine's clock. Elsewhere its clock stands still, so a slice is a
     number of steps, and a test runs alike on every machine.

@@ -155,7 +155,10 @@ class AgreedTime:
         return wall if bounds.nearest(wall) == wall else bounds.nearest(self.offset)
 
     def _middle(self, offsets: Iterable[float]) -> float:
-        """The median. Between two in the middle it stays put, since either may be drifting."""
+        """Return the median.
+
+        Between two in the middle it stays put, since either may be drifting.
+        """
         ordered = sorted(offsets)
         low, high = ordered[(len(ordered) - 1) // 2], ordered[len(ordered) // 2]
         return Bounds(low, high).nearest(self.offset)

@@ -149,7 +149,7 @@ class Column:
         return _overlapping(self.slices, start, end)
 
     def needs_flush(self, mode: Mode) -> bool:
-        """Whether the write buffer has deletions that a compaction should see."""
+        """Return whether the write buffer has deletions that a compaction should see."""
         limits, tombstones = _LIMITS[mode], self.buffer.tombstones
         cost = min(self.size, BASE_LEVEL_BYTES)
         if tombstones >= max(limits.tombstones, cost / limits.bytes_per_tombstone):
@@ -263,7 +263,7 @@ def mode_of(written_bytes: int, seconds: float, *, has_dropped: bool) -> Mode:
 def must_flush_all(
     columns: Iterable[Column], log_sizes: Collection[int], mode: Mode, *, has_dropped: bool
 ) -> bool:
-    """Whether all buffers should be flushed, so that RocksDB deletes its write-ahead logs.
+    """Return whether all buffers should be flushed, so that RocksDB deletes its write-ahead logs.
 
     Each flush of one column begins a new log, and a log stays until every column that wrote to it
     has been flushed. RocksDB limits only their total size. `columns` leaves out the Raft logs,
@@ -277,7 +277,10 @@ def must_flush_all(
 
 
 def has_room(written_bytes: int, free_bytes: int, reserve_bytes: int, mode: Mode) -> bool:
-    """Whether a step may write so much. Only one that is needed to make room uses the reserve."""
+    """Return whether a step may write so much.
+
+    Only one that is needed to make room uses the reserve.
+    """
     return free_bytes - written_bytes >= (MIB if mode is Mode.SHORT_OF_SPACE else reserve_bytes)
 
 

@@ -55,14 +55,14 @@ def series(metric: str, **dimensions: str) -> Series:
 
 
 def of_table(metric: str, table: str, index: str | None = None) -> Series:
-    """The series of a table, or of one of its global indexes."""
+    """Return the series of a table, or of one of its global indexes."""
     if index is None:
         return series(metric, TableName=table)
     return series(metric, TableName=table, GlobalSecondaryIndexName=index)
 
 
 def value(of: float) -> Point:
-    """One value."""
+    """Return one value."""
     return Point(1, of, of, of)
 
 

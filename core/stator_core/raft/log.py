@@ -138,7 +138,7 @@ class Log:
         return self.tail[-1].term if self.tail else self.before_tail_term
 
     def term(self, index: int) -> int:
-        """The term of the entry at `index`. Raises Compacted."""
+        """Return the term of the entry at `index`. Raises Compacted."""
         offset = index - self.tail_first
         if offset >= 0:
             return self.tail[offset].term
@@ -149,7 +149,7 @@ class Log:
         return self.storage.term(index)
 
     def matches(self, index: int, term: int) -> bool:
-        """Whether the entry at `index` is there and of this term."""
+        """Return whether the entry at `index` is there and of this term."""
         if not 0 <= index <= self.last_index:
             return False
         try:
@@ -194,7 +194,7 @@ class Log:
         return 0, 0
 
     def holds_membership(self, low: int, high: int) -> bool:
-        """Whether an entry in (low, high] changes the configuration."""
+        """Return whether an entry in (low, high] changes the configuration."""
         while low < high:
             page = self.entries(low + 1, 1 << 20)
             if any(e.kind is MEMBERSHIP and e.index <= high for e in page):

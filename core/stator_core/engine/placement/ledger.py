@@ -82,7 +82,7 @@ class Ledger:
     # ------------------------------------------------------------------------------- may it start?
 
     def may_touch(self, partition: Partition) -> bool:
-        """Whether the partition has no action in flight or planned."""
+        """Return whether the partition has no action in flight or planned."""
         return partition.partition_id not in self.touched
 
     def may_begin(self, partition: Partition) -> bool:
@@ -114,11 +114,11 @@ class Ledger:
         return True
 
     def may_send(self, partition: Partition, *, of_choice: bool) -> bool:
-        """Whether the partition's leader has room for one more move."""
+        """Return whether the partition's leader has room for one more move."""
         return self.sending[partition.leader_node_id] < self._moves_max(of_choice)
 
     def may_receive(self, node: Node, *, of_choice: bool) -> bool:
-        """Whether the node has room for one more move."""
+        """Return whether the node has room for one more move."""
         return self.receiving[node.node_id] < self._moves_max(of_choice)
 
     def _moves_max(self, of_choice: bool) -> int:

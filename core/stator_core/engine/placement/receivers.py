@@ -14,7 +14,7 @@ from stator_core.engine.placement.types import Node, NodeState
 
 
 def is_open(node: Node, size_bytes: int, ledger: Ledger, *, of_choice: bool) -> bool:
-    """Whether the node could take a replica of this size, now or when its moves have ended."""
+    """Return whether the node could take a replica of this size, now or after its moves."""
     limits = ledger.view.configuration
     fraction = limits.filled_fraction_max if of_choice else limits.full_fraction
     return (

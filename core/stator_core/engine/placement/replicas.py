@@ -423,7 +423,7 @@ class ReplicaRules:
         return list(away)
 
     def _could_be_led_by_others(self, partition: Partition) -> bool:
-        """Whether the leader has somebody to hand over to, now or when it has caught up."""
+        """Return whether the leader has somebody to hand over to, now or when it has caught up."""
         return any(
             not self._leads(partition, voter)
             and self.view.state_of(voter.node_id) in (NodeState.ALIVE, NodeState.SUSPECT)

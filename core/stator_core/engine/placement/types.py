@@ -317,7 +317,7 @@ Action = MembershipChange | Disruptive | TableAction | RemoveNode
 
 
 def partitions_of(action: Action) -> tuple[int, ...]:
-    """The ids of the partitions that an action touches."""
+    """Return the ids of the partitions that an action touches."""
     match action:
         case MergePartitions():
             return (action.partition_id, action.right_id)

@@ -229,7 +229,7 @@ class ClusterView:
         return self.partitions_for_units(partition) > 1 or partition.descriptor.range.is_cut_at_keys
 
     def is_too_wide(self, first: Partition, last: Partition | None = None) -> bool:
-        """Whether the hashes from `first` to `last` take too much of their table's units."""
+        """Return whether the hashes from `first` to `last` take too much of their table's units."""
         hashes = (last or first).descriptor.range.end - first.descriptor.range.start
         return is_too_wide(hashes, self.partitions_for_units(first))
 
@@ -239,7 +239,7 @@ class ClusterView:
     # ------------------------------------------------------------------------------------ copies
 
     def is_caught_up(self, partition: Partition, replica: Replica) -> bool:
-        """Whether the replica holds all but the last few entries, on a node that serves."""
+        """Return whether the replica holds all but the last few entries, on a node that serves."""
         report = partition.members.get(replica.replica_id)
         node = self.nodes.get(replica.node_id)
         if report is None or report.is_rebuilding or partition.leader is None or node is None:

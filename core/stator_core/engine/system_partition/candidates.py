@@ -94,7 +94,7 @@ class Candidates:
             self._gateway_at = now
 
     def gateway_waits(self, now: float) -> bool:
-        """Whether some gateway gets no answer from a supervisor."""
+        """Return whether some gateway gets no answer from a supervisor."""
         return self._gateway_at is not None and now - self._gateway_at <= WAITING_SECONDS
 
 

@@ -30,7 +30,7 @@ class ExpressionCache(Generic[Made]):
     def get_or_make(
         self, key: tuple[object, ...], make: Callable[[], Made], characters: int
     ) -> Made:
-        """The entry of this key, made and kept if there is none."""
+        """Return the entry of this key, made and kept if there is none."""
         made = self.entries.get(key)
         return self.put(key, make(), characters) if made is None else made
 

@@ -51,7 +51,7 @@ _TYPE_CODES: Final = ("B", "NULL", "SS", "BOOL", "L", "BS", "N", "NS", "S", "M")
 
 
 def resolved_leaf(leaf: Leaf, names: Mapping[str, str]) -> Leaf:
-    """The leaf with the attributes' own names."""
+    """Return the leaf with the attributes' own names."""
     operands = tuple([resolved_operand(operand, names) for operand in operands_of(leaf)])
     match leaf:
         case Comparison(operator):
@@ -95,7 +95,7 @@ def check_values(
 
 
 def operator_of(leaf: Leaf) -> str:
-    """The operator or function of a condition, as DynamoDB prints it."""
+    """Return the operator or function of a condition, as DynamoDB prints it."""
     match leaf:
         case Comparison(operator):
             return operator
@@ -118,7 +118,7 @@ def _check_distinct(parameter: str, operator: str, operands: tuple[Operand, ...]
 
 
 def value_checks(leaf: Leaf) -> list[Check]:
-    """The rules of a resolved leaf about its values, in DynamoDB's order.
+    """Return the rules of a resolved leaf about its values, in DynamoDB's order.
 
     A rule that is broken whatever the values are is among them as a check that always complains.
     """
@@ -185,7 +185,10 @@ def wrong_count(call: Call) -> str:
 
 
 def type_check(constant: Value, allowed: frozenset[str], refusal: Callable[[str], str]) -> Check:
-    """The rule that a constant has an allowed type. `refusal` gives the words for another type."""
+    """Return the rule that a constant has an allowed type.
+
+    `refusal` gives the words for another type.
+    """
     placeholder = constant.placeholder
 
     def check(values: Mapping[str, AttributeValue]) -> str | None:
@@ -227,7 +230,7 @@ def _bounds_check(lower: str, upper: str) -> Check:
 
 
 def _shown_value(value: AttributeValue) -> str:
-    """An S, N or B as DynamoDB prints it: `AttributeValue: {S:a}`."""
+    """Return an S, N or B as DynamoDB prints it: `AttributeValue: {S:a}`."""
     ((kind, content),) = value.items()
     return f"AttributeValue: {{{kind}:{content}}}"
 
@@ -235,7 +238,7 @@ def _shown_value(value: AttributeValue) -> str:
 def accepts(
     used: frozenset[str], checks: Iterable[Check], values: Mapping[str, AttributeValue]
 ) -> bool:
-    """Whether a request has every value that a cached expression uses, and they pass its checks."""
+    """Return whether a request has all values of a cached expression, and they pass its checks."""
     if not values.keys() >= used:
         return False
     for check in checks:  # noqa: SIM110 -- the loop costs half of all()
@@ -245,5 +248,5 @@ def accepts(
 
 
 def always(reason: str) -> Check:
-    """A rule that is broken whatever the values are."""
+    """Return a rule that is broken whatever the values are."""
     return lambda _values: reason

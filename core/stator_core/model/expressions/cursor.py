@@ -76,7 +76,7 @@ class Cursor:
         return taken
 
     def error(self) -> ValidationException:
-        """The syntax error at the current token."""
+        """Return the syntax error at the current token."""
         return syntax_error(self.parameter, self.text, self.tokens, self.position)
 
     def at(self, symbol: str) -> bool:
@@ -88,14 +88,14 @@ class Cursor:
         self.advance()
 
     def keyword(self) -> str | None:
-        """The keyword at the current token, in upper case. Keywords ignore case."""
+        """Return the keyword at the current token, in upper case. Keywords ignore case."""
         if self.token.kind != NAME:
             return None
         word = self.token.text.upper()
         return word if word in self.keywords else None
 
     def at_call(self) -> bool:
-        """Whether a function's name and its opening parenthesis come next."""
+        """Return whether a function's name and its opening parenthesis come next."""
         return (
             self.token.kind == NAME
             and self.tokens[self.position + 1].text == "("
@@ -103,11 +103,11 @@ class Cursor:
         )
 
     def path(self) -> Path:
-        """A document path: names with dots, indexes in brackets; blanks may stand between."""
+        """Parse a document path: names with dots, indexes in brackets, and optional blanks."""
         return self.path_from([self._name()])
 
     def path_from(self, elements: list[Element]) -> Path:
-        """The path that begins with these elements and goes on at the current token."""
+        """Return the path that begins with these elements and goes on at the current token."""
         while True:
             if self.at("."):
                 self.advance()
@@ -158,7 +158,7 @@ class Cursor:
 
 
 def unknown_function(parameter: str, name: str) -> ValidationException:
-    """A function that DynamoDB does not have, or not in this kind of expression."""
+    """Return the error for a function that this kind of expression does not have."""
     if name in CONDITION_FUNCTIONS:
         reason = f"The function is not allowed in an update expression; function: {name}"
     elif name in UPDATE_FUNCTIONS:

@@ -45,7 +45,7 @@ class Document:
         del self._parent(path)[path[-1]]
 
     def _parent(self, path: Elements) -> Any:
-        """The dict or list, own by now, that the last element of `path` belongs in."""
+        """Return the dict or list, own by now, that the last element of `path` belongs in."""
         container: Any = self.item
         for position in range(len(path) - 1):
             element = path[position]

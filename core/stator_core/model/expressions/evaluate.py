@@ -76,7 +76,7 @@ class Condition:
         self.nested_names = nested_names
 
     def matches(self, item: Item | None) -> bool:
-        """Whether the condition holds. An absent item (None) has no attributes."""
+        """Return whether the condition holds. An absent item (None) has no attributes."""
         return self._matches(_NO_ITEM if item is None else item, self._values)
 
 
@@ -122,7 +122,7 @@ def compile_condition(text: str, parameter: str, substitutions: Substitutions) -
 def checked_condition(
     parameter: str, text: str, substitutions: Substitutions, translated: bool = False
 ) -> ParsedCondition:
-    """The tree of a text. Raises the first error of the first condition that has one."""
+    """Return the tree of a text. Raises the first error of the first condition that has one."""
     source = (parameter, text, translated)
     parsed = _parsed.get_or_make(source, lambda: parse_condition(*source), len(text))
     for leaf in parsed.leaves:
@@ -145,7 +145,10 @@ def _template(parsed: ParsedCondition, names: Mapping[str, str]) -> _Template:
 
 
 def _resolved(tree: ConditionTree, names: Mapping[str, str]) -> ConditionTree:
-    """The tree with the attributes' own names. Depth is bounded by the limit on operators."""
+    """Return the tree with the attributes' own names.
+
+    Depth is bounded by the limit on operators.
+    """
     match tree:
         case Not(condition):
             return Not(_resolved(condition, names))
@@ -157,7 +160,7 @@ def _resolved(tree: ConditionTree, names: Mapping[str, str]) -> ConditionTree:
 
 
 def compiled(tree: ConditionTree) -> Matches:
-    """A closure that evaluates a resolved tree."""
+    """Return a closure that evaluates a resolved tree."""
     match tree:
         case Not(condition):
             inner = compiled(condition)
@@ -201,7 +204,7 @@ def _any_of(conditions: tuple[Matches, ...]) -> Matches:
 
 
 def _reads(operand: Operand) -> Reads:
-    """A closure that gives an operand's value, None where the attribute is missing."""
+    """Return a closure that gives an operand's value, None where the attribute is missing."""
     match operand:
         case Value(placeholder):
             return lambda _item, values: values[placeholder]

@@ -18,7 +18,7 @@ _SET_OF: Final = {"S": "SS", "N": "NS", "B": "BS"}
 
 
 def size(value: AttributeValue | None) -> AttributeValue | None:
-    """The size as a number: UTF-16 units of S, bytes of B, elements of sets, lists and maps."""
+    """Return the size: UTF-16 units of S, bytes of B, or elements of sets, lists and maps."""
     if value is None:
         return None
     ((kind, content),) = value.items()
@@ -35,7 +35,7 @@ def size(value: AttributeValue | None) -> AttributeValue | None:
 
 
 def begins_with(value: AttributeValue | None, prefix: AttributeValue | None) -> bool:
-    """Whether a string or binary begins with another of its type."""
+    """Return whether a string or binary begins with another of its type."""
     if value is None or prefix is None:
         return False
     if "S" in value and "S" in prefix:
@@ -48,7 +48,10 @@ def begins_with(value: AttributeValue | None, prefix: AttributeValue | None) -> 
 
 
 def contains(value: AttributeValue | None, element: AttributeValue | None) -> bool:
-    """Whether a string or binary holds a part, or a set or list an element. Maps hold nothing."""
+    """Return whether a string or binary holds a part, or a set or list an element.
+
+    Maps hold nothing.
+    """
     if value is None or element is None:
         return False
     elements = value.get("L")

@@ -121,7 +121,7 @@ class KeyConditionClauses:
         raise ValidationException("Query key condition not supported")
 
     def _operands(self, attribute: KeyAttribute, *, is_hash: bool) -> tuple[AttributeValue, ...]:
-        """The operands of an attribute's clause, which must be values that it could have."""
+        """Return the operands of an attribute's clause, which must be values that it could have."""
         clause = self.clauses[attribute.name]
         _check_operator(clause.operator)
         for operand in clause.operands:
@@ -192,7 +192,7 @@ def compile_key_condition(text: str, substitutions: Substitutions) -> KeyConditi
 
 
 def known_equality(text: str, placeholder: str) -> str | None:
-    """The attribute of a text that was compiled lately and says `attribute = placeholder` alone.
+    """Return the attribute of a cached expression that is only `attribute = placeholder`.
 
     None for every other text. The value has still to be looked at.
     """
@@ -203,7 +203,7 @@ def known_equality(text: str, placeholder: str) -> str | None:
 
 
 def known_operand(text: str, names: Mapping[str, str], attribute: str) -> str:
-    """The placeholder that the attribute must equal, by a text that was compiled lately.
+    """Return the placeholder that the attribute must equal, by a text that was compiled lately.
 
     Raises KeyError for every other text.
     """
@@ -241,7 +241,7 @@ def _equality(clauses: tuple[tuple[str, str, tuple[str, ...]], ...]) -> tuple[st
 
 
 def _clauses_of(tree: ConditionTree) -> Iterator[Leaf]:
-    """The conditions that AND joins, at any depth of parentheses. Refuses OR and NOT."""
+    """Yield the conditions that AND joins, at any depth of parentheses. Refuses OR and NOT."""
     match tree:
         case And(conditions):
             for condition in conditions:

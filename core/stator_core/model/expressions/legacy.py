@@ -164,7 +164,10 @@ def _validate(entry: dict[str, Any], depth: int) -> None:
 
 
 def _clauses(conditions: Mapping[str, dict[str, Any]], depth: int) -> dict[str, Clause]:
-    """The conditions of a filter or of KeyConditions. All values are checked before the rest."""
+    """Return the conditions of a filter or of KeyConditions.
+
+    All values are checked before the rest.
+    """
     for entry in conditions.values():
         _validate(entry, depth)
     return {
@@ -174,7 +177,7 @@ def _clauses(conditions: Mapping[str, dict[str, Any]], depth: int) -> dict[str, 
 
 
 def _expected_clause(name: str, entry: dict[str, Any]) -> Clause:
-    """What one entry of Expected asks, its members checked in DynamoDB's order."""
+    """Return what one entry of Expected asks, its members checked in DynamoDB's order."""
     operator, exists = entry.get("ComparisonOperator"), entry.get("Exists")
     value, arguments = entry.get("Value"), entry.get("AttributeValueList")
     attribute = f"for Attribute: {name}"
@@ -201,7 +204,7 @@ def _expected_clause(name: str, entry: dict[str, Any]) -> Clause:
 
 
 def _clause(operator: str, arguments: list[AttributeValue]) -> Clause:
-    """An operator with its arguments, whose number and types are checked."""
+    """Return an operator with its arguments, whose number and types are checked."""
     if operator not in _ARGUMENTS:
         raise _invalid("Invalid comparison operator")
     least, most = _ARGUMENTS[operator]
@@ -221,7 +224,7 @@ def _clause(operator: str, arguments: list[AttributeValue]) -> Clause:
 
 
 def _tree(name: str, clause: Clause, constants: _Constants) -> ConditionTree:
-    """One older condition as a condition tree, names resolved."""
+    """Return one older condition as a condition tree, names resolved."""
     path, operator = Path((name,)), clause.operator
     values = [constants.add(argument) for argument in clause.operands]
     if operator in _COMPARISONS:

@@ -168,7 +168,7 @@ class _ConditionParser:
             frame.conjuncts = []
 
     def _close(self, frame: _Frame) -> bool:
-        """A closing parenthesis."""
+        """Parse a closing parenthesis."""
         cursor = self.cursor
         if frame.kind == "expression":
             raise cursor.error()
@@ -266,7 +266,7 @@ class _ConditionParser:
 
 
 def parse_condition(parameter: str, text: str, translated: bool = False) -> ParsedCondition:
-    """The tree of `text`. Raises ValidationException in the order of the module's docstring.
+    """Return the tree of `text`. Raises ValidationException in the order of the module's docstring.
 
     Source: AWS Developer Guide, "Condition and filter expressions, operators, and functions".
     """

@@ -20,12 +20,12 @@ NESTED_KEY: Final = (
 
 
 def resolved(path: Path, names: Mapping[str, str]) -> Path:
-    """The path with the attribute's own names. Every placeholder must be defined."""
+    """Return the path with the attribute's own names. Every placeholder must be defined."""
     return Path(tuple([names[e] if type(e) is str and e[0] == "#" else e for e in path.elements]))
 
 
 def resolved_operand(operand: Operand, names: Mapping[str, str]) -> Operand:
-    """The operand with every path in it resolved."""
+    """Return the operand with every path in it resolved."""
     match operand:
         case Path():
             return resolved(operand, names)
@@ -59,12 +59,12 @@ def undefined_value(parameter: str, placeholder: str) -> ValidationException:
 
 
 def shown(elements: Elements) -> str:
-    """A path as DynamoDB prints it: `[a, b, [1]]`."""
+    """Return a path as DynamoDB prints it: `[a, b, [1]]`."""
     return f"[{', '.join(e if isinstance(e, str) else f'[{e}]' for e in elements)}]"
 
 
 def lookup(item: dict[str, Any], elements: Elements) -> dict[str, Any] | None:
-    """The value at a resolved path, or None."""
+    """Return the value at a resolved path, or None."""
     value: dict[str, Any] | None = item.get(elements[0])  # type: ignore[arg-type]
     for element in elements[1:]:
         if value is None:

@@ -54,7 +54,7 @@ class Projection:
         self._plain = tuple(wanted) if not self.nested_names else None
 
     def project(self, item: Item) -> Item:
-        """The named parts of the item; missing ones are left out.
+        """Return the named parts of the item; missing ones are left out.
 
         Nested parts keep their structure; the elements of a list that are asked for move together,
         in index order (AWS: Using projection expressions).
@@ -76,7 +76,7 @@ class Projection:
 
 
 def _part(value: AttributeValue, wanted: _Wanted) -> AttributeValue | None:
-    """What is wanted of a value, None if there is nothing of it."""
+    """Return what is wanted of a value, None if there is nothing of it."""
     if wanted is None:
         return value
     if isinstance(next(iter(wanted)), int):
@@ -135,7 +135,7 @@ def _template(text: str, substitutions: Substitutions) -> _Template:
 
 
 def parse_projection(text: str, translated: bool = False) -> tuple[Path, ...]:
-    """The paths of `text`, names unresolved. Raises ValidationException."""
+    """Return the paths of `text`, names unresolved. Raises ValidationException."""
     cursor = Cursor(PARAMETER, text, _NO_KEYWORDS, translated)
     paths = [cursor.path()]
     while cursor.token.kind != END:

@@ -59,11 +59,11 @@ class Layer(Enum):
     NEW_ENVELOPED = auto()  # PutItem, UpdateItem, DeleteItem
 
     def refused(self, text: str) -> ValidationException:
-        """The error of a refusal that this layer envelopes if it envelopes any."""
+        """Return the error of a refusal that this layer envelopes if it envelopes any."""
         return ValidationException(ENVELOPE + text if self is Layer.NEW_ENVELOPED else text)
 
     def refused_value(self, refused: ValueRefused) -> ValidationException:
-        """The error for a refused value outside ExpressionAttributeValues."""
+        """Return the error for a refused value outside ExpressionAttributeValues."""
         if self is Layer.OLD or refused.old_layer:
             return ValidationException(refused.message_old)
         if refused.enveloped_on_writes:
@@ -119,7 +119,7 @@ class Substitutions:
         return Substitutions(names, values)
 
     def names_characters(self) -> int:
-        """How much text the names are, for the bounds of those caches."""
+        """Return how much text the names are, for the bounds of those caches."""
         return sum([len(placeholder) + len(name) for placeholder, name in self.names_key])
 
     def note_use(self, names: frozenset[str], values: frozenset[str]) -> None:
@@ -195,7 +195,7 @@ def _check_placeholders(
 
 
 def _refused_value(refused: ValueRefused, placeholder: str, layer: Layer) -> ValidationException:
-    """A refused value, in the words of the layer."""
+    """Return the error for a refused value, in the words of the layer."""
     old = layer is Layer.OLD or refused.old_layer
     text = refused.message_old if old else refused.message_new
     if old or refused.names_the_placeholder:

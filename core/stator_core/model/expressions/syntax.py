@@ -117,7 +117,7 @@ class ParsedUpdate:
 
 
 def operands_of(leaf: Leaf) -> tuple[Operand, ...]:
-    """The operands of one condition, in order of appearance."""
+    """Return the operands of one condition, in order of appearance."""
     match leaf:
         case Comparison(_, left, right):
             return (left, right)
@@ -130,7 +130,7 @@ def operands_of(leaf: Leaf) -> tuple[Operand, ...]:
 
 
 def walk(operand: Operand) -> Iterator[Operand]:
-    """The operand and all within it, inner ones first, in order of appearance.
+    """Yield the operand and all within it, inner ones first, in order of appearance.
 
     Depth is bounded by the limit of 300 operators, which is checked before any walk.
     """
@@ -151,12 +151,12 @@ def within(*leaves: Leaf) -> Iterator[Operand]:
 
 
 def all_of(conjuncts: Sequence[ConditionTree]) -> ConditionTree:
-    """One condition of at least one."""
+    """Return one condition of at least one."""
     return conjuncts[0] if len(conjuncts) == 1 else And(tuple(conjuncts))
 
 
 def placeholders(operands: Iterable[Operand]) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """The `#names` and the `:values` within, each once, in order of appearance."""
+    """Return the `#names` and the `:values` within, each once, in order of appearance."""
     names: dict[str, None] = {}
     values: dict[str, None] = {}
     for operand in operands:

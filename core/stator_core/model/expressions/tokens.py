@@ -47,12 +47,12 @@ class Token:
 
 
 def invalid(parameter: str, reason: str) -> ValidationException:
-    """The refusal of the expression in `parameter`, as DynamoDB leads every one of them in."""
+    """Return the error for the expression in `parameter`, with DynamoDB's prefix."""
     return ValidationException(f"Invalid {parameter}: {reason}")
 
 
 def tokenize(parameter: str, text: str, translated: bool = False) -> list[Token]:
-    """The tokens of `text`, the last one of kind END.
+    """Return the tokens of `text`, the last one of kind END.
 
     Raises ValidationException if the text is empty or longer than 4096 bytes (AWS: quotas of
     expression parameters; the wording without the size as captured 2026-10).
@@ -73,7 +73,7 @@ def tokenize(parameter: str, text: str, translated: bool = False) -> list[Token]
 def syntax_error(
     parameter: str, text: str, tokens: list[Token], position: int
 ) -> ValidationException:
-    """The error at `tokens[position]`.
+    """Return the error at `tokens[position]`.
 
     `near` reaches from the token before to the token after, blanks as sent; at the end it is the
     last token alone, and all of a text that has no token (captured 2026-10).
@@ -90,7 +90,7 @@ def syntax_error(
 
 
 def redundant_parentheses(parameter: str) -> ValidationException:
-    """The error of two pairs of parentheses around the same thing."""
+    """Return the error of two pairs of parentheses around the same thing."""
     return invalid(parameter, "The expression has redundant parentheses;")
 
 

@@ -29,7 +29,7 @@ class Translated(dict[str, Any]):
 
 
 def from_gateway(body: dict[str, Any]) -> dict[str, Any]:
-    """The body as a storage node reads it.
+    """Return the body as a storage node reads it.
 
     A client gains nothing by such placeholders: the gateway has checked its request in full.
     """

@@ -120,7 +120,7 @@ class Update:
                 )
 
     def given(self) -> Item:
-        """The values that the request itself, not the stored item, holds for whole attributes."""
+        """Return the values that the request, not the stored item, holds for whole attributes."""
         values = self._values
         return {name: values[each] for name, each in self._template.given.items()}
 
@@ -134,12 +134,12 @@ class Update:
         return charge.fixed + sum([value_size(values[each]) for each in charge.placeholders])
 
     def charge_bound(self, values_size: int) -> int:
-        """What `request_charge` surely is within, the values together having so many bytes."""
+        """Return an upper bound of `request_charge` for values of so many bytes in all."""
         charge = self._template.charge
         return charge.fixed + len(charge.placeholders) * values_size
 
     def apply(self, before: Item | None, key: Item) -> Item | None:
-        """The item after, which shares untouched parts with `before`; None if none is made.
+        """Return the item after, which shares untouched parts with `before`; None if none is made.
 
         `key` holds the key attributes that a new item begins with, and operands read them. Raises
         ValidationException where the update does not fit what is stored.
@@ -219,7 +219,7 @@ def _template(text: str, substitutions: Substitutions) -> Template:
 
 
 def known_update(text: str, values: Values) -> Update | None:
-    """The update of a text without names that was compiled lately and uses just these values.
+    """Return the cached update of an expression that has no names and just these values.
 
     None for everything else: `compile_update` finds what it is. The values must be canonical.
     """
@@ -314,7 +314,7 @@ def _outcome(action: Action, mismatch: str) -> Callable[[Item, Values], _Outcome
 
 
 def _computes(operand: Operand) -> Computes:
-    """A closure that gives the value of the right side of SET, or of a part of it."""
+    """Return a closure that gives the value of the right side of SET, or of a part of it."""
     match operand:
         case Value(placeholder):
             return lambda _item, values: values[placeholder]

@@ -46,7 +46,7 @@ NO_CHARGE: Final = Charge(0, ())
 
 
 def charge_of(actions: Iterable[Action]) -> Charge:
-    """The charge of an update."""
+    """Return the charge of an update."""
     fixed = _STATEMENT
     placeholders: list[str] = []
     for action in actions:
@@ -64,7 +64,7 @@ def charge_of(actions: Iterable[Action]) -> Charge:
 
 
 def _operand(operand: Operand) -> int:
-    """One operand without those inside it."""
+    """Return one operand without those inside it."""
     match operand:
         case Path(elements):
             return _READ + sum(_READ_STEP + _element(each) for each in elements)

@@ -89,7 +89,7 @@ class _UpdateParser:
         return Action(section, target, Value(cursor.advance().text))
 
     def _side(self) -> Operand:
-        """The right side of one SET action."""
+        """Return the right side of one SET action."""
         frames = [_Frame("side", operand_only=False)]
         while True:
             self._operand(frames)
@@ -159,7 +159,7 @@ def _take(frame: _Frame, operand: Operand, *, grouped: bool = False) -> None:
 
 
 def parse_update(text: str, translated: bool = False) -> ParsedUpdate:
-    """The actions of `text`. Raises ValidationException in the order of the module's docstring.
+    """Parse the actions of `text`. Raises ValidationException in the order given above.
 
     Source: AWS Developer Guide, "Using update expressions in DynamoDB".
     """

@@ -66,7 +66,7 @@ def check_update(
 
 
 def update_checks(actions: Iterable[Action]) -> list[Check]:
-    """The rules about operands, in DynamoDB's order: all of ADD and DELETE before those of SET."""
+    """Check the operands in DynamoDB's order: all of ADD and DELETE before those of SET."""
     actions = tuple(actions)
     checks = [
         type_check(action.operand, _ALLOWED[action.clause], partial(_not_for, action.clause))

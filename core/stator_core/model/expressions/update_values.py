@@ -25,7 +25,7 @@ _SORT_KEYS: Final = {"SS": None, "NS": number.sort_key, "BS": a2b_base64}
 
 
 def calculated(operator: str, left: AttributeValue, right: AttributeValue) -> AttributeValue:
-    """A sum or a difference. Raises ValidationException unless both are numbers in range."""
+    """Return a sum or a difference. Raises ValidationException unless both are numbers in range."""
     first, second = left.get("N"), right.get("N")
     if first is None or second is None:
         raise ValidationException(INCORRECT_TYPE)
@@ -84,7 +84,7 @@ def check_depth(value: AttributeValue, above: int) -> None:
 
 
 def _levels(value: AttributeValue) -> int:
-    """A scalar is one level, a list or map one more than its deepest element."""
+    """Return the depth: one for a scalar, and for a list or map one more than its deepest part."""
     elements = value.get("L")
     if elements is None:
         members = value.get("M")

@@ -46,7 +46,7 @@ class ExpiryDamaged(Exception):
 
 
 def second_of(item: dict[str, Any] | None, attribute: str) -> int | None:
-    """The first whole second at which the item has ended; None for one that never ends by this.
+    """Return the first whole second at which the item has expired, or None if it never does.
 
     A fraction counts: an item that ends at 99.5 is there at 99 and may go at 100.
     """
@@ -66,7 +66,7 @@ def second_of(item: dict[str, Any] | None, attribute: str) -> int | None:
 
 
 def is_due(second: int | None, now: float) -> bool:
-    """Whether an item that ends at this second may go: neither too early nor long ago."""
+    """Return whether an item that ends at this second may go: neither too early nor long ago."""
     return second is not None and now - PAST_SECONDS_MAX <= second <= now
 
 
@@ -87,7 +87,7 @@ def partition_bounds(partition_id: int) -> tuple[bytes, bytes]:
 
 
 def entry(partition_id: int, second: int, item_key: bytes) -> StoredWrite:
-    """What puts an item into the index."""
+    """Return what puts an item into the index."""
     key = entry_key(partition_id, second, item_key)
     return "expiries", key, xxh3_64_digest(key + _VERSION_BYTE) + _VERSION_BYTE
 
@@ -95,7 +95,7 @@ def entry(partition_id: int, second: int, item_key: bytes) -> StoredWrite:
 def changes(
     partition_id: int, item_key: bytes, before: int | None, after: int | None
 ) -> list[StoredWrite]:
-    """What keeps the index when the second at which an item ends becomes another."""
+    """Return what keeps the index when the second at which an item ends becomes another."""
     if before == after:
         return []
     writes: list[StoredWrite] = []
@@ -107,7 +107,7 @@ def changes(
 
 
 def read_key(key: bytes) -> Expiry:
-    """What the key of an entry says."""
+    """Return what the key of an entry says."""
     return Expiry(int.from_bytes(key[8:16], "big"), key[_OPENING.size :])
 
 

@@ -71,7 +71,7 @@ class BatchRefused(ValueError):
 
 
 def entries_of_change(table: Table, index: Index, change: Change) -> list[IndexEntry]:
-    """What one change of an item does to an index: nothing, or up to two entries.
+    """Return what one change of an item does to an index: nothing, or up to two entries.
 
     A missing image does not mean a missing item. Such a write was evaluated before the table had
     the index, so it is left to the backfill.
@@ -93,7 +93,7 @@ def indexes_concerned(table: Table, change: Change) -> set[int]:
 def entries_of_item(
     table: Table, index: Index, key: bytes, stored: bytes, stamp_max: int = 2**64
 ) -> list[IndexEntry]:
-    """The entry of an item that is stored under this key. Raises item_format.Damaged.
+    """Return the entry of an item that is stored under this key. Raises item_format.Damaged.
 
     `stamp_max` lies below all later changes, which the timestamp of another Region's clock may not.
     """
@@ -154,7 +154,7 @@ def decode_batch(data: bytes) -> tuple[int, list[IndexEntry]]:
 def resolve(
     entry: IndexEntry, stored: bytes | None, tombstone: bytes | None, now: float
 ) -> list[StoredWrite] | None:
-    """What an entry does where these bytes lie under its key. None: nothing, it is not newer.
+    """Return an entry's effect on these stored bytes, or None if the entry is not newer.
 
     `now` is the time of this partition's leader, in seconds since 1970.
     Raises item_format.Damaged for bytes that were not written there.
@@ -177,13 +177,13 @@ def resolve(
 
 
 def encode_tombstone(key: bytes, tombstone: Tombstone) -> bytes:
-    """What stands for a removed entry."""
+    """Return what stands for a removed entry."""
     body = _TOMBSTONE_BODY.pack(VERSION, *tombstone)
     return xxh3_64_digest(key + body) + body
 
 
 def read_tombstone(key: bytes, stored: bytes) -> Tombstone:
-    """What stands for a removed entry. Raises item_format.Damaged."""
+    """Decode the tombstone of a removed entry. Raises item_format.Damaged."""
     if len(stored) != _TOMBSTONE.size:
         raise Damaged(key, f"a tombstone of {len(stored)} bytes")
     checksum, version, stamp, stored_at = _TOMBSTONE.unpack(stored)

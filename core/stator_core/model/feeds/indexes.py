@@ -44,7 +44,7 @@ class IndexChange:
 
 
 def index_changes(table: Table, before: Item | None, after: Item | None) -> list[IndexChange]:
-    """The entries to remove and to put when an item of the table changes from before to after.
+    """Return the entries to remove and to put when an item changes from before to after.
 
     An item that lacks a key attribute of an index, or has it in another type, has no entry there;
     an entry that stays the same makes no change.
@@ -105,7 +105,7 @@ def index_change(
     after: Item | None,
     measure: Callable[[Item], int] = item_size,
 ) -> IndexChange | None:
-    """The change of one index, or None."""
+    """Return the change of one index, or None."""
     old_entry, entry = entry_of(table, index, before), entry_of(table, index, after)
     if old_entry == entry:
         return None  # The keys are part of the entry: equal entries have equal keys.
@@ -144,7 +144,7 @@ def _entry_size(index: Index, entry: Item, measure: Callable[[Item], int]) -> in
 
 
 def size_in_units(table: Table, item: Item) -> int:
-    """The bytes that an item is charged and counted by: an indexed vector has four a dimension."""
+    """Return an item's size for charges and counts. An indexed vector has 4 bytes a dimension."""
     if not table.vector_indexes:
         return item_size(item)
     size, rest = 0, dict(item)
@@ -158,7 +158,7 @@ def size_in_units(table: Table, item: Item) -> int:
 
 
 def projected(table: Table, index: Index, item: Item) -> Item:
-    """The attributes of an item that its entry in an index holds.
+    """Return the attributes of an item that its entry in an index holds.
 
     Source: AWS: Projection: index and table keys always; INCLUDE adds the attributes it names.
     """
@@ -170,7 +170,7 @@ def projected(table: Table, index: Index, item: Item) -> Item:
 
 
 def size_with_local_entries(table: Table, item: Item, size: int) -> int:
-    """What the 400 KB limit is held against: an item's bytes and its entries in local indexes.
+    """Return the size that the 400 KB limit applies to: the item and its local index entries.
 
     Source: AWS: Local Secondary Indexes, "Item collection size limit", item size quota.
     """

@@ -107,7 +107,7 @@ class Stream:
         return shard.start or stamp_at(int((self.created - CLOCK_SKEW_SECONDS) * 1000))
 
     def children(self, shard_id: str) -> tuple[Shard, ...]:
-        """The shards that follow this one."""
+        """Return the shards that follow this one."""
         return tuple(each for each in self.shards if each.parent_id == shard_id)
 
 
@@ -120,7 +120,7 @@ def moment_of(label: str) -> float:
 def streams_of(
     table: Table, shards: Iterable[Shard], horizon: int, *, deleted: bool
 ) -> list[Stream]:
-    """The streams of a table, the oldest first. `shards` are those of all its partitions.
+    """Return the streams of a table, the oldest first. `shards` are those of all its partitions.
 
     A shard that ended before `horizon` (a timestamp) holds nothing any more and is not shown; nor
     is a stream of the past that has no other.
@@ -162,7 +162,7 @@ def not_found(stream_arn: str) -> ResourceNotFoundException:
 
 
 def horizon_at(now_milliseconds: int) -> int:
-    """The timestamp before which records are older than the retention at this time."""
+    """Return the timestamp before which records are older than the retention at this time."""
     return stamp_at(now_milliseconds - STREAM_RETENTION_SECONDS * 1000)
 
 
@@ -174,7 +174,7 @@ def sequence_number(stamp: int) -> str:
 
 
 def stamp_of_sequence_number(text: str) -> int | None:
-    """The timestamp of a sequence number of ours; None for any other text."""
+    """Return the timestamp of a sequence number of ours; None for any other text."""
     if not (text.isascii() and text.isdecimal()):
         return None
     stamp = int(text) - SEQUENCE_NUMBER_BASE
@@ -182,7 +182,7 @@ def stamp_of_sequence_number(text: str) -> int | None:
 
 
 def record(stream: Stream, shard: Shard, change: Change) -> dict[str, Any]:
-    """One record as GetRecords shows it.
+    """Return one record as GetRecords shows it.
 
     SizeBytes is that of the keys and of the images that are shown (UNCONFIRMED to the byte).
     """
@@ -244,7 +244,7 @@ class ShardIterator:
     skips: bool
 
     def encode(self) -> str:
-        """The text that a client gets."""
+        """Return the text that a client gets."""
         shard_id = self.shard_id.encode()
         content = _ITERATOR.pack(
             _ITERATOR_VERSION,
@@ -266,7 +266,7 @@ class ShardIterator:
             raise ExpiredIteratorException(EXPIRED)
 
     def from_horizon(self, horizon: int) -> int:
-        """The timestamp to read from, where records before `horizon` are gone.
+        """Return the timestamp to read from, where records before `horizon` are gone.
 
         Raises TrimmedDataAccessException.
         """
@@ -276,7 +276,7 @@ class ShardIterator:
 
 
 def read_iterator(text: str) -> ShardIterator:
-    """An iterator from its text. Raises ValidationException for one that was never given."""
+    """Return an iterator from its text. Raises ValidationException for one that was never given."""
     try:
         content = base64.b64decode(text.encode("ascii"), b"-_", validate=True)
         content, checksum = content[:-_CHECKSUM_BYTES], content[-_CHECKSUM_BYTES:]

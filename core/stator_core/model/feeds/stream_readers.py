@@ -71,7 +71,7 @@ class ShardReaders:
 
 
 def _most_at_once(readings: list[_Reading]) -> int:
-    """How many of these readers were between their first call and their last at one moment."""
+    """Return the most readers that were between their first and last call at one moment."""
     come = [(each.first_call, 1) for each in readings]
     gone = [(each.last_call, -1) for each in readings]
     return max(accumulate(step for _, step in sorted(come + gone)), default=0)

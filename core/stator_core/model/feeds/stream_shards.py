@@ -53,12 +53,12 @@ class Shard:
 
 
 def shard_id(partition_id: int, start: int) -> str:
-    """A shard's name, in the form of DynamoDB's; `partition_of` finds the way back."""
+    """Return a shard's name, in the form of DynamoDB's; `partition_of` finds the way back."""
     return f"shardId-{start:020d}-{partition_id:016x}"
 
 
 def partition_of(identifier: str) -> int:
-    """The partition that holds a shard. Raises ValueError: it is no name of ours."""
+    """Return the partition that holds a shard. Raises ValueError: it is no name of ours."""
     prefix, start, partition_id = identifier.split("-")
     if prefix != "shardId" or len(start) != 20 or len(partition_id) != 16 or not start.isdecimal():
         raise ValueError(f"no shard id: {identifier!r}")
@@ -68,7 +68,7 @@ def partition_of(identifier: str) -> int:
 def described(
     shards: Shards, partition_id: int, label: str | None, view_type: str | None, stamp: int
 ) -> Shards:
-    """The shards once the table's stream is this one; without view type, or label, it has none."""
+    """Return the shards once the table has this stream. Without view type or label it has none."""
     present = open_shard(shards)
     if view_type is None or label is None:
         return closed(shards, stamp)
@@ -78,7 +78,7 @@ def described(
 
 
 def opened(shards: Shards, partition_id: int, label: str, view_type: str, stamp: int) -> Shards:
-    """The stream `label` is enabled at this timestamp."""
+    """Return the shards after the stream `label` is enabled at this timestamp."""
     first = Shard(shard_id(partition_id, stamp), label, view_type, None, stamp)
     return (*closed(shards, stamp), first)
 
@@ -91,7 +91,7 @@ def closed(shards: Shards, stamp: int) -> Shards:
 
 
 def rolled(shards: Shards, partition_id: int, stamp: int) -> Shards:
-    """The open shard ends at this timestamp, and its child begins in the same partition."""
+    """End the open shard at this timestamp, and begin its child in the same partition."""
     parent = open_shard(shards)
     if parent is None:
         return shards
@@ -99,7 +99,7 @@ def rolled(shards: Shards, partition_id: int, stamp: int) -> Shards:
 
 
 def split(shards: Shards, left_id: int, right_id: int, stamp: int) -> tuple[Shards, Shards]:
-    """The shards of both halves: the left one keeps what was written before."""
+    """Return the shards of both halves: the left one keeps what was written before."""
     parent = open_shard(shards)
     if parent is None:
         return shards, ()
@@ -112,24 +112,24 @@ def trimmed(shards: Shards, until: int) -> Shards:
 
 
 def is_due(shards: Shards, stamp: int) -> bool:
-    """Whether the open shard began so long before this timestamp that it should be rolled."""
+    """Return whether the open shard is old enough at this timestamp to be rolled."""
     present = open_shard(shards)
     return present is not None and stamp - present.start >= ROLL_STAMPS
 
 
 def open_shard(shards: Iterable[Shard]) -> Shard | None:
-    """The shard that takes new records."""
+    """Return the shard that takes new records."""
     return next((each for each in shards if each.is_open), None)
 
 
 def _child(parent: Shard, partition_id: int, stamp: int) -> Shard:
-    """The shard that follows a parent, which ends at this timestamp."""
+    """Return the shard that follows a parent, which ends at this timestamp."""
     name = shard_id(partition_id, stamp)
     return Shard(name, parent.label, parent.view_type, parent.shard_id, stamp)
 
 
 def to_json(shards: Shards) -> list[dict[str, Any]]:
-    """The stored form. Timestamps pass 2**53, and orjson keeps integers of 64 bits whole."""
+    """Return the stored form. Timestamps pass 2**53, and orjson keeps integers of 64 bits whole."""
     return [asdict(each) for each in shards]
 
 

@@ -87,12 +87,12 @@ def change_key(partition_id: int, stamp: int) -> bytes:
 
 
 def stamp_of(key: bytes) -> int:
-    """The timestamp in the key of a record."""
+    """Return the timestamp in the key of a record."""
     return int.from_bytes(key[PARTITION_BYTES:], "big")
 
 
 def partition_of(key: bytes) -> int:
-    """The partition in the key of a record."""
+    """Return the partition in the key of a record."""
     return int.from_bytes(key[:PARTITION_BYTES], "big")
 
 
@@ -102,7 +102,7 @@ def feed_bounds(partition_id: int, after: int = -1, until: int = 2**64) -> tuple
 
 
 def _bound(partition_id: int, stamp: int) -> bytes:
-    """The least key of a partition's records from this timestamp on."""
+    """Return the least key of a partition's records from this timestamp on."""
     if stamp < 2**64:
         return change_key(partition_id, stamp)
     return (partition_id + 1).to_bytes(PARTITION_BYTES, "big")
@@ -117,7 +117,10 @@ def encode(
     commit_time: int = 0,
     versions: tuple[Version, Version] | None = None,
 ) -> bytes:
-    """The stored form of a record under its key. `versions`: the new one, and the replaced."""
+    """Return the stored form of a record under its key.
+
+    `versions`: the new one, and the replaced.
+    """
     version = VERSION
     if versions is not None:
         version = REGIONS_VERSION
@@ -140,7 +143,7 @@ def checked_size(key: bytes, stored: bytes) -> int:
 
 
 def decode(key: bytes, stored: bytes) -> Change:
-    """A stored record. Raises ChangeDamaged."""
+    """Return a stored record. Raises ChangeDamaged."""
     checked_size(key, stored)
     version, flags, key_bytes, before_bytes = _HEADER.unpack_from(stored, _CHECKSUM_BYTES)
     before_at = _HEADER_BYTES + key_bytes

@@ -91,7 +91,7 @@ class EntryRefused(ValueError):
 
 
 def encode_writes(timestamp: int, writes: Sequence[StoredWrite]) -> bytes:
-    """The data of an entry of kind WRITES."""
+    """Return the data of an entry of kind WRITES."""
     parts = [_pack_header(VERSION, _WRITES_NUMBER, timestamp)]
     for family, key, value in writes:
         if value is None:
@@ -138,13 +138,13 @@ def is_of_writes(data: bytes) -> bool:
 
 
 def encode_change(kind: EntryKind, timestamp: int, body: bytes) -> bytes:
-    """The data of an entry that changes the partition itself; `body` is JSON."""
+    """Return the data of an entry that changes the partition itself; `body` is JSON."""
     assert kind is not EntryKind.WRITES
     return _HEADER.pack(VERSION, kind, timestamp) + body
 
 
 def read_header(data: bytes) -> tuple[EntryKind, int]:
-    """The kind and the timestamp of an entry. Raises EntryRefused."""
+    """Return the kind and the timestamp of an entry. Raises EntryRefused."""
     if len(data) < _HEADER_BYTES:
         raise EntryRefused(f"an entry of {len(data)} bytes has no header")
     version, kind, timestamp = _unpack_header(data)
@@ -159,12 +159,12 @@ def read_header(data: bytes) -> tuple[EntryKind, int]:
 
 
 def change_body(data: bytes) -> bytes:
-    """The JSON of an entry that is not of kind WRITES."""
+    """Return the JSON of an entry that is not of kind WRITES."""
     return data[_HEADER_BYTES:]
 
 
 def decode_writes(data: bytes) -> list[StoredWrite]:
-    """The writes of an entry of kind WRITES, in order. Raises EntryRefused."""
+    """Return the writes of an entry of kind WRITES, in order. Raises EntryRefused."""
     writes: list[StoredWrite] = []
     position, end, item = _HEADER_BYTES, len(data), b""
     while position < end:

@@ -59,18 +59,21 @@ class StoredItem(NamedTuple):
 
 
 def encode(key: bytes, payload: bytes, size: int, timestamp: int, origin_region: int = 0) -> bytes:
-    """The stored form of an item's JSON under its stored key."""
+    """Return the stored form of an item's JSON under its stored key."""
     header = _pack(VERSION, 0, timestamp, origin_region, size)
     return xxh3_64_digest(key + header + payload) + header + payload
 
 
 def encode_record(key: bytes, payload: bytes) -> bytes:
-    """The stored form of JSON that is no item, such as a descriptor. `payload_of` reads it."""
+    """Return the stored form of JSON that is no item, such as a descriptor.
+
+    `payload_of` reads it.
+    """
     return encode(key, payload, len(payload), 0)
 
 
 def payload_of(key: bytes, stored: bytes) -> bytes:
-    """The JSON of a stored item. Raises Damaged."""
+    """Return the JSON of a stored item. Raises Damaged."""
     if xxh3_64_digest(key + stored[_CHECKSUM_BYTES:]) != stored[:_CHECKSUM_BYTES]:
         raise Damaged(key, "the checksum does not match")
     if len(stored) < HEADER_BYTES:
@@ -81,7 +84,7 @@ def payload_of(key: bytes, stored: bytes) -> bytes:
 
 
 def payload_and_size(key: bytes, stored: bytes) -> tuple[bytes, int]:
-    """The JSON and the size of a stored item. Raises Damaged."""
+    """Return the JSON and the size of a stored item. Raises Damaged."""
     if (
         xxh3_64_digest(key + stored[_CHECKSUM_BYTES:]) != stored[:_CHECKSUM_BYTES]
         or len(stored) < HEADER_BYTES
@@ -118,7 +121,7 @@ def check_all(found: Iterable[tuple[bytes, bytes]]) -> None:
 
 
 def payloads_of(found: Sequence[tuple[bytes, bytes]]) -> list[bytes]:
-    """The JSON of many stored items: all that most pages need. Raises Damaged."""
+    """Return the JSON of many stored items: all that most pages need. Raises Damaged."""
     payloads: list[bytes] = []
     digest = xxh3_64_digest
     for key, stored in found:
@@ -161,13 +164,13 @@ def size_of(stored: bytes) -> int:
 
 
 def version_of(stored: bytes) -> tuple[int, int]:
-    """The timestamp and the region of a stored item, from its header alone."""
+    """Return the timestamp and the region of a stored item, from its header alone."""
     _, _, timestamp, origin_region, _ = _unpack_from(stored, _CHECKSUM_BYTES)
     return timestamp, origin_region
 
 
 def read(key: bytes, stored: bytes) -> StoredItem:
-    """A stored item with what its header says. Raises Damaged."""
+    """Return a stored item with what its header says. Raises Damaged."""
     payload = payload_of(key, stored)
     _, _, timestamp, origin_region, size = _unpack_from(stored, _CHECKSUM_BYTES)
     return StoredItem(payload, size, timestamp, origin_region)

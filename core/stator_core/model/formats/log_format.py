@@ -58,7 +58,7 @@ def entry_key(partition_id: int, index: int) -> bytes:
 
 
 def record_key(partition_id: int, letter: bytes) -> bytes:
-    """The key of a record that a replica has once: H, B, A or R."""
+    """Return the key of a record that a replica has once: H, B, A or R."""
     return _RECORD_KEY.pack(partition_id, letter)
 
 
@@ -68,7 +68,7 @@ def partition_bounds(partition_id: int) -> tuple[bytes, bytes]:
 
 
 def index_of(key: bytes) -> int:
-    """The index in an entry's key."""
+    """Return the index in an entry's key."""
     index: int = _ENTRY_KEY.unpack(key)[2]
     return index
 
@@ -78,12 +78,12 @@ def partition_of(key: bytes) -> int:
 
 
 def with_checksum(key: bytes, content: bytes, rest: bytes = b"") -> bytes:
-    """The stored form of a record. A long `rest` of its content is copied less often."""
+    """Return the stored form of a record. A long `rest` of its content is copied less often."""
     return _VERSION_BYTE + xxh3_64_digest(key + content + rest) + content + rest
 
 
 def without_checksum(key: bytes, stored: bytes) -> bytes:
-    """The content of a record. Raises LogDamaged."""
+    """Return the content of a record. Raises LogDamaged."""
     if stored[:1] != _VERSION_BYTE:
         found = stored[:1].hex() or "missing"
         raise LogDamaged(f"log record under key {key.hex()}: version {found}, not {VERSION:02x}")
@@ -145,12 +145,12 @@ def _numbers(fields: Struct, key: bytes, stored: bytes) -> tuple[int, ...]:
 
 
 def _strange(key: bytes, error: Exception) -> LogDamaged:
-    """The checksum is right and the content is not: a bug or another program wrote it."""
+    """Return the error for wrong content with a right checksum: a bug or another program's."""
     return LogDamaged(f"log record under key {key.hex()}: {error}")
 
 
 def configuration_members(configuration: Configuration) -> dict[str, Any]:
-    """A Raft configuration as JSON members, for records and for messages."""
+    """Return a Raft configuration as JSON members, for records and for messages."""
     return {
         "voters": sorted(configuration.voters),
         "voters_outgoing": sorted(configuration.voters_outgoing),
@@ -175,7 +175,7 @@ def configuration_of(members: Any) -> Configuration:
 
 
 def snapshot_members(snapshot: SnapshotMetadata) -> dict[str, Any]:
-    """A snapshot's position as JSON members."""
+    """Return a snapshot's position as JSON members."""
     return {
         "index": snapshot.index,
         "term": snapshot.term,

@@ -104,7 +104,7 @@ class MessageGarbled(ValueError):
 
 
 def encode(message: Message) -> bytes:
-    """The bytes of a message."""
+    """Return the bytes of a message."""
     if type(message) is AppendEntries:
         return _write_append_entries(message)
     if type(message) is AppendEntriesResponse:
@@ -113,7 +113,7 @@ def encode(message: Message) -> bytes:
 
 
 def decode(data: bytes) -> Message:
-    """The message in these bytes. Raises MessageGarbled."""
+    """Return the message in these bytes. Raises MessageGarbled."""
     try:
         if data[0] != VERSION:
             raise MessageGarbled(f"Raft message version {data[0]}, this code reads {VERSION}")
@@ -130,14 +130,14 @@ def decode(data: bytes) -> Message:
 
 
 def encode_batch(partition_ids: Sequence[int], messages: Sequence[bytes]) -> bytes:
-    """The bytes of a batch of encoded messages, each for the partition at the same position."""
+    """Encode a batch of encoded messages, each for the partition at the same position."""
     count = len(messages)
     table = [BATCH_VERSION, count, *partition_ids, *[len(each) for each in messages]]
     return b"".join([_batch_layout(count).pack(*table), *messages])
 
 
 def decode_batch(data: bytes) -> list[tuple[int, bytes]]:
-    """The partition ids and encoded messages in a batch. Raises MessageGarbled."""
+    """Return the partition ids and encoded messages in a batch. Raises MessageGarbled."""
     if len(data) < _BATCH_HEADER_BYTES:
         raise MessageGarbled(f"no batch of Raft messages: {len(data)} bytes")
     header: tuple[int, int] = _BATCH_HEADER.unpack_from(data)

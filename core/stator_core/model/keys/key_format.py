@@ -49,7 +49,7 @@ _BYTES: Final = [bytes((each,)) for each in range(256)]
 
 
 def escape(content: bytes) -> bytes:
-    """The component of S or B without its terminator: what all longer values begin with, too."""
+    """Return the component of S or B without its terminator, as a prefix of all longer values."""
     return content.replace(b"\x00", _ESCAPED_ZERO)
 
 
@@ -76,7 +76,7 @@ _LETTER: Final[dict[KeyType, bytes]] = {"S": b"S", "N": b"N", "B": b"B"}
 
 
 def successor(prefix: bytes) -> bytes:
-    """The least bytes above every key that begins with `prefix`."""
+    """Return the least bytes above every key that begins with `prefix`."""
     last = prefix[-1]
     if last != 0xFF:
         return prefix[:-1] + _BYTES[last + 1]
@@ -86,22 +86,22 @@ def successor(prefix: bytes) -> bytes:
 
 
 def identifier_of(key: bytes) -> int:
-    """The identifier that a stored key begins with: a table's or a global index's."""
+    """Return the identifier that a stored key begins with: a table's or a global index's."""
     return _big_endian(key[:IDENTIFIER_BYTES])
 
 
 def hash_of(key: bytes) -> int:
-    """The position in the hash space of a stored key."""
+    """Return the position in the hash space of a stored key."""
     return _big_endian(key[IDENTIFIER_BYTES:PREFIX_BYTES])
 
 
 def local_index_of(key: bytes) -> int:
-    """The identifier of the local index whose entry a key of the family `indexes` is."""
+    """Return the identifier of the local index whose entry a key of the family `indexes` is."""
     return int.from_bytes(key[PREFIX_BYTES : PREFIX_BYTES + IDENTIFIER_BYTES], "big")
 
 
 def end_of(kinds: Sequence[KeyType], key: bytes, start: int) -> int:
-    """Where components of these types end that begin at `start`; none is a key's plain last one.
+    """Return where these components from `start` end. None may be a key's plain last one.
 
     Raises ValueError where the key has no such components.
     """
@@ -114,7 +114,7 @@ def end_of(kinds: Sequence[KeyType], key: bytes, start: int) -> int:
 
 
 def segment_bounds(segment: int, total_segments: int) -> tuple[int, int]:
-    """The hashes [start, end) of one segment of a parallel Scan.
+    """Return the hashes [start, end) of one segment of a parallel Scan.
 
     They follow from the two numbers alone, so a segment stays what it is while tables grow and
     partitions split. The segments tile the hash space without gap or overlap.
@@ -159,19 +159,22 @@ class Layout:
         return b"" if self.index is None else self.index.to_bytes(IDENTIFIER_BYTES, "big")
 
     def component(self, position: int, content: str) -> bytes:
-        """The bytes of `ordered[position]` with this content (of its declared type)."""
+        """Return the bytes of `ordered[position]` with this content (of its declared type)."""
         table = LAST_COMPONENT if position == len(self.ordered) - 1 else COMPONENT
         return table[self.ordered[position].type](content)
 
     def after(self, position: int, prefix: bytes) -> bytes:
-        """The least bytes above all keys whose components down to `ordered[position]` are `prefix`.
+        """Return the least bytes above all keys that are `prefix` down to `ordered[position]`.
 
         A last component has no end of its own: only the very same key is to be passed.
         """
         return prefix + b"\x00" if position == len(self.ordered) - 1 else successor(prefix)
 
     def decode(self, key: bytes) -> dict[str, Any]:
-        """The key attributes that a stored key holds. Raises ValueError: it is no such key."""
+        """Return the key attributes that a stored key holds.
+
+        Raises ValueError: it is no such key.
+        """
         opening = self.opening
         position = PREFIX_BYTES
         if key[:IDENTIFIER_BYTES] != opening or len(key) < PREFIX_BYTES:
@@ -284,7 +287,7 @@ def _content(kind: KeyType, raw: bytes) -> str:
 
 
 def _read_component(kind: KeyType, key: bytes, start: int) -> tuple[str, int]:
-    """The content of the component that begins at `start`, and the position after it."""
+    """Return the content of the component that begins at `start`, and the position after it."""
     if kind == "N":
         return read_order_preserving(key, start)
     position = start

@@ -56,7 +56,7 @@ class KeyCondition:
 
 
 def layouts(table: Table) -> Layouts:
-    """The key layouts of a table, built at the first request to this descriptor."""
+    """Return the key layouts of a table, built at the first request to this descriptor."""
     known: list[Layouts] = table.key_layouts
     if not known:
         known.append(_build_layouts(table))
@@ -82,23 +82,23 @@ def _index_layout(table: Table, index: Index) -> Layout:
 
 
 def layout(table: Table, index: Index | None) -> Layout:
-    """The layout of the table's own keys, or of one index's entries."""
+    """Return the layout of the table's own keys, or of one index's entries."""
     known = layouts(table)
     return known.table if index is None else known.indexes[index.identifier]
 
 
 def item_key(table: Table, item: Item) -> bytes:
-    """The stored key of an item, or of a key alone, that `check_item_key` or `check_key` passed."""
+    """Return the stored key of an item or key that has passed `check_item_key` or `check_key`."""
     return layouts(table).table.key(item)
 
 
 def entry_key(table: Table, index: Index, item: Item) -> bytes:
-    """The stored key of an item's entry in an index; `can_be_indexed` must hold."""
+    """Return the stored key of an item's entry in an index; `can_be_indexed` must hold."""
     return layout(table, index).key(item)
 
 
 def collection_counter_key(table: Table, key: Item) -> bytes:
-    """Where the size of an item collection is kept: in `indexes`, under local index 0.
+    """Return where the size of an item collection is kept: in `indexes`, under local index 0.
 
     No index has that identifier, so the counter is an entry of none.
     """
@@ -106,22 +106,25 @@ def collection_counter_key(table: Table, key: Item) -> bytes:
 
 
 def hash_place(table: Table, key: Item) -> int:
-    """The position of an item in the hash space, which says whose partition it is."""
+    """Return the position of an item in the hash space, which says whose partition it is."""
     return hash_of(item_key(table, key))
 
 
 def key_of(table: Table, item: Item) -> Item:
-    """The key attributes of an item of the table."""
+    """Return the key attributes of an item of the table."""
     return {name: item[name] for name in table.key_names}
 
 
 def stored_key_attributes(table: Table, index: Index | None, key: bytes) -> Item:
-    """The key attributes that a stored key holds. Raises ValueError if it is another table's."""
+    """Return the key attributes that a stored key holds.
+
+    Raises ValueError if it is another table's.
+    """
     return layout(table, index).decode(key)
 
 
 def is_entry_of(index: Index, key: bytes) -> bool:
-    """Whether a key of the family `indexes` is an entry of this local index.
+    """Return whether a key of the family `indexes` is an entry of this local index.
 
     A range over all partitions of a table meets the entries of all its local indexes.
     """
@@ -129,7 +132,7 @@ def is_entry_of(index: Index, key: bytes) -> bool:
 
 
 def bounds(table: Table, index: Index | None, condition: KeyCondition) -> Range:
-    """The stored keys [start, end) that meet a key condition. Empty: start equals end.
+    """Return the stored keys [start, end) that meet a key condition. Empty: start equals end.
 
     The values have the types of the schema and are not empty.
     Source: AWS: Query, "Key condition expressions".
@@ -150,14 +153,14 @@ def bounds(table: Table, index: Index | None, condition: KeyCondition) -> Range:
 
 
 def partition_bounds(table: Table, value: AttributeValue) -> Range:
-    """The stored keys [start, end) of all items of one partition key: `bounds`, of the usual."""
+    """Return the stored keys [start, end) of one partition key: the usual case of `bounds`."""
     keys = layouts(table).table
     prefix = keys.collection((value,))
     return prefix, successor(prefix) if keys.ordered else prefix + b"\x00"
 
 
 def _range_bounds(keys: Layout, prefix: bytes, position: int, condition: KeyCondition) -> Range:
-    """The bounds of the condition on `ordered[position]` below `prefix`."""
+    """Return the bounds of the condition on `ordered[position]` below `prefix`."""
     kind = keys.ordered[position].type
     contents = [operand[kind] for operand in condition.operands]
     if condition.operator == "begins_with":
@@ -182,7 +185,7 @@ def _range_bounds(keys: Layout, prefix: bytes, position: int, condition: KeyCond
 
 
 def _beginning(keys: Layout, position: int, content: str) -> bytes:
-    """What the component begins with if its value begins with `content`."""
+    """Return what the component begins with if its value begins with `content`."""
     raw = LAST_COMPONENT[keys.ordered[position].type](content)
     return raw if position == len(keys.ordered) - 1 else escape(raw)
 
@@ -190,7 +193,7 @@ def _beginning(keys: Layout, position: int, content: str) -> bytes:
 def scan_bounds(
     table: Table, index: Index | None, segment: int = 0, total_segments: int = 1
 ) -> list[Range]:
-    """The ranges of one segment of a Scan, in the order to read them.
+    """Return the ranges of one segment of a Scan, in the order to read them.
 
     Every HASH value lies in one segment whole. A local index's ranges hold the entries of the
     table's other local indexes as well: the reader leaves those out by `is_entry_of`.
@@ -201,14 +204,14 @@ def scan_bounds(
 
 
 def _place_key(opening: bytes, place: int) -> bytes:
-    """The least key of a table at or above a position in the hash space."""
+    """Return the least key of a table at or above a position in the hash space."""
     if place == HASH_SPACE:
         return successor(opening)
     return opening + place.to_bytes(HASH_BYTES, "big")
 
 
 def position_after(table: Table, index: Index | None, exclusive_start_key: Item) -> bytes:
-    """The stored key of an ExclusiveStartKey that fits the schema; it need not exist.
+    """Return the stored key of an ExclusiveStartKey that fits the schema; it need not exist.
 
     A reader forward starts at it + 00; a reader backward ends before it.
     """

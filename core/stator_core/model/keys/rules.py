@@ -50,7 +50,7 @@ def _cannot_be_empty(kind: str) -> str:
 def index_key_mismatch(
     index: Index, attribute: KeyAttribute, value: AttributeValue
 ) -> ValidationException:
-    """The refusal of a value of another type than the key attribute has."""
+    """Return the refusal of a value of another type than the key attribute has."""
     return ValidationException(
         f"{INVALID}Type mismatch for Index Key {attribute.name} "
         f"Expected: {attribute.type} Actual: {type_of(value)} IndexName: {index.name}"
@@ -58,7 +58,7 @@ def index_key_mismatch(
 
 
 def empty_index_key(index: Index, attribute: KeyAttribute) -> ValidationException:
-    """The refusal of an empty value for the key attribute."""
+    """Return the refusal of an empty value for the key attribute."""
     return EmptyKey(
         f"{_NOT_VALID}{_INDEX_KEY}{_cannot_be_empty(attribute.type)} "
         f"IndexName: {index.name}, IndexKey: {attribute.name}"
@@ -86,7 +86,7 @@ def check_key_value(attribute: KeyAttribute, value: AttributeValue, is_hash: boo
 
 
 def surely_fits(attribute: KeyAttribute, value: Any) -> bool:
-    """Whether a value has the type, is not empty and surely short: the common case, in one look."""
+    """Return whether a value has the type, is not empty and is surely short: the common case."""
     if value is None:
         return False
     content = value.get(attribute.type)
@@ -238,7 +238,7 @@ def _key_bytes(attributes: tuple[KeyAttribute, ...], item: Item) -> int:
 
 
 def can_be_indexed(key_schema: KeySchema, item: Item) -> bool:
-    """Whether an index of that schema has an entry for the item: all attributes, legal each.
+    """Return whether an index of that schema has an entry for the item: all attributes, legal each.
 
     An item that does not fit stays out of the index: it may have been there before the index was
     (AWS: Managing Global Secondary Indexes, "Detecting and correcting index key violations").

@@ -80,7 +80,7 @@ def can_match(pattern: Pattern, form: str) -> bool:
 
 
 def wrong_field(pattern: Pattern, forms: tuple[str, ...]) -> str:
-    """Which field keeps it from matching the form that it comes nearest to."""
+    """Return which field keeps it from matching the form that it comes nearest to."""
     fields = wildcards.arn_fields(pattern) or []
     fits = ([*map(_field_can_match, fields, _fields(form))] for form in forms)
     nearest = max(fits, key=lambda each: (each[-1], sum(each)))

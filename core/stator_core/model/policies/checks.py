@@ -65,7 +65,7 @@ class Condition:
         return self.test(context)(context)
 
     def test(self, variables: Context) -> Test:
-        """The condition with these values for its variables. It reads only its own key."""
+        """Return the condition with these values for its variables. It reads only its own key."""
         return self._fixed or self._compiled(variables)
 
     def _compiled(self, variables: Context) -> Test:

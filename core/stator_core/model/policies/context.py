@@ -57,7 +57,7 @@ def tag_keys(prefix: str, tags: Mapping[str, str]) -> dict[str, Value]:
 
 
 def values_of(value: Value | None) -> tuple[str, ...]:
-    """A key's values, however many it has."""
+    """Return a key's values, however many it has."""
     if value is None:
         return ()
     return (value,) if isinstance(value, str) else value

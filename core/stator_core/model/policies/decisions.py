@@ -77,7 +77,7 @@ class Decision:
         return _WORDS[Kind.ACCOUNT] in self.reason
 
     def message(self, principal: Principal, ask: AccessRequest) -> str:
-        """The text of the AccessDeniedException."""
+        """Return the text of the AccessDeniedException."""
         return (
             f"User: {principal.arn} is not authorized to perform: {ask.action} "
             f"on resource: {ask.resource} {self.reason}"
@@ -154,7 +154,10 @@ def statements(principal: Principal, resource_policy: Policy | None) -> Iterator
 
 
 def ways(principal: Principal, resource: str, policy: Policy | None) -> list[tuple[Part, ...]]:
-    """The sets of parts that together allow. Unlike a boundary, the account's are in every one."""
+    """Return the sets of parts that together allow.
+
+    Unlike a boundary, the account's are in every one.
+    """
     bound = (Part.ACCOUNT,) if principal.account_policies else ()
     return [(*way, *bound) for way in _granting(principal, resource, policy)]
 

@@ -81,7 +81,7 @@ def parse(
     size_max: int | None = None,
     stored: bool = False,
 ) -> Policy:
-    """The policy of a JSON text, or of what YAML made of one. Raises PolicyRefused.
+    """Return the policy of a JSON text, or of what YAML made of one. Raises PolicyRefused.
 
     A `stored` document was accepted once, perhaps by a release that knows more actions and keys.
     It must be understood, but is not searched for mistakes or measured again.
@@ -165,7 +165,7 @@ def _strings(value: Any, place: str, scalars: bool = False) -> list[str]:
 
 
 def _either(members: _Object, name: str, place: str) -> tuple[Any, str, bool]:
-    """The value of `name` or of its negation, its position, and whether it is the negation."""
+    """Return the value of `name` or its negation, its position, and whether it is negated."""
     given = [one for one in (name, f"Not{name}") if one in members]
     if len(given) != 1:
         raise PolicyRefused(place, f"it must have either {name} or Not{name}")

@@ -126,7 +126,7 @@ def _spelled(key: str) -> str:
 
 
 def spans(policy: Policy) -> list[tuple[int, int]]:
-    """The offsets of each statement's two braces in the policy's text."""
+    """Return the offsets of each statement's two braces in the policy's text."""
     depth = 1 if "Statement" in json.loads(policy.text, parse_int=str) else 0
     opened: list[int] = []
     found = []

@@ -32,12 +32,12 @@ _TYPES: Final = {
 
 
 def quoted(text: str) -> str:
-    """An author's text for a message: short, and without control characters."""
+    """Return an author's text for a message: short, and without control characters."""
     return json.dumps(text if len(text) <= _SHOWN_MAX else text[:_SHOWN_MAX] + "...")
 
 
 def hint(word: str, known: Iterable[str]) -> str:
-    """The end of a message that names the nearest known word, if one is near."""
+    """Return the end of a message that names the nearest known word, if one is near."""
     spelled = {one.lower(): one for one in known}
     near = difflib.get_close_matches(word[:_SHOWN_MAX].lower(), spelled, n=1, cutoff=0.8)
     return f"; did you mean {spelled[near[0]]}?" if near else ""
@@ -102,7 +102,7 @@ def _unreadable(condition: Condition) -> str | None:
 
 
 def _excludes(one: Condition, other: Condition) -> bool:
-    """Whether `one` fails wherever `other` holds. Only the plain cases are found."""
+    """Return whether `one` fails wherever `other` holds. Only the plain cases are found."""
     if one.operator is NULL and not one.quantifier and not one.holds({one.key: "present"}):
         return not other.variables and not other.holds({})
     if any(

@@ -84,7 +84,7 @@ class Operator:
     negated: bool = False
 
     def matcher(self, patterns: Sequence[Pattern]) -> Matcher:
-        """Whether one value of a request satisfies the operator."""
+        """Return whether one value of a request satisfies the operator."""
         if self.type is ADDRESS:
             return _within([_network(plain(one)) for one in patterns], self.negated)
         if self.type not in (STRING, ARN):

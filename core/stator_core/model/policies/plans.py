@@ -38,7 +38,10 @@ class Plan:
     resource_policy: Policy | None
 
     def decision(self, context: Context) -> Decision:
-        """The slow way, for a refusal's reason. Keys beyond `needs` can change only the reason."""
+        """Decide the slow way, to find a refusal's reason.
+
+        Keys beyond `needs` can change only the reason.
+        """
         ask = AccessRequest(self.ask.action, self.ask.resource, {**context, **self.ask.context})
         return decide(self.principal, ask, self.resource_policy)
 

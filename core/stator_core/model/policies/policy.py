@@ -56,7 +56,7 @@ class Statement:
     actions: tuple[str, ...] = ()  # as they are written; none for a NotAction
 
     def applies(self, resource: str, context: Context) -> bool:
-        """Whether the resource and all conditions match."""
+        """Return whether the resource and all conditions match."""
         if self.resources is not None and not self.resources.cover(resource, context):
             return False
         return all(condition.holds(context) for condition in self.conditions)

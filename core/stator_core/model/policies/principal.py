@@ -89,5 +89,5 @@ def administrator(account: str) -> Principal:
 
 
 def is_principal_key(key: str) -> bool:
-    """Whether a principal that lacks this key lacks it in every request."""
+    """Return whether a principal that lacks this key lacks it in every request."""
     return key in _OWN_KEYS or key.startswith(keys.PRINCIPAL_TAG)

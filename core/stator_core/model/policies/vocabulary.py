@@ -198,5 +198,5 @@ def actions() -> dict[str, str]:
 
 @functools.cache
 def names(service: str) -> list[str]:
-    """A service's actions in small letters, without the service."""
+    """Return a service's actions in small letters, without the service."""
     return [name.partition(":")[2] for name in actions() if name.startswith(f"{service}:")]

@@ -40,7 +40,7 @@ _VARIABLE: Final = re.compile(
 
 
 def template(text: str, variables: bool = False) -> Template:
-    """The pieces of a text. Raises ValueError for a `${` that begins no variable."""
+    """Return the pieces of a text. Raises ValueError for a `${` that begins no variable."""
     pieces: list[str | Wild | Variable] = []
     at = 0
     while mark := _MARK.search(text, at):
@@ -68,7 +68,7 @@ def variables_of(templates: Sequence[Template]) -> frozenset[str]:
 
 
 def filled(templates: Sequence[Template], context: Context) -> list[Pattern]:
-    """The templates with their variables' values. One that lacks a value is left out."""
+    """Return the templates with their variables' values. One that lacks a value is left out."""
     patterns = (_filled(pieces, context) for pieces in templates)
     return [pattern for pattern in patterns if pattern is not None]
 
@@ -89,17 +89,17 @@ def _filled(pieces: Template, context: Context) -> Pattern | None:
 
 
 def widened(pieces: Template) -> Pattern:
-    """What the template can match, whatever its variables are."""
+    """Return what the template can match, whatever its variables are."""
     return tuple(Wild.ANY if isinstance(piece, Variable) else piece for piece in pieces)
 
 
 def plain(pattern: Pattern) -> str:
-    """The pattern for an operator that knows no wildcards."""
+    """Return the pattern for an operator that knows no wildcards."""
     return "".join(piece if isinstance(piece, str) else piece.value for piece in pattern)
 
 
 def matcher(pattern: Pattern) -> Matcher:
-    """Whether a whole text matches."""
+    """Return whether a whole text matches."""
     if all(isinstance(piece, str) for piece in pattern):
         return plain(pattern).__eq__
     if pattern[-1] is Wild.ANY and all(isinstance(piece, str) for piece in pattern[:-1]):
@@ -131,7 +131,7 @@ def matcher(pattern: Pattern) -> Matcher:
 
 
 def _fitter(run: _Run) -> Matcher:
-    """Whether a text of the run's length is the run."""
+    """Return whether a text of the run's length is the run."""
     if None not in run:
         return "".join(filter(None, run)).__eq__
     return lambda text: all(one in (None, found) for one, found in zip(run, text, strict=True))
@@ -162,7 +162,7 @@ def _finder(run: _Run) -> Callable[[str, int, int], int]:
 
 
 def arn_fields(pattern: Pattern) -> list[Pattern] | None:
-    """The six fields of an ARN's pattern. A last `*` stands for those that are missing."""
+    """Return the six fields of an ARN's pattern. A last `*` stands for those that are missing."""
     fields: list[list[str | Wild]] = [[]]
     for piece in pattern:
         if isinstance(piece, str):
@@ -178,7 +178,7 @@ def arn_fields(pattern: Pattern) -> list[Pattern] | None:
 
 
 def arn_matcher(pattern: Pattern) -> Matcher:
-    """Whether an ARN matches, field by field. `*` alone also matches what is no ARN."""
+    """Return whether an ARN matches, field by field. `*` alone also matches what is no ARN."""
     if pattern == (Wild.ANY,):
         return lambda _: True
     fields = arn_fields(pattern)

@@ -130,7 +130,7 @@ class Agreement:
         return [it for it in self.everyone() if it.key != self.own and it.state < State.GONE]
 
     def partners(self) -> list[Member]:
-        """The others that have a replica. Of two in one Region the older one counts."""
+        """Return the others that have a replica. Of two in one Region the older one counts."""
         joined = [each for each in self.others() if each.state > State.INVITED]
         by_age = sorted(joined, key=lambda each: (each.added, each.key), reverse=True)
         oldest = {each.region: each for each in by_age}

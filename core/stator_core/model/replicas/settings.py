@@ -24,7 +24,7 @@ OVERRIDES = {
 
 
 def form_of(table: Table) -> dict[str, Any]:
-    """What never changes in a global table."""
+    """Return what never changes in a global table."""
     return {
         "keys": _keys(table.key_schema),
         "local indexes": {each.name: _index(each) for each in table.local_indexes},
@@ -33,7 +33,7 @@ def form_of(table: Table) -> dict[str, Any]:
 
 
 def likeness_of(table: Table) -> dict[str, Any]:
-    """What two tables must have in common to join, by description."""
+    """Return what two tables must have in common to join, by description."""
     indexes = {each.name: _index(each) for each in table.global_indexes}
     return form_of(table) | {"global indexes": indexes, "times to live": table.expires_by}
 
@@ -81,7 +81,7 @@ def override(agreement: Agreement, key: str, desired: Settings, now: float) -> N
 
 
 def desired_settings_of(agreement: Agreement, key: str) -> Settings:
-    """What one member is to have: a valid table, also where changes of two Regions have crossed."""
+    """Return one member's settings. They are valid even if changes of two Regions have crossed."""
     found: Settings = {}
     for name in sorted(agreement.facts):  # An override follows what it overrides.
         kind, *rest = name.split(":")
@@ -107,7 +107,7 @@ def index_names(settings: Settings, kind: str = "index") -> list[str]:
 
 
 def shown_differences(theirs: Settings, own: Settings) -> dict[str, Any]:
-    """The members of another Region's entry in Replicas."""
+    """Return the members of another Region's entry in Replicas."""
     differing = {name: value for name, value in theirs.items() if own.get(name) != value}
 
     def units(part: str) -> dict[str, Any]:

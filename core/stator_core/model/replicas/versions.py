@@ -32,7 +32,7 @@ def version_of(
 
 
 def following(replaced: Version, stamp: int, region: int, *, by_service: bool) -> Version:
-    """An expiry gets the least that will do, so a client's write elsewhere beats it."""
+    """An expiry gets the least version that will do, so a client's write elsewhere beats it."""
     least = replaced[0] + 1
     return (least, 0) if by_service else (max(least, stamp), region)
 

@@ -95,7 +95,7 @@ def partition_of(region: str) -> str:
 
 
 def region_in_arns(region: str) -> str:
-    """What ARNs say for a credential's Region."""
+    """Return what ARNs say for a credential's Region."""
     return region if _REGION.fullmatch(region) else DEFAULT_REGION
 
 
@@ -104,17 +104,17 @@ def region_of(arn: str) -> str:
 
 
 def index_arn(table: str, index_name: str) -> str:
-    """The ARN of an index, from its table's ARN."""
+    """Return the ARN of an index, from its table's ARN."""
     return f"{table}/index/{index_name}"
 
 
 def stream_arn(table: str, label: str) -> str:
-    """The ARN of a stream, from its table's ARN."""
+    """Return the ARN of a stream, from its table's ARN."""
     return f"{table}/stream/{label}"
 
 
 def kms_key_arn(table: str, key: str | None) -> str:
-    """The ARN of the key that a client named, or of the account's default key.
+    """Return the ARN of the key that a client named, or of the account's default key.
 
     `key` is an ARN, an alias or a key identifier, as SSESpecification takes it. There is no key
     service to ask, so an alias stands for a key whose identifier is made of the alias.

@@ -56,7 +56,7 @@ NO_ENTRIES = IndexStatistics()
 def description(
     table: Table, statistics: TableStatistics = NOTHING_COUNTED, now: float | None = None
 ) -> dict[str, Any]:
-    """The TableDescription of `table`.
+    """Return the TableDescription of `table`.
 
     `now` (epoch seconds): NumberOfDecreasesToday starts again at midnight UTC; without it the
     stored count is shown.
@@ -94,7 +94,7 @@ def description(
 def effective_warm_throughput(
     billing_mode: str, throughput: Throughput, raised: tuple[int, int] | None
 ) -> tuple[int, int]:
-    """The (read, write) units per second that a table or index is ready for at once.
+    """Return the (read, write) units per second that a table or index is ready for at once.
 
     Until something raises it: what on-demand begins with, or what is provisioned.
     """
@@ -116,7 +116,7 @@ def definition_members(attributes: Iterable[KeyAttribute]) -> list[dict[str, str
 
 
 def index_members(index: Index) -> dict[str, Any]:
-    """An index of any kind as CreateTable takes it, but for its throughput."""
+    """Return an index of any kind as CreateTable takes it, but for its throughput."""
     vector, projection = index.vector, _projection(index.projection)
     if vector is None:
         schema = key_schema_members(index.key_schema)
@@ -136,7 +136,7 @@ def index_members(index: Index) -> dict[str, Any]:
 
 
 def on_demand_members(caps: OnDemandThroughput | None) -> dict[str, int]:
-    """The caps that are set; -1, which removes a cap, is shown as given."""
+    """Return the caps that are set; -1, which removes a cap, is shown as given."""
     if caps is None:
         return {}
     members = {
@@ -151,12 +151,12 @@ def milliseconds(moment: float) -> float:
 
 
 def stream_label(moment: float) -> str:
-    """The label of a stream enabled at `moment`: `2026-01-31T12:00:00.000`."""
+    """Return the label of a stream enabled at `moment`: `2026-01-31T12:00:00.000`."""
     return time_text(moment, "milliseconds").removesuffix("Z")
 
 
 def decreases_today(throughput: Throughput, now: float | None) -> int:
-    """How often the throughput was lowered since midnight UTC."""
+    """Return how often the throughput was lowered since midnight UTC."""
     last = throughput.last_decrease
     if last is not None and now is not None and last // DAY_SECONDS != now // DAY_SECONDS:
         return 0

@@ -29,12 +29,12 @@ class KeyRefused(ValidationException):
 
 
 def named_key(table: Table) -> str | None:
-    """The KMSMasterKeyId that a client gave."""
+    """Return the KMSMasterKeyId that a client gave."""
     return None if table.sse is None else table.sse.get("KMSMasterKeyId")
 
 
 def asked_key(body: dict[str, Any]) -> str:
-    """The KeyId of a request for KMS. Raises ValidationException."""
+    """Return the KeyId of a request for KMS. Raises ValidationException."""
     key = body.get("KeyId")
     if not isinstance(key, str) or not 0 < len(key) <= KEY_CHARACTERS_MAX:
         raise ValidationException(f"KeyId must be a text of 1 to {KEY_CHARACTERS_MAX} characters")
@@ -42,7 +42,7 @@ def asked_key(body: dict[str, Any]) -> str:
 
 
 def wanted_name(table: Table) -> str:
-    """The name of the key that the SSESpecification asks for."""
+    """Return the name of the key that the SSESpecification asks for."""
     return name_of_key(table.arn, named_key(table))
 
 
@@ -58,7 +58,7 @@ def name_of_key(table_arn: str, key: str | None) -> str:
 
 
 def key_arn(table: Table) -> str:
-    """The key that wraps its data keys; where nothing is encrypted, the one that it named."""
+    """Return the key that wraps its data keys, or without encryption the one that it named."""
     if table.key_name is None:
         return kms_key_arn(table.arn, named_key(table))
     return kms_key_arn(table.arn, table.key_name or None)

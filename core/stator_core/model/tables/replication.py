@@ -73,7 +73,7 @@ class Replication:
 
 
 def region_number(name: str) -> int:
-    """How items name a Region: 1 to 65535. DO NOT CHANGE IT, it is stored."""
+    """Return how items name a Region: 1 to 65535. DO NOT CHANGE IT, it is stored."""
     return zlib.crc32(name.encode()) % 0xFFFF + 1
 
 

@@ -115,7 +115,7 @@ def is_of_rehearsal(table: Table) -> bool:
 
 
 def table_active(table: Table) -> Table:
-    """A table that CREATING or UPDATING has made ready, with the indexes that came along.
+    """Return a table that CREATING or UPDATING has made ready, with the indexes that came along.
 
     An index that UpdateTable creates keeps its state (it has `backfilling`), and while it is being
     allocated, or one is being deleted, the table stays UPDATING.
@@ -132,7 +132,7 @@ def table_active(table: Table) -> Table:
 
 
 def index_backfilling(table: Table, name: str) -> Table:
-    """The new index `name` has its partitions and begins to read the table (Backfilling true)."""
+    """Return the table once its new index `name` has partitions, and shows Backfilling."""
     index = global_index_of(table, name)
     assert index.status == "CREATING"
     assert index.backfilling is not None
@@ -140,7 +140,7 @@ def index_backfilling(table: Table, name: str) -> Table:
 
 
 def index_active(table: Table, name: str) -> Table:
-    """The new index `name` is complete; Backfilling is shown no more."""
+    """Return the table with its new index `name` complete, and without Backfilling."""
     index = global_index_of(table, name)
     assert index.status == "CREATING"
     assert index.backfilling is not None
@@ -148,7 +148,7 @@ def index_active(table: Table, name: str) -> Table:
 
 
 def index_removed(table: Table, name: str) -> Table:
-    """The deleted index `name` is gone, and with it the attribute definitions only it used."""
+    """Return the table without the index `name`, or the attribute definitions only it used."""
     assert global_index_of(table, name).status == "DELETING"
     rest = tuple(index for index in table.global_indexes if index.name != name)
     used = set(table.key_names)
@@ -159,12 +159,12 @@ def index_removed(table: Table, name: str) -> Table:
 
 
 def table_deleting(table: Table) -> Table:
-    """The table that DeleteTable takes away. `check_deletable` has been asked."""
+    """Return the table in the state DELETING. Call `check_deletable` first."""
     return table.changed(status=TABLE_TRANSITIONS[table.status, "deletion begun"])
 
 
 def table_deleted(table: Table) -> Table:
-    """What is left of a deleted table in a cluster while its stream can be read: no items, no name.
+    """Return what a cluster keeps of a deleted table for its stream: no items, and no name.
 
     Only partitions and their feeds know it; `DELETED` is no status that a client sees.
     """
@@ -187,12 +187,12 @@ def awaits_table_active(table: Table) -> bool:
 
 
 def holding_change(table: Table) -> ChangeUnderWay | None:
-    """The change under way that keeps a table UPDATING; one of its encryption leaves it ACTIVE."""
+    """Return the change that keeps a table UPDATING. A change of encryption leaves it ACTIVE."""
     return None if table.change_under_way == "ENCRYPTION" else table.change_under_way
 
 
 def with_index(table: Table, changed: Index) -> Table:
-    """The table with the global index of that name replaced."""
+    """Return the table with the global index of that name replaced."""
     indexes = tuple(
         changed if index.name == changed.name else index for index in table.global_indexes
     )
@@ -203,7 +203,7 @@ def with_index(table: Table, changed: Index) -> Table:
 
 
 def not_found(table_name: str) -> ResourceNotFoundException:
-    """The control plane's answer for a table that does not exist."""
+    """Return the control plane's answer for a table that does not exist."""
     return ResourceNotFoundException(f"Requested resource not found: Table: {table_name} not found")
 
 
@@ -322,7 +322,7 @@ def _settled(index: Index) -> Index:
 
 
 def _rested(table: Table) -> Table:
-    """The table's own state, after a step: UPDATING only while something holds it there."""
+    """Return the table's own state, after a step: UPDATING only while something holds it there."""
     held = holding_change(table) is not None or any(
         _is_being_allocated(index) or index.status == "DELETING" for index in table.global_indexes
     )

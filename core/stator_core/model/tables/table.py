@@ -340,7 +340,7 @@ class Table:
         return self.fill is not None and self.fill.defers_indexes
 
     def is_filling(self, index: Index) -> bool:
-        """Whether a global index gets the items that are there, and no client reads it yet."""
+        """Return whether a global index is being backfilled, so that no client reads it yet."""
         is_added = index.status == "CREATING" and index.backfilling is not None
         return is_added or self.is_being_filled
 
@@ -349,14 +349,14 @@ class Table:
         return 1 if self.fill is None else self.fill.partitions
 
     def index(self, name: str) -> Index | None:
-        """The index of that name, or None."""
+        """Return the index of that name, or None."""
         for index in self.indexes:
             if index.name == name:
                 return index
         return None
 
     def insight(self, index: Index | None) -> Insight | None:
-        """The setting of a global index, or of the table itself; None: off."""
+        """Return the setting of a global index, or of the table itself; None: off."""
         identifier = (index or self).identifier
         return next((each for each in self.insights if each.identifier == identifier), None)
 
@@ -372,7 +372,7 @@ class Table:
         return None if policy is None else policy.document
 
     def changed(self, **changes: Any) -> Table:
-        """A copy with these fields changed."""
+        """Return a copy with these fields changed."""
         return replace(self, **changes)
 
     def succeeding(self, before: Table) -> Table:
@@ -386,7 +386,7 @@ class Table:
         return replace(self, archive_timeline=None, recovery_days=0)
 
     def with_stream_only(self) -> Table:
-        """A copy for a deleted table, whose feed stays for its stream and the triggers on that."""
+        """Return a copy for a deleted table, whose feed stays for its stream and triggers."""
         triggers = tuple(each for each in self.triggers if each.stream_label is not None)
         return replace(self.unarchived(), triggers=triggers)
 
@@ -402,7 +402,7 @@ def _names_in(index: Index) -> frozenset[str]:
 
 
 def to_json(table: Table) -> dict[str, Any]:
-    """The stored form: the fields by name, with the descriptor version."""
+    """Return the stored form: the fields by name, with the descriptor version."""
     # Every report of a busy replica has it: `dataclasses.asdict` would take four times as long.
     written = orjson.dumps({name: getattr(table, name) for name in _STORED})
     stored: dict[str, Any] = orjson.loads(written)
@@ -498,7 +498,7 @@ def _key_schema(stored: dict[str, Any]) -> KeySchema:
 
 
 def _throughputs(stored: dict[str, Any]) -> dict[str, Any]:
-    """The three fields that a table and an index both have."""
+    """Return the three fields that a table and an index both have."""
     caps, warm = stored["on_demand_throughput"], stored["warm_throughput"]
     return {
         "throughput": Throughput(**stored["throughput"]),

@@ -64,7 +64,7 @@ def validate_item(item: Any) -> int:
 
 
 def accept_item(item: Any) -> int | None:
-    """The same for a fast path: the size, or None where the ordered checks have to look."""
+    """Validate on a fast path. Return the size, or None if the ordered checks must run."""
     try:
         return _accept_members(item, 0)
     except _STUMBLES:
@@ -72,7 +72,7 @@ def accept_item(item: Any) -> int | None:
 
 
 def validate_value(value: Any, depth: int = 0) -> int:
-    """The same for one AttributeValue at nesting level `depth`. Returns its size in bytes.
+    """Validate one AttributeValue at nesting level `depth`, and return its size in bytes.
 
     Where DynamoDB allows one level more (PartiQL parameters, ScanFilter values), `depth` is -1.
     """
@@ -104,7 +104,7 @@ def _has_long_name(members: Item) -> bool:
 
 
 def _accept(values: Iterable[AttributeValue], depth: int) -> int:
-    """The bytes of these values. The usual ones take no call of their own."""
+    """Return the bytes of these values. The usual ones take no call of their own."""
     size = 0
     for value in values:
         if len(value) != 1:
@@ -207,7 +207,7 @@ _ACCEPT: Final[dict[str, Callable[[AttributeValue, Any, int], int]]] = {
 
 
 def type_of(value: AttributeValue) -> str:
-    """The type member of a canonical value: `S`, `N`, `BOOL`, ..."""
+    """Return the type member of a canonical value: `S`, `N`, `BOOL`, ..."""
     (kind,) = value
     return kind
 

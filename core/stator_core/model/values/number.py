@@ -62,7 +62,7 @@ _EXACT: Final = Context(prec=400, Emin=-1000, Emax=1000, traps=[Inexact])
 
 
 def canonical(text: str) -> str:
-    """The one text of the number that `text` writes. Raises NumberRefused.
+    """Return the one text of the number that `text` writes. Raises NumberRefused.
 
     Source: AWS, Naming rules and data types, "Number"; wordings and edges as captured 2026-10.
     """
@@ -125,7 +125,7 @@ _recent_decimal: Final = lru_cache(maxsize=_CACHED_NUMBERS)(Decimal)
 
 
 def _exponent(text: str, sign: str, digits: str) -> int:
-    """The written exponent, refused beyond 64 bits before Python spends time on a huge integer."""
+    """Return the exponent. Refuse one beyond 64 bits, before Python parses a huge integer."""
     significant = digits.lstrip("0")
     if len(significant) > _EXPONENT_DIGITS_MAX:
         raise _not_convertible(text)
@@ -142,7 +142,7 @@ def _not_convertible(text: str) -> NumberRefused:
 
 
 def _old_range_message(text: str, written_exponent: int, exponent: int, leading: int) -> str:
-    """What the old layer says of a number out of range: it counts in 32-bit integers.
+    """Return what the old layer says of a number out of range: it counts in 32-bit integers.
 
     There the scale is the negated exponent, and precision minus scale may wrap around, which makes
     an underflow of `1e2147483647` (captured 2026-10).
@@ -181,7 +181,7 @@ def sort_key(number: str) -> Decimal:
 
 
 def add(a: str, b: str) -> str:
-    """The exact sum of two canonical numbers. Raises NumberRefused.
+    """Return the exact sum of two canonical numbers. Raises NumberRefused.
 
     A sum that needs more than 38 digits is an overflow, also where only precision would be lost
     (AWS: numbers are exact to 38 digits; wording as DynamoDB answers `1e50 + 1`).
@@ -193,7 +193,7 @@ def add(a: str, b: str) -> str:
 
 
 def subtract(a: str, b: str) -> str:
-    """The exact difference of two canonical numbers. Raises NumberRefused as `add` does."""
+    """Return the exact difference of two canonical numbers. Raises NumberRefused as `add` does."""
     short = len(a) <= _SHORT_DIGITS_MAX and len(b) <= _SHORT_DIGITS_MAX
     if short and "." not in a and "." not in b:
         return str(int(a) - int(b))
@@ -237,7 +237,7 @@ def size_bytes(number: str) -> int:
 
 
 def order_preserving(number: str) -> bytes:
-    """The bytes of a canonical number inside a stored key; see the module's docstring."""
+    """Return the bytes of a canonical number inside a stored key; see the module's docstring."""
     if number == "0":
         return b"\x02"
     negative = number[0] == "-"
@@ -260,7 +260,7 @@ def order_preserving(number: str) -> bytes:
 
 
 def read_order_preserving(form: bytes, start: int) -> tuple[str, int]:
-    """The canonical number whose form begins at `start`, and the position after the form.
+    """Return the canonical number whose form begins at `start`, and the position after the form.
 
     Raises ValueError if no form begins there.
     """

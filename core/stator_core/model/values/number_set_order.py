@@ -18,7 +18,7 @@ _MASK: Final = 0xFFFF_FFFF
 
 
 def in_hash_order(numbers: Sequence[str]) -> list[str]:
-    """The members of one number set."""
+    """Return the members of one number set."""
     codes = [spread(_hash_code(number)) for number in numbers]
     buckets: list[list[int]] = [[] for _ in range(BUCKETS_FIRST)]
     for position, code in enumerate(codes):

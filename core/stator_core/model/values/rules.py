@@ -87,7 +87,7 @@ def _unread(value: Any, depth: int) -> Iterator[tuple[dict[str, Any], int]]:
 
 
 def _inside(value: dict[str, Any]) -> Iterator[Any]:
-    """What a list and a map in `value` hold, where their JSON types are right."""
+    """Yield what a list and a map in `value` hold, where their JSON types are right."""
     elements, members = value.get("L"), value.get("M")
     return chain(
         elements if type(elements) is list else (),
@@ -128,7 +128,7 @@ def _check_string(content: Any) -> None:
 
 
 def wrong_scalar(value: Any, name: str) -> SerializationException:
-    """The error for a `value` that is not the scalar `name`."""
+    """Return the error for a `value` that is not the scalar `name`."""
     if isinstance(value, dict):
         return SerializationException(UNEXPECTED_STRUCTURE)
     if isinstance(value, list):
@@ -137,7 +137,7 @@ def wrong_scalar(value: Any, name: str) -> SerializationException:
 
 
 def _token(value: Any) -> str:
-    """The name that DynamoDB's parser gives a JSON scalar: `NUMBER_VALUE`."""
+    """Return the name that DynamoDB's parser gives a JSON scalar: `NUMBER_VALUE`."""
     if value is True:
         return "TRUE_VALUE"
     if value is False:
@@ -282,7 +282,7 @@ def _check_set(kind: str, elements: list[Any]) -> None:
 
 
 def _duplicates(kind: str, elements: list[str], repeat: int) -> ValueRefused:
-    """The refusal of a string or binary set whose element at `repeat` came before.
+    """Return the refusal of a string or binary set whose element at `repeat` came before.
 
     The new layer quotes the members that it had read, sorted, then the rest as sent; the old layer
     prints the set as sent (captured 2026-10).

@@ -61,7 +61,7 @@ class AgreedClock:
         return now + time.offset
 
     def is_doubted(self) -> bool:
-        """Whether the time may have fallen behind while the process stood still."""
+        """Return whether the time may have fallen behind while the process stood still."""
         time = self._time
         if self.monotonic() > time.check_at:
             time.check(*self._read_machine())

@@ -72,7 +72,7 @@ class ProblemNotes:
             self._notes[process] = self._clock.monotonic() + seconds, problems
 
     def report(self) -> dict[str, list[dict[str, str]]]:
-        """The problems by process."""
+        """Return the problems by process."""
         self._drop_old()
         return {name: [it.to_json() for it in told] for name, (_, told) in self._notes.items()}
 

@@ -184,7 +184,7 @@ class ClusterView:
         return is_partial or is_silent or self._pauses.was_just_frozen()
 
     def partition_of(self, identifier: int, place: int) -> PartitionDescriptor | None:
-        """The partition that holds this hash of a table or global index, as far as is known."""
+        """Return the last known partition that holds this hash of a table or global index."""
         known = self.maps.get(identifier)
         return None if known is None else known.partition_of(place)
 
@@ -192,11 +192,11 @@ class ClusterView:
         return self.maps.get(identifier) or PartitionMap(identifier)
 
     def partitions_of(self, identifier: int, start: int, end: int) -> list[PartitionDescriptor]:
-        """The partitions that hold the hashes [start, end), in order."""
+        """Return the partitions that hold the hashes [start, end), in order."""
         return list(self.map_of(identifier).partitions_of(start, end))
 
     def replicas_of(self, identifier: int) -> list[ReportedReplica]:
-        """What was reported of the replicas of a table or global index."""
+        """Return what was reported of the replicas of a table or global index."""
         return list(self._by_table.get(identifier, {}).values())
 
     def feeds_of(self, identifier: int) -> list[FeedView]:
@@ -590,7 +590,7 @@ class ClusterView:
         return [each for each in replicas if self.leads(each) and not each.said.get("frozen_for")]
 
     def leaders_of(self, identifier: int) -> list[ReportedReplica]:
-        """The replicas of a table that are believed to lead, in order of their ranges."""
+        """Return the replicas of a table that are believed to lead, in order of their ranges."""
         led = filter(self.leads, self.replicas_of(identifier))
         return sorted(led, key=lambda each: each.descriptor.range.low)
 

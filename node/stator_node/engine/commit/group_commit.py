@@ -221,7 +221,7 @@ class GroupCommit:
         return bool(self.collecting.records)
 
     def witness(self, key: bytes) -> Group | None:
-        """The newest group that writes this item key and is not yet durable."""
+        """Return the newest group that writes this item key and is not yet durable."""
         if key in self.collecting.values:
             return self.collecting
         syncing = self.syncing

@@ -305,7 +305,7 @@ class ItemExecutor:
         return read() if syncing is None else self.commit.read_after(syncing, read)
 
     def syncing_group(self, prefixes: Sequence[bytes] | None) -> Group | None:
-        """The group under sync if it writes under one of these prefixes (None: any prefix)."""
+        """Return the group being synced, if it writes under one of these prefixes (None: any)."""
         syncing = self.commit.syncing
         if syncing is None:
             return None
@@ -462,7 +462,7 @@ class PageInSlices:
 
 
 def _entries_at_once(read: RangeRead) -> int:
-    """How many entries are read without asking the scheduler."""
+    """Return how many entries are read without asking the scheduler."""
     is_query = bool(read.hash_values)
     return SLICE_ENTRIES if is_query or read.interleaved else STEP_ENTRIES
 

@@ -170,7 +170,7 @@ class RaftCommit:
         return self.group_of(key) if self._has_lease() else self.collecting
 
     def group_of(self, key: bytes) -> Group | None:
-        """The newest group in flight that writes this item key."""
+        """Return the newest group in flight that writes this item key."""
         if key in self.collecting.values:
             return self.collecting
         if self._waiting or self._proposed:
@@ -275,7 +275,7 @@ class RaftCommit:
     # What `replicas/` calls.
 
     def take(self) -> Group | None:
-        """The next group to propose, if one waits."""
+        """Return the next group to propose, if one waits."""
         if self._waiting:
             size, waiting = self._waiting.popleft()
             self._waiting_bytes -= size
@@ -304,7 +304,7 @@ class RaftCommit:
         return self._lacks_room
 
     def has_more(self) -> bool:
-        """Whether another group waits to be proposed."""
+        """Return whether another group waits to be proposed."""
         return bool(self._waiting or self.collecting.waiters)
 
     def was_proposed(self, index: int, term: int, group: Group) -> None:
@@ -443,7 +443,7 @@ def size_of(operations: Sequence[Operation]) -> int:
 
 
 def stored_writes(group: Group) -> list[StoredWrite]:
-    """The group's writes as an entry carries them."""
+    """Return the group's writes as an entry carries them."""
     return [
         (family, key, value)
         for family, key, value in group.operations

@@ -54,7 +54,7 @@ class SlicedWalk:
                 return keys
 
     def entries(self, start: bytes, end: bytes) -> Entries:
-        """The next entries in these bounds, at least one, until the caller's slice is used up.
+        """Return the next entries in these bounds, at least one, until the slice is used up.
 
         An entry is done when the caller asks for the next. Raises StorageFailed.
         """

@@ -73,7 +73,7 @@ def key_refusal(locked: StorageLocked, table: Table | None) -> DynamoDBError:
 
 
 def inaccessible(table: Table) -> ValidationException:
-    """The client's error for a table whose key is unavailable."""
+    """Return the client's error for a table whose key is unavailable."""
     return encryption.disabled(table, str(machine.new_uuid()))
 
 

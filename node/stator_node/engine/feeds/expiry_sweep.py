@@ -70,7 +70,7 @@ class SweptPartition(Protocol):
         """Return the table, or None unless it is served, expires and is written here."""
 
     def holds(self, item_key: bytes) -> bool:
-        """Whether an item of this stored key belongs here."""
+        """Return whether an item of this stored key belongs here."""
 
     def damaged(self, error: Damaged | StorageDamaged) -> None:
         """Report an item, or a block of the disk, that cannot be read and is left alone."""
@@ -327,7 +327,7 @@ class Expiries(ABC):
         self._sweeping.wake()
 
     async def round(self) -> None:
-        """One round of filling and one of sweeping."""
+        """Run one round of filling and one of sweeping."""
         await self._filling.round()
         await self._sweeping.round()
 

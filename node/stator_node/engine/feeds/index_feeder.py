@@ -159,7 +159,7 @@ class IndexFeeder:
         return saved if consumer is None else consumer.position.reached
 
     def lags(self, partition_id: int, table: Table) -> dict[str, IndexLag]:
-        """How far each index is behind a partition that is led here, by the index's name.
+        """Return how far each index is behind a partition that is led here, by the index's name.
 
         An index is left out until its feed has been read, since its lag is not known before that.
         """
@@ -256,7 +256,7 @@ class IndexConsumer(BatchConsumer):
         return self._seen_clear or bool(self._oldest)
 
     def is_late(self, seconds_max: float) -> bool:
-        """Whether a change has waited for longer than this, and the index has had its chance."""
+        """Return whether a change has waited longer than this, and the index had its chance."""
         if self.lag_seconds() <= seconds_max:
             return False
         if self._waited_seconds() - self._excused_seconds <= seconds_max:

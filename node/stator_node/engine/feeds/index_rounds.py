@@ -88,7 +88,7 @@ class IndexRounds:
         self._items, self._size = self._items + items, self._size + size
 
     def is_due(self, index: Index, start: bytes) -> bool:
-        """Whether the items from this key on should go by a round now."""
+        """Return whether the items from this key on should go by a round now."""
         if self._first_hash is None or index.vector is not None or self._now() < self._paused_until:
             return False
         passed, left = hash_of(start) - self._first_hash, self._source.held()[1] - hash_of(start)

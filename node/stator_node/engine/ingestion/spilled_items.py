@@ -139,7 +139,7 @@ class SpilledItems:
         return run
 
     def _next_part(self, room: int) -> tuple[range, list[tuple[int, array[int]]]]:
-        """The buckets and blocks of the next run, which count as taken from now on.
+        """Return the buckets and blocks of the next run, which count as taken from now on.
 
         A run ends where a bucket does, or its file would overlap the next one. Only a bucket that
         is larger than a run, as of one large item collection, is taken in parts.

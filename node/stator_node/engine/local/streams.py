@@ -434,7 +434,7 @@ def _key(feed: Feed) -> bytes:
 
 
 def _holds(group: Group, shard: Shard) -> bool:
-    """Whether a group writes records of a shard."""
+    """Return whether a group writes records of a shard."""
     partition_id = stream_shards.partition_of(shard.shard_id)
     start, end = change_format.feed_bounds(partition_id, shard.start - 1, shard.until)
     return any(family == "changes" and start <= key < end for family, key, _ in group.operations)

@@ -128,4 +128,4 @@ class Store(Protocol):
         """The archive's objects, which are compressed and encrypted when written."""
 
     def bucket(self, name: str) -> Bucket:
-        """A bucket that a client names. The archive cannot be reached through it."""
+        """Return a bucket that a client names. The archive cannot be reached through it."""

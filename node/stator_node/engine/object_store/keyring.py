@@ -29,7 +29,7 @@ def make_keys(path: Path) -> None:
 
 
 def read_keys(path: Path) -> dict[bytes, bytes]:
-    """The keys by their ids, in order. Raises KeyMissing."""
+    """Return the keys by their ids, in order. Raises KeyMissing."""
     return keys_in(path, lines_of(path, "the archive's keys"))
 
 

@@ -220,7 +220,7 @@ def _fetch(method: str, url: str) -> Response:
 
 
 def _listed(body: bytes) -> tuple[list[Tagged], str]:
-    """A page of ListObjectsV2, and the token of the next. Raises OSError."""
+    """Return a page of ListObjectsV2, and the token of the next. Raises OSError."""
     try:
         page = ElementTree.fromstring(body)
         decode = unquote_plus if page.findtext("{*}EncodingType") == "url" else str

@@ -89,7 +89,7 @@ class ItemOperations:
         self._guard = guard
 
     def by_name(self) -> dict[str, ItemOperation]:
-        """The operations by DynamoDB's names."""
+        """Return the operations by DynamoDB's names."""
         return {
             "PutItem": partial(self._write, put_item.parse),
             "GetItem": self._get_item,

@@ -60,7 +60,7 @@ def is_plain_get(request: GetItem) -> bool:
 
 
 def put_body(key: bytes, request: PutItem) -> bytes:
-    """The body of a PLAIN_PUT."""
+    """Return the body of a PLAIN_PUT."""
     return PUT_HEADER.pack(len(key), request.item_size) + key + orjson.dumps(request.item)
 
 
@@ -128,7 +128,7 @@ class PlainOperations:
         return commit.answer_after(group, NOTHING)
 
     def get(self, key: bytes) -> Answer:
-        """The item under a stored key. Raises DynamoDBError, OutsideRange."""
+        """Return the item under a stored key. Raises DynamoDBError, OutsideRange."""
         table = self._table_of(key)
         if self._disk.is_checking:
             self._disk.need([("items", key)])

@@ -94,7 +94,7 @@ class RequestCounts:
         self._untold[series] = before.plus(point) if before else point
 
     def answered(self) -> int:
-        """How many requests have been answered so far."""
+        """Return how many requests have been answered so far."""
         self._add_up()
         return sum([sum(timing.counts) for timing in self.all.values()])
 

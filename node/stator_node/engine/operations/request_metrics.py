@@ -156,6 +156,6 @@ class CountedExecutor:
         return [self._existing(each) for each in tables_of(operation, body)]
 
     def _existing(self, sent: str) -> str:
-        """The name of the table that a name or ARN means, or ""."""
+        """Return the name of the table that a name or ARN means, or ""."""
         table = self._tables().get(sent.rpartition("/")[2])
         return table.name if table is not None and sent in (table.name, table.arn) else ""

@@ -52,7 +52,7 @@ class StatementOperations:
         self._engine = engine
 
     def operations(self) -> dict[str, Callable[[Body, Caller], Answer]]:
-        """The operations by DynamoDB's names. ExecuteTransaction needs an engine."""
+        """Return the operations by DynamoDB's names. ExecuteTransaction needs an engine."""
         operations: dict[str, Callable[[Body, Caller], Answer]] = {
             "ExecuteStatement": self._statement,
             "BatchExecuteStatement": self._batch,

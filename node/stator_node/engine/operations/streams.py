@@ -98,7 +98,7 @@ class StreamOperations:
         self._numbers = HybridClock()  # numbers each reader by the time at which it began
 
     def operations(self) -> dict[str, ApiOperation]:
-        """The operations by DynamoDB's names."""
+        """Return the operations by DynamoDB's names."""
         return {
             "ListStreams": self._list_streams,
             "DescribeStream": self._describe_stream,

@@ -46,7 +46,7 @@ class TransactionOperations:
         self._engine = engine
 
     def operations(self) -> dict[str, Callable[[dict[str, Any], Caller], Answer]]:
-        """The operations by DynamoDB's names."""
+        """Return the operations by DynamoDB's names."""
         return {"TransactWriteItems": self._write, "TransactGetItems": self._get}
 
     def _write(self, body: dict[str, Any], caller: Caller) -> Pending[bytes]:

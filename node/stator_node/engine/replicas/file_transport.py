@@ -84,7 +84,7 @@ class FileTransport:
         self._asked.discard(offered.token)
 
     def was_asked(self, offered: OfferedFile) -> bool:
-        """Whether a chunk of it was asked for since the last call."""
+        """Return whether a chunk of it was asked for since the last call."""
         was_asked = offered.token in self._asked
         self._asked.discard(offered.token)
         return was_asked

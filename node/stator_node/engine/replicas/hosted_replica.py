@@ -157,7 +157,7 @@ class HostedReplica(ReplicaParts):
         return self._proposing.last_merge > self.log.applied
 
     def node_of(self, replica_id: int) -> str | None:
-        """The node that holds a replica of this partition."""
+        """Return the node that holds a replica of this partition."""
         if (state := self.state) is not self._nodes_in:
             members = () if state is None else state.descriptor.replicas
             self._nodes_in, self._nodes = state, {it.replica_id: it.node_id for it in members}

@@ -13,7 +13,7 @@ from stator_node.interfaces import ItemStore
 
 
 def share_data(one: PartitionState, other: PartitionState) -> bool:
-    """Whether both own some stored key."""
+    """Return whether both own some stored key."""
     return bool(overlap(one.owned_ranges(), other.owned_ranges()))
 
 

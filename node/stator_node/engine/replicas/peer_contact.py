@@ -104,7 +104,7 @@ class PeerContact:
         hosted.raft.doubt()
 
     def _replicas_on(self, node_id: str) -> list[tuple[HostedReplica, int]]:
-        """The partitions that have a replica on that node too, with that replica's id."""
+        """Return the partitions that have a replica on that node too, with that replica's id."""
         return [
             (hosted, member.replica_id)
             for hosted in self._host.partitions.values()

@@ -168,7 +168,7 @@ class ReplicaHost(Host):
         return self.meters.consumed() + sum(entries)
 
     def take_active(self) -> set[int]:
-        """The partitions that have done any work since the last call."""
+        """Return the partitions that have done any work since the last call."""
         active, self._gone_quiet = self._timed | self._gone_quiet, set()
         return active
 

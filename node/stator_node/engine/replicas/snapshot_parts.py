@@ -75,7 +75,7 @@ class FileWanted:
     seal_name: str = ""  # of the asker's staging area
 
     def suits(self, seal_name: str) -> bool:
-        """Whether the asker can ingest the table files of a staging area with this seal."""
+        """Return whether the asker can ingest the table files of a staging area with this seal."""
         return (self.is_sealed, self.seal_name) == (bool(seal_name), seal_name)
 
     def to_json(self) -> Members:

@@ -117,7 +117,7 @@ def _message_of(encoded: str | None) -> InstallSnapshot | None:
 def content_of(
     store: ItemStore, state: PartitionState, piece_bytes: int, *, checks_items: bool = False
 ) -> Iterator[list[StoredWrite]]:
-    """The stored state of a partition as of now, in pieces. The cursors are opened at once.
+    """Yield the stored state of a partition as of now, in pieces. The cursors are opened at once.
 
     With `checks_items`, reading a piece raises item_format.Damaged for a wrong checksum.
     """
@@ -228,7 +228,7 @@ class _Pieces:
 
 
 def _behind(ranges: list[KeyRange], last: StoredWrite) -> list[KeyRange]:
-    """What is left of ranges that have been read in order up to this entry."""
+    """Return what is left of ranges that have been read in order up to this entry."""
     for at, (family, start, end) in enumerate(ranges):
         if family == last[0] and start <= last[1] < end:
             return [(family, last[1] + b"\0", end), *ranges[at + 1 :]]

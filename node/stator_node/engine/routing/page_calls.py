@@ -36,7 +36,7 @@ _QUERY: Final = OperationCode.QUERY
 
 
 def holder_of(read: RangeRead) -> int:
-    """The identifier of the partitions that are read: the table's own, or a global index's."""
+    """Return the identifier of the partitions to read: the table's, or a global index's."""
     index = read.index
     return index.identifier if index is not None and index.is_global else read.table.identifier
 

@@ -86,7 +86,7 @@ class RemoteTables:
         return self._format_level > 1 and self.has_supervisor()
 
     def operations(self, of_features: Iterable[str] = ()) -> dict[str, ApiOperation]:
-        """The operations by DynamoDB's names."""
+        """Return the operations by DynamoDB's names."""
         names = (*OPERATIONS, *of_features)
         return {name: self.operation(name) for name in names}
 

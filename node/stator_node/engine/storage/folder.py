@@ -241,7 +241,7 @@ def write_with_checksum(path: Path, content: dict[str, object]) -> None:
 
 
 def with_checksum(content: dict[str, object]) -> str:
-    """One JSON line with a checksum of itself."""
+    """Return one JSON line with a checksum of itself."""
     body = json.dumps(content, sort_keys=True)
     return json.dumps({**content, "crc32": zlib.crc32(body.encode("ascii"))}) + "\n"
 

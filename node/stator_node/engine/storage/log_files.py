@@ -102,7 +102,7 @@ def log_sizes(path: Path) -> dict[str, int]:
 
 
 def record_heads(path: Path, size: int) -> Iterator[bytes]:
-    """The first `size` bytes of each complete record of an undamaged log. Raises OSError."""
+    """Yield the first `size` bytes of each complete record of an undamaged log. Raises OSError."""
     head = b""
     for _, block, _ in _blocks(path):
         position = 0

@@ -36,7 +36,7 @@ NUMBERS_BYTES_MAX = 12 * len(NUMBER_TAGS)
 
 
 def behind_hole(database: Path) -> list[Path]:
-    """The logs that must not be replayed, oldest first. Reads only.
+    """Return the logs that must not be replayed, oldest first. Reads only.
 
     Raises StorageDamaged where the hole is in a log that is known to have been synced; OSError.
     """

@@ -58,7 +58,7 @@ class ReplicaRecord:
 
 
 def stored_partitions(store: ItemStore) -> Iterator[int]:
-    """The ids of the partitions that this database has records of."""
+    """Yield the ids of the partitions that this database has records of."""
     position = b""
     while found := store.cursor("log", position, b"\xff" * 9).take(1):
         partition_id = log_format.partition_of(found[0][0])
@@ -117,7 +117,7 @@ def ended_record(state: PartitionState | None) -> ReplicaRecord:
 
 
 def read_replica(store: ItemStore, partition_id: int) -> ReplicaRecord | None:
-    """The record of this pod's replica of a partition. Raises log_format.LogDamaged."""
+    """Return the record of this pod's replica of a partition. Raises log_format.LogDamaged."""
     key = record_key(partition_id, b"R")
     stored = store.get_from("log", key)
     return None if stored is None else decode_replica(key, stored)

@@ -62,7 +62,7 @@ class PoolKey:
         return SEALED + fingerprint + nonce + AESGCM(key).encrypt(nonce, value, name)
 
     def is_newest(self, sealed: bytes) -> bool:
-        """Whether `seal` would use the same key."""
+        """Return whether `seal` would use the same key."""
         return sealed.startswith(SEALED + next(iter(self._keys)) if self._keys else PLAIN)
 
     def open(self, name: bytes, sealed: bytes) -> bytes | None:

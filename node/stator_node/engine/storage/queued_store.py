@@ -75,7 +75,7 @@ class QueuedStore:
         return bool(self._queue)
 
     def has_queued(self, family: Family, start: bytes, end: bytes) -> bool:
-        """Whether a write to [start, end) may not have reached the database yet."""
+        """Return whether a write to [start, end) may not have reached the database yet."""
         overlay = self._overlays[family]
         return bool(self._queue) and (
             any(start <= key < end for key in overlay.values)
@@ -88,7 +88,7 @@ class QueuedStore:
         return self._store.get(key)
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:
-        """The value of a key of any family, or None. Raises StorageFailed."""
+        """Return the value of a key of any family, or None. Raises StorageFailed."""
         if self._queue and (overlay := self._overlays[family]).hides(key):
             return overlay.values.get(key)
         return self._store.get_from(family, key)
@@ -96,7 +96,7 @@ class QueuedStore:
     def cursor(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
     ) -> SeekingCursor:
-        """A scan of the entries with start <= key < end, as of now. Raises StorageFailed."""
+        """Return a scan of the entries with start <= key < end, as of now. Raises StorageFailed."""
         if self._queue:
             overlay = self._overlays[family]
             newer = {key: value for key, value in overlay.values.items() if start <= key < end}

@@ -49,7 +49,7 @@ class _Run:
     files: list[_File]
 
     def first_of(self, walk: Walk) -> _File | None:
-        """The file in which a scan begins."""
+        """Return the file in which a scan begins."""
         at = bisect_left(self.last_keys, walk.end if walk.reverse else walk.start)
         if walk.reverse and (at == len(self.files) or self.files[at].first_key >= walk.end):
             at -= 1

@@ -110,7 +110,7 @@ class Ingestion(Enum):
 
 
 def table_file_bytes(path: Path) -> int:
-    """The size of table files for a database at `path`, which need not exist yet."""
+    """Return the size of table files for a database at `path`, which need not exist yet."""
     existing = next(each for each in (path, *path.absolute().parents) if each.exists())
     share = shutil.disk_usage(existing).total // TABLE_FILES_IN_A_VOLUME
     # Some file systems say that they have no size.
@@ -124,7 +124,7 @@ def table_file_bytes(path: Path) -> int:
 def database_options(
     *, create: bool, strict_log: bool, buffered_log: bool, file_bytes: int = TABLE_FILE_BYTES_MAX
 ) -> Options:
-    """The options of the database. `strict_log` refuses an incomplete last record too."""
+    """Return the options of the database. `strict_log` refuses an incomplete last record too."""
     options, _ = Options.load_latest(str(BUFFERED_LOG_OPTIONS if buffered_log else TABLE_OPTIONS))
     if buffered_log:
         options.set_writable_file_max_buffer_size(LOG_BUFFER_BYTES)
@@ -151,7 +151,7 @@ def database_options(
 def family_options(
     cache: Cache, budget: MemoryBudget, file_bytes: int = TABLE_FILE_BYTES_MAX
 ) -> Options:
-    """The options of one column family; all share one block cache."""
+    """Return the options of one column family; all share one block cache."""
     _, families = Options.load_latest(str(TABLE_OPTIONS), cache=cache)
     options: Options = families["default"]
     options.set_compression_type(DBCompressionType.lz4())
@@ -277,7 +277,7 @@ class RocksItemStore:
         return ColumnReader(self._families[column], self.failures, self._writing, on_slow)
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:
-        """The value of a key of any family, or None. Raises StorageFailed."""
+        """Return the value of a key of any family, or None. Raises StorageFailed."""
         if self._database is None:
             raise StorageFailed(CLOSED)
         return self._readers[family].get(key)
@@ -298,7 +298,7 @@ class RocksItemStore:
     def cursor(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
     ) -> SeekingCursor:
-        """A scan of the entries with start <= key < end, as of now. Raises StorageFailed."""
+        """Return a scan of the entries with start <= key < end, as of now. Raises StorageFailed."""
         if self._database is None:
             raise StorageFailed(CLOSED)
         kind = ReverseCursor if reverse else RocksCursor
@@ -361,7 +361,7 @@ class RocksItemStore:
         return Ingestion.DONE
 
     def first_level_files(self, family: Family) -> int:
-        """How many table files wait for their first compaction. Raises StorageFailed."""
+        """Return how many table files wait for their first compaction. Raises StorageFailed."""
         if self._database is None:
             raise StorageFailed(CLOSED)
         return int(self._families[family].property_value("rocksdb.num-files-at-level0"))
@@ -434,7 +434,7 @@ class RocksItemStore:
             )
 
     def table_files(self) -> dict[str, bytes]:
-        """The table files of the database by name (`000012.sst`), with the last key of each."""
+        """Return the table files by name (`000012.sst`), with the last key of each."""
         return {name: last for name, (_, last) in self.key_ranges().items()}
 
     def key_ranges(self) -> dict[str, tuple[bytes, bytes]]:
@@ -442,7 +442,7 @@ class RocksItemStore:
         return {each.name: (each.first_key, each.last_key) for each in self.live_files()}
 
     def live_files(self) -> list[LiveFile]:
-        """The table files of all column families. Raises StorageFailed."""
+        """Return the table files of all column families. Raises StorageFailed."""
         if self._database is None:
             raise StorageFailed(CLOSED)
         members = itemgetter(
@@ -548,7 +548,7 @@ def _get_of_nothing(_key: bytes) -> bytes | None:
 
 
 def _holds_data(path: Path) -> bool:
-    """Whether there are entries at `path`, so that no empty database may be made over them.
+    """Return whether there are entries at `path`, so that no empty database may be made over them.
 
     RocksDB would do that if CURRENT were lost. It writes CURRENT before its first log or table.
     """

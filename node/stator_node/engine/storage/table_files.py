@@ -79,7 +79,7 @@ class IndexBlock:
             raise ValueError("this is no block of an index")
 
     def place_of(self, key: bytes) -> int:
-        """The entry whose block would hold a key; the last one for a key above all."""
+        """Return the entry whose block would hold a key; the last one for a key above all."""
         return bisect_left(range(self.count - 1), key, key=lambda at: self._key(at)[0])
 
     def place_near(self, key: bytes, near: int) -> int:
@@ -94,7 +94,7 @@ class IndexBlock:
         return _extent(self._content, self._key(place)[1])
 
     def _key(self, place: int) -> tuple[bytes, int]:
-        """An entry's key, and where its value begins."""
+        """Return an entry's key, and where its value begins."""
         (entry_at,) = _OFFSET.unpack_from(self._content, self._offsets_at + 4 * place)
         size, at = self._content[entry_at + 1], entry_at + 2
         if size >= 0x80:
@@ -113,7 +113,7 @@ class TableIndex:
     def extent(
         self, start: bytes, end: bytes, reverse: bool, size: int, read: Callable[[Extent], bytes]
     ) -> Extent:
-        """The data blocks of [start, end), up to `size` bytes beyond the one that a scan begins in.
+        """Return the data blocks of [start, end), up to `size` bytes beyond a scan's first block.
 
         `read` gives the partitions of the index. Raises what it does, and ValueError.
         """
@@ -202,7 +202,10 @@ def _read(descriptor: int, block: Extent) -> bytes:
 
 
 def damage_of(path: Path) -> str | None:
-    """What is wrong with the footer, or with a block that holds no entries. Raises OSError."""
+    """Return what is wrong with the footer, or with a block that holds no entries.
+
+    Raises OSError.
+    """
     content = path.read_bytes()
     footer_at = len(content) - FOOTER.size
     if footer_at < 0:
@@ -237,7 +240,7 @@ def _blocks(metaindex: bytes) -> dict[str, Extent]:
 
 
 def _entries(block: bytes) -> Iterator[tuple[str, bytes]]:
-    """The names and values of the metaindex or of the properties."""
+    """Yield the names and values of the metaindex or of the properties."""
     return ((name.decode("ascii", "replace"), value) for name, value in _raw_entries(block))
 
 
@@ -272,7 +275,7 @@ def _varint(content: bytes, position: int) -> tuple[int, int]:
 
 
 def _is_whole(content: bytes, offset: int, size: int, context: int) -> bool:
-    """Whether the checksum behind a block is that of its content at its offset in this file."""
+    """Return whether a block's checksum matches its content and its offset in this file."""
     end = offset + size
     stored = content[end + 1 : end + TRAILER_BYTES]
     expected = (_checksum(content[offset : end + 1]) + _of_place(context, offset)) & _U32
@@ -280,13 +283,13 @@ def _is_whole(content: bytes, offset: int, size: int, context: int) -> bool:
 
 
 def _checksum(content: bytes) -> int:
-    """The lower half of XXH3 over all but the last byte, with the last byte mixed in."""
+    """Return the lower half of XXH3 over all but the last byte, with the last byte mixed in."""
     low = xxh3_64_intdigest(content[:-1]) & _U32
     return low ^ ((content[-1] * _LAST_BYTE_FACTOR) & _U32)
 
 
 def _of_place(context: int, offset: int) -> int:
-    """What RocksDB adds to a checksum, so that a block copied to another offset does not pass."""
+    """Return what RocksDB adds to a checksum, so that a block at another offset fails it."""
     if context == 0:
         return 0
     return context ^ ((offset & _U32) + (offset >> 32) & _U32)

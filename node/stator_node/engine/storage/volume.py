@@ -35,12 +35,12 @@ class Volume:
         return self._last_reserve
 
     def room_bytes(self) -> int:
-        """What may be added before the disk counts as full, by the reserve last measured."""
+        """Return what may be added before the disk counts as full, by the reserve last measured."""
         reserve = self.reserve_bytes() if self._last_reserve is None else self._last_reserve
         return max(0, self.free_bytes() - reserve)
 
     def _stored_bytes(self) -> int:
-        """The size of the database's files, counted only as far as it matters for the reserve."""
+        """Return the size of the database's files, as far as it matters for the reserve."""
         total = 0
         for parent, _, names in os.walk(self._folder / DATABASE):
             for name in names:

@@ -51,7 +51,7 @@ def _peers_of(replica: HeldReplica, host: ReplicaHost, view: ClusterView) -> set
 
 
 def leaders_of(report: dict[str, Any]) -> Iterator[LeaderReport]:
-    """What a node says of the partitions that it leads."""
+    """Yield what a node says of the partitions that it leads."""
     for replica in replicas_in(report):
         try:
             if replica["leads"]:

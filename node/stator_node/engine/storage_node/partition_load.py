@@ -189,14 +189,14 @@ class PartitionLoads:
         return self._present(hosted).size_bytes
 
     def is_spared(self, hosted: HostedReplica) -> bool:
-        """Whether a partition is not to be scanned now, because this pod has just started."""
+        """Return whether a partition's scan must wait, because this pod has just started."""
         if self._quiet.is_over or hosted.range_since is not None:
             return False
         load = self._present(hosted)
         return load.is_spared or load.counted is None
 
     def free_bytes(self) -> int:
-        """What the disk has left."""
+        """Return what the disk has left."""
         if self._folder is None:
             return FREE_BYTES_UNKNOWN
         return machine.part(shutil.disk_usage)(self._folder).free
@@ -495,7 +495,10 @@ class PartitionLoads:
 
 
 def _is_as_stored(hosted: HostedReplica, load: Load) -> bool:
-    """Whether the stored sizes are still exact. A new leader's empty entry has no timestamp."""
+    """Return whether the stored sizes are still exact.
+
+    A new leader's empty entry has no timestamp.
+    """
     if hosted.range_since is not None or hosted.rebuilding or load.was_being_filled:
         return False
     return load.sample is None and load.exact_at == hosted.log.newest_timestamp

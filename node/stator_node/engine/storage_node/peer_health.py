@@ -89,16 +89,16 @@ class PeerHealth:
         return orjson.dumps({"node_id": self._host.node_id, "space": self._host.space})
 
     def has_synced(self, node_id: str) -> bool:
-        """Whether the peer has just answered, and so could store a vote."""
+        """Return whether the peer has just answered, and so could store a vote."""
         return self._answer_of(node_id) is not None
 
     def may_lead(self, node_id: str) -> bool:
-        """Whether the peer can be reached, and has not just said that it should not lead."""
+        """Return whether the peer can be reached, and has not just said that it should not lead."""
         answer = self._answer_of(node_id)
         return self._host.links.is_up(node_id) and (answer is None or answer.may_lead)
 
     def sync_seconds(self) -> tuple[float, ...]:
-        """The slowest recent sync of each peer that has just answered."""
+        """Return the slowest recent sync of each peer that has just answered."""
         answers = map(self._answer_of, self._view.nodes)
         return tuple(each.sync_seconds for each in answers if each is not None)
 

@@ -129,7 +129,7 @@ class ReplicaReports:
         self._version = self._news = self._version + 1
 
     def has_news(self, known: Version) -> bool:
-        """Whether a look has found more than figures changed since that version."""
+        """Return whether a look has found more than figures changed since that version."""
         return known[0] != self._name or known[1] < self._news
 
     def since(self, known: Version | None) -> Members:
@@ -269,7 +269,7 @@ class ReplicaReports:
         )
 
     def _of_state(self, state: PartitionState) -> Members:
-        """The members that depend on the partition's state alone."""
+        """Return the members that depend on the partition's state alone."""
         said = self._said.get(state.descriptor.partition_id)
         if said is not None and said.state is state:
             return said.of_state
@@ -316,7 +316,7 @@ class ReplicaReports:
         return members
 
     def _led(self, hosted: HostedReplica) -> Members:
-        """What only a leader knows."""
+        """Return what only a leader knows."""
         state = hosted.state
         assert state is not None
         lags = self._feeder.lags(hosted.partition_id, state.table)
@@ -336,7 +336,7 @@ def _keeps_up(hosted: HostedReplica) -> bool:
 
 
 def known_version(asked: bytes) -> Version | None:
-    """The report series and version that a request knows, or None. Raises ValueError."""
+    """Return the report series and version that a request knows, or None. Raises ValueError."""
     members = orjson.loads(asked) if asked else None
     if members is None:
         return None

@@ -112,7 +112,7 @@ class Descriptions:
         return self._every_partition(table.identifier, is_filled)
 
     def is_described_by_all(self, table: Table) -> bool:
-        """Whether every replica that can be reached holds this description."""
+        """Return whether every replica that can be reached holds this description."""
         fresh = {node.node_id for node in self._view.fresh()}
         return all(
             replica.describes(table)
@@ -166,5 +166,5 @@ class Descriptions:
         return holds_everywhere(self._view.leaders_of(identifier), holds)
 
     def _has_no_shards(self, table: Table) -> bool:
-        """Whether every partition of a table says that all shards are trimmed."""
+        """Return whether every partition of a table says that all shards are trimmed."""
         return self._every_partition(table.identifier, lambda replica: not replica["shards"])

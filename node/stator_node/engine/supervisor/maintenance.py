@@ -126,7 +126,7 @@ class Merges:
             await self._actions.go_on(step)
 
     def is_frozen(self, partition_id: int) -> bool:
-        """Whether a partition waits for its neighbour to take it over."""
+        """Return whether a partition waits for its neighbour to take it over."""
         return partition_id in self._frozen
 
     @property

@@ -77,7 +77,7 @@ class Membership:
         return {node.node_id: self._state_of(node) for node in self._view.nodes.values()}
 
     def observed(self, now: float, settled_seconds: float) -> tuple[Node, ...]:
-        """The nodes for the planner, each with the time since which it is in its state."""
+        """Return the nodes for the planner, each with the time since which it is in its state."""
         return tuple(self._node(node, now, settled_seconds) for node in self._view.nodes.values())
 
     def _node(self, node: NodeView, now: float, settled_seconds: float) -> Node:

@@ -104,7 +104,7 @@ async def rebuild(
 
 
 def _held(node: NodeView) -> frozenset[int]:
-    """The ids of a node's partitions, with those that have no state yet."""
+    """Return the ids of a node's partitions, with those that have no state yet."""
     empty = [each["partition_id"] for each in node.report.get("empty", ())]
     return frozenset([*node.replicas, *empty])
 

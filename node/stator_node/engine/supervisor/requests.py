@@ -380,7 +380,7 @@ class SupervisorRequests:
         return found[0]
 
     def _partition(self, name: str) -> PartitionDescriptor:
-        """A partition by its id, or the largest one of a table. Raises NotPossible."""
+        """Return a partition by its id, or the largest one of a table. Raises NotPossible."""
         partitions = self._partitions()
         if name.isdecimal():
             found = [each for each in partitions if each.partition_id == int(name)]
@@ -413,7 +413,7 @@ class SupervisorRequests:
         )
 
     def _right_of(self, left: PartitionDescriptor) -> PartitionDescriptor:
-        """The neighbour that begins where this partition ends. Raises NotPossible."""
+        """Return the neighbour that begins where this partition ends. Raises NotPossible."""
         known = self._view.maps[left.table_identifier].partitions
         for each in known:
             if each.range.low == left.range.high:

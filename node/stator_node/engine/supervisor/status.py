@@ -57,7 +57,7 @@ def nodes_of(view: ClusterView, states: dict[str, NodeState], now: float) -> lis
 
 
 def partitions_of(view: ClusterView, now: float, table: str | None = None) -> list[Report]:
-    """A line for each partition of a table, by table and range. `now`: epoch seconds.
+    """Return a line for each partition of a table, by table and range. `now`: epoch seconds.
 
     `table`: only those of this table and of its global indexes.
     """
@@ -73,7 +73,7 @@ def partitions_of(view: ClusterView, now: float, table: str | None = None) -> li
 
 
 def partitions_with(view: ClusterView, now: float, identifiers: Iterable[int]) -> list[Report]:
-    """The lines of these tables and global indexes, at a cost that does not grow with others."""
+    """Return the lines of these tables and global indexes. Other tables add no cost."""
     return _lines(view, now, (each for it in identifiers for each in view.replicas_of(it)))
 
 
@@ -101,7 +101,7 @@ def _numbered_cuts(descriptors: Iterable[PartitionDescriptor]) -> dict[tuple[int
 
 
 def system_of(view: ClusterView, now: float) -> list[Report]:
-    """The line of the system partition, if any node has reported it."""
+    """Return the line of the system partition, if any node has reported it."""
     return partitions_with(view, now, (SYSTEM_IDENTIFIER,))
 
 
@@ -205,7 +205,7 @@ def _stream(newest: Report, led: Report | None, heard: Iterable[Report], now: fl
 
 
 def _iterator_age(heard: Iterable[Report], now: float) -> int | None:
-    """The age of the oldest record behind the furthest reader (AWS: IteratorAgeMilliseconds).
+    """Return the age of the oldest record after the furthest reader (IteratorAgeMilliseconds).
 
     0: all is read. None: nobody has read the partition's stream.
     """
@@ -222,7 +222,7 @@ def _age(stamp: int, now: float) -> int:
 
 
 def _indexes(led: Report, range_: HashRange) -> dict[str, Report]:
-    """How far each global index is behind the changes of a partition, and how far it is filled."""
+    """Return how far each global index lags behind a partition, and how far it is filled."""
     cursors = {each["name"]: each["filled"] for each in led["followers"]}
     return {
         index["name"]: {

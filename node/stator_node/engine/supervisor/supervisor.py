@@ -386,7 +386,7 @@ class Supervisor:
     # The planner's inputs.
 
     def specification(self) -> Specification:
-        """The tables on record, as the planner needs them."""
+        """Return the tables on record, as the planner needs them."""
         is_replicated = self.leadership.epoch > 0
         parts = self._catalog, self._view, self._record, self.warming.partitions()
         tables = specified_tables(
@@ -395,7 +395,7 @@ class Supervisor:
         return Specification(tables, self._configuration, frozenset(self._left_over()))
 
     def observation(self) -> Observation:
-        """The nodes and their replicas as they last reported."""
+        """Return the nodes and their replicas as they last reported."""
         now = self._clock.now()
         nodes = self.membership.observed(now, self._configuration.settled_seconds)
         replicas = tuple(

@@ -159,7 +159,7 @@ class ClusterTableWork:
             await self._pause()
 
     def statistics(self, table: Table) -> TableStatistics:
-        """What the table's partitions have counted."""
+        """Return what the table's partitions have counted."""
         return self._view.statistics(table)
 
     def when_counted(self, _table: Table, answer: Callable[[], bytes]) -> bytes:

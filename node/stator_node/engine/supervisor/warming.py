@@ -44,7 +44,7 @@ class Warming:
         return wanted
 
     def unready(self, table: Table) -> frozenset[int]:
-        """The identifiers of the table and its indexes whose partitions do not all lead yet.
+        """Return the identifiers of the table and its indexes whose partitions do not all lead yet.
 
         The description need not be on record yet, as in UpdateTable's answer.
         """

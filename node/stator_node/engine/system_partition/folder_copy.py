@@ -105,7 +105,7 @@ class FolderCopy:
         self._folder.write(operations, sync=False)
 
     def _slices(self) -> Iterator[list[tuple[bytes, bytes]]]:
-        """The directory's records, a batch at a time. No cursor stays open in between."""
+        """Yield the directory's records, a batch at a time. No cursor stays open in between."""
         start, size = b"", 0
         found: list[tuple[bytes, bytes]] = []
         while some := self._folder.cursor("meta", start, _END).take(SLICE_RECORDS):

@@ -41,7 +41,7 @@ REPLACED: Final = "another supervisor leads"
 
 
 def stored_write(name: bytes, record: bytes | None, pool_key: PoolKey) -> StoredWrite:
-    """A record as the system partition holds it."""
+    """Return a record as the system partition holds it."""
     key = records.stored_key(name)
     if record is not None and records.section_of(name) is Section.ACCOUNT:
         record = pool_key.seal(name, record)

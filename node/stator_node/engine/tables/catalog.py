@@ -124,7 +124,7 @@ class Catalog:
         return None if found is None or found.is_witness else found
 
     def selected(self, name: str | None) -> list[Table]:
-        """The visible table of this name, or all. Raises ResourceNotFoundException."""
+        """Return the visible table of this name, or all. Raises ResourceNotFoundException."""
         if name is None:
             return [each for each in self.tables.values() if not each.is_witness]
         if (found := self.visible(name)) is None:
@@ -191,7 +191,7 @@ class Catalog:
 
     @staticmethod
     def is_begun(store: ItemStore) -> bool:
-        """Whether there is a catalog in a store, or was once."""
+        """Return whether there is a catalog in a store, or was once."""
         return store.get_from("meta", IDENTIFIERS_KEY) is not None
 
     def _write(self, operations: list[Operation], descriptor: Table, *, gone: bool) -> None:

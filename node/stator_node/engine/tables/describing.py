@@ -56,7 +56,7 @@ class TableReading:
         self._account = account
 
     def operations(self) -> dict[str, TableOperation]:
-        """The operations of `READS` by DynamoDB's names."""
+        """Return the operations of `READS` by DynamoDB's names."""
         return {
             "DescribeTable": self.describe_table,
             "ListTables": self._list_tables,
@@ -72,14 +72,14 @@ class TableReading:
         }
 
     def table(self, name: str) -> Table:
-        """The table of this name. Raises ResourceNotFoundException."""
+        """Return the table of this name. Raises ResourceNotFoundException."""
         found = self._tables().get(name)
         if found is None or found.is_witness:
             raise table_status.not_found(name)
         return found
 
     def tagged(self, resource: ResourceArn) -> Table:
-        """The table of this ARN, whichever Region that names: all Regions are one.
+        """Return the table of this ARN, whichever Region that names: all Regions are one.
 
         Raises AccessDeniedException for another account's, ResourceNotFoundException.
         """

@@ -95,7 +95,7 @@ class TableWork(Protocol):
         """Backfill a new global index, then save it as ACTIVE."""
 
     def statistics(self, table: Table) -> TableStatistics:
-        """How many items a table has and how large it is, as far as it has been counted."""
+        """Return how many items a table has and how large it is, as far as it has been counted."""
 
     def when_counted(self, table: Table, answer: Callable[[], bytes]) -> bytes | Pending[bytes]:
         """Call `answer` once `statistics` is cheap for this table."""
@@ -165,7 +165,7 @@ class TableLifecycle:
         self.storage_failed = work.storage_failed
 
     def operations(self) -> dict[str, ApiOperation]:
-        """The operations by DynamoDB's names."""
+        """Return the operations by DynamoDB's names."""
 
         return {
             **{name: partial(self.carry_out, name) for name in CHANGES},
@@ -411,7 +411,7 @@ class TableLifecycle:
             del self._tasks[name], self._due[name]
 
     def _step(self, table: Table) -> Coroutine[Any, Any, None]:
-        """The next piece of work of a table."""
+        """Return the next piece of work of a table."""
         if table.status == "DELETING":
             return self._delete(table)
         if table_status.awaits_table_active(table):

@@ -125,7 +125,7 @@ class CountedRange:
         return RangeSize(len(found), sum(item_format.size_of(stored) for _, stored in found))
 
     def sample_walk(self) -> misses.Walk:
-        """What `sample` is likely to read."""
+        """Return what `sample` is likely to read."""
         return misses.Walk(*self.key_range, False, SAMPLE_ENTRIES * USUAL_ENTRY_BYTES)
 
     def sample(self, store: ItemStore, entries: int = SAMPLE_ENTRIES) -> Sample:
@@ -335,7 +335,7 @@ def is_walk_due(
 
 
 def can_walk_wait(walk: Walk | None, sample: Sample) -> bool:
-    """Whether a scan would be long, and the size is known well enough without it."""
+    """Return whether a scan would be long, and the size is known well enough without it."""
     if walk is None:
         return sample.estimate is not None
     return not sample.is_whole and not _has_drifted(walk, sample)

@@ -216,7 +216,7 @@ class Participant:
         return orjson.dumps(steps.resolution_of(attempt, self._commit.applied_record))
 
     def read(self, body: bytes) -> bytes:
-        """A `Seen` for each key."""
+        """Return a `Seen` for each key."""
         table, commit = self._serving(), self._commit
         asked = messages.read_keys(body.removeprefix(messages.AGAIN))
         if (disk := self._executor.disk_reads).is_checking:

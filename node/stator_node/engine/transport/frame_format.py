@@ -196,7 +196,7 @@ def decode_hello(payload: bytes) -> Hello:
 
 
 def encode_refusal(reason: str) -> bytes:
-    """The payload of a REFUSED frame."""
+    """Return the payload of a REFUSED frame."""
     return orjson.dumps({"reason": reason})
 
 

@@ -47,7 +47,7 @@ class LinkCuts:
         self._have_called: set[str] = set()
 
     def unreached(self) -> list[str]:
-        """The nodes that this pod does not reach, for its report."""
+        """Return the nodes that this pod does not reach, for its report."""
         return [each.node_id for each in self._links.all() if not self._links.is_up(each.node_id)]
 
     def said_to_run(self, node_ids: Iterable[str]) -> None:

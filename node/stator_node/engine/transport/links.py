@@ -474,15 +474,15 @@ class Links:
             link.close()
 
     def link(self, node_id: str) -> Link | None:
-        """The direct link, up or not."""
+        """Return the direct link, up or not."""
         return self._links.get(node_id)
 
     def all(self) -> Iterable[Link]:
-        """The direct links, up or not."""
+        """Return the direct links, up or not."""
         return self._links.values()
 
     def route(self, node_id: str) -> Link | None:
-        """The link that messages to this node take now."""
+        """Return the link that messages to this node take now."""
         return self._routes.get(node_id)
 
     def choose_route(self, node_id: str) -> None:
@@ -496,7 +496,7 @@ class Links:
         return node_id in self._routes or (self.own is not None and node_id == self.hello.sender_id)
 
     def is_direct(self, node_id: str) -> bool:
-        """Whether the node is reached without a detour, which shows that its address is right."""
+        """Return whether the node is reached without a detour, so that its address is right."""
         route = self._routes.get(node_id)
         return self.is_up(node_id) and (route is None or route.via is None)
 

@@ -29,7 +29,7 @@ class MinuteHistory(Protocol):
     """The samples of all processes, by minute."""
 
     def minutes(self, series: Series, start: float, end: float) -> list[tuple[int, Point]]:
-        """The minutes with a point that begin in [start, end), oldest first, in epoch seconds."""
+        """Return the minutes in [start, end) that have a point, oldest first, in epoch seconds."""
 
 
 class Sources:

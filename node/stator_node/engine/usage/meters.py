@@ -55,7 +55,7 @@ class Meters:
         self._returned[table.name, operation] = point
 
     def consumed(self) -> float:
-        """The units of all tables that serve clients, so far."""
+        """Return the units of all tables that serve clients, so far."""
         return sum(budget.consumed for meter, budget in self._budgets() if meter.table.is_served)
 
     def samples(self, held: Container[int]) -> Iterator[Sample]:

@@ -64,7 +64,7 @@ class EntryFileWriter:
 
 
 def table_file_of(place: Place, entry_file: TableFile, key: bytes, name: str) -> Steps[TableFile]:
-    """A portion that writes the table file `name`. Raises StorageFailed."""
+    """Return a portion that writes the table file `name`. Raises StorageFailed."""
     writer, cipher, number = place.table_writer(name, entry_file.family), _cipher(key), 0
     try:
         with place.open(entry_file.name, "rb") as file:

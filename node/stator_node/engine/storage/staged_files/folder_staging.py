@@ -68,10 +68,10 @@ class TableSeal(Protocol):
     def sealer(self, family: Family) -> Sealer: ...
 
     def sealed_items(self, store: ItemStore, walked: KeyRange) -> SealedItems | None:
-        """As that of `Place`."""
+        """See `Place.sealed_items`."""
 
     def stored_range(self, family: Family, first: bytes, last: bytes) -> KeyRange:
-        """Where the keys from `first` to `last` are stored."""
+        """Return where the keys from `first` to `last` are stored."""
 
 
 class Sealing(Protocol):
@@ -81,7 +81,7 @@ class Sealing(Protocol):
         """Raises StorageFailed."""
 
     def opens(self, seal: TableSeal) -> bool:
-        """Whether the directory still has these keys."""
+        """Return whether the directory still has these keys."""
 
 
 @dataclass(frozen=True)

@@ -52,10 +52,10 @@ class SealedItems(Protocol):
     """Items as an encrypted directory stores them, in the order of their stored keys."""
 
     def take(self, count: int) -> list[tuple[bytes, bytes]]:
-        """The next ones; fewer than `count` only at the end. Raises StorageFailed."""
+        """Return the next ones; fewer than `count` only at the end. Raises StorageFailed."""
 
     def last_key(self) -> bytes | None:
-        """The plain key up to which all were taken, and none beyond; None: there is no such key.
+        """Return the plain key up to which exactly all were taken, or None if there is none.
 
         Ask it once, after something was taken. Raises StorageFailed.
         """
@@ -94,16 +94,19 @@ class Staging(Protocol):
         """Raises StorageFailed."""
 
     def seal_name(self, table_identifier: int) -> str:
-        """That of the table's staging areas. Raises StorageFailed."""
+        """Return the seal name of the table's staging areas. Raises StorageFailed."""
 
     def is_behind(self) -> bool:
-        """Whether more files that overlap would soon stall all writes. Raises StorageFailed."""
+        """Return whether more files that overlap would soon stall all writes.
+
+        Raises StorageFailed.
+        """
 
     def remove(self, place: Place, name: str) -> None:
-        """Have a file deleted soon, if it is there. Its name must not be used again."""
+        """Delete a file in the background, if it is there. Its name must not be used again."""
 
     def clear(self, place: Place) -> None:
-        """Have a staging area and its files deleted soon. A job that still writes there fails."""
+        """Delete a staging area in the background. A job that still writes there fails."""
 
     async def ingest(
         self, place: Place, file: TableFile, is_wanted: Callable[[], bool] = lambda: True

@@ -88,7 +88,7 @@ def _change_members(host: ReplicaHost, request: Request) -> None:
 
 
 def _has_caught_up(hosted: HostedReplica, replica_id: int) -> bool:
-    """Whether a learner is close enough behind to be given a vote."""
+    """Return whether a learner is close enough behind to be given a vote."""
     behind = [
         hosted.raft.last_index - peer.match
         for peer in hosted.raft.state.others

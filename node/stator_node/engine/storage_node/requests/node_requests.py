@@ -85,7 +85,7 @@ class NodeRequests:
         )
 
     def register(self, handlers: Mapping[int, Handler]) -> None:
-        """Have requests with these codes answered. Raises ValueError if one is taken."""
+        """Register the handlers of these codes. Raises ValueError if one is taken."""
         self._items.claim(handlers)
         self._handlers.update(handlers)
 
