@@ -89,8 +89,9 @@ def a_merge_takes_up_nothing(honest, self, *, anew):
 
 
 @replaces(snapshots, "content_of", "succession", f"{WRONG}|differ by")
-def snapshots_lack_the_records(honest, *arguments):
-    return ([each for each in of if each[0] != "transactions"] for of in honest(*arguments))
+def snapshots_lack_the_records(honest, *arguments, **options):
+    pieces = honest(*arguments, **options)
+    return ([each for each in piece if each[0] != "transactions"] for piece in pieces)
 
 
 @replaces(snapshot_source, "_owned", "succession", f"{WRONG}|differ by")

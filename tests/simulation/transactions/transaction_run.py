@@ -130,6 +130,9 @@ def cluster_of(seed: int) -> ClusterWorld:
         heartbeat_interval=timeout // 4,
         clock_drift_max=timeout // 10,
     )
+    if plot is PLOTS["succession"]:  # Its few seeds must meet both kinds of snapshot.
+        by_files = seed // len(PLOTS) % 2 == 0
+        settings = replace(settings, snapshot_files_from_bytes=0 if by_files else 1 << 20)
     shape = Shape(
         nodes=4 if "learner" in (plot.commands or ()) else 3,
         gateways=2,
