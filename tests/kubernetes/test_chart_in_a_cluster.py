@@ -567,7 +567,7 @@ def test_uninstalling_leaves_what_serves_and_a_deleted_pool_its_volumes(
 
     release.helm("uninstall", RELEASE, release.own, "--wait")
     claims = {each["metadata"]["name"] for each in kubectl.items("pvc", release.own)}
-    kubectl("delete", "storagepool", "default", release.own)
+    kubectl.delete_pools(release.own)  # The API server may enforce a deleted policy for a moment.
     wait_for(lambda: True if release.pool_pods() == {} else None, "all pods are gone", 120)
     assert {each["metadata"]["name"] for each in kubectl.items("pvc", release.own)} == claims
     release.install(CHART)
