@@ -18,7 +18,7 @@ from stator_core.model.formats import change_format
 from stator_core.model.tables.table import TableTrigger
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.system_partition.leadership import Leadership
-from stator_node.features.triggers import wiring
+from stator_node.features.triggers import wiring, wiring_cluster
 from stator_node.features.triggers.dead_letter_operations import DeadLetterOperations
 from stator_node.features.triggers.operations import TriggerOperations
 from stator_node.features.triggers.resources import TriggerResources
@@ -120,7 +120,7 @@ def control_role(store, catalog, life, data, clock, call):
     if isinstance(data, LocalData):
         delivery, parts = wiring.local_delivery, (NoStorageNodes(), Leadership(store))
     else:
-        delivery = wiring.cluster_delivery
+        delivery = wiring_cluster.cluster_delivery
         parts = data.view, data.supervisor.leadership, data.view.problems
     role = ControlRole(SETTINGS, store, catalog, life, clock, *parts)
     kept = wiring.control(
