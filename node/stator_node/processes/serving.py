@@ -21,7 +21,7 @@ from stator_node.engine.operations.request_tables import named_by
 from stator_node.health import Health, HealthServer
 from stator_node.interfaces import ApiOperation, Clock, Executor, ItemStore
 from stator_node.printing import host_and_port
-from stator_node.processes import console_child, process
+from stator_node.processes import process
 from stator_node.processes.client_servers import DRAIN_SECONDS, ClientServers
 from stator_node.processes.features import Features
 from stator_node.processes.jar_readiness import JarReadiness
@@ -133,6 +133,8 @@ async def serve_locally(
             jar.say_ready(servers.http.port)
             servers.say_ready(f"data in {settings.folder}{' (temporary)' * settings.in_memory}")
             if settings.console_port is not None:
+                from stator_node.processes import console_child
+
                 await console_child.keep(settings, servers.own_url, stopped)
             await stopped.wait()
     return ports
