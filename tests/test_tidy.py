@@ -382,7 +382,7 @@ def test_every_core_and_node_module_with_logic_has_a_test_file_of_its_name() -> 
         re.sub(r"/stator_\w+", "", path, count=1)
         for path in python_files("core", "node")
         if not path.endswith(("__init__.py", "__main__.py", "/feature.py"))
-        and not re.search(r"features/[\w/]+/wiring", path)  # It is a part of its feature.py.
+        and not re.search(r"features/\w+/wiring", path)  # It is a part of its feature.py.
         and re.sub(r"(\w+)/\w+/(.*/)?(.+)", r"tests/\1/\2test_\3", path) not in tracked()
         and has_logic(tree_of(path))
     }

@@ -90,7 +90,7 @@ class Capacity(Feature):
         role.add_metrics(costs.families)
 
     def _add_scaling(self, role: ControlRole) -> None:
-        from stator_node.features.capacity.scaling import wiring
+        from stator_node.features.capacity import wiring
 
         self.targets = wiring.attach(role, self.find(Monitoring))
 

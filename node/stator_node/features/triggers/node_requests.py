@@ -13,7 +13,7 @@ The definitions are only in memory, since a target's headers may be secret.
 from __future__ import annotations
 
 from functools import cached_property
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import orjson
 
@@ -23,7 +23,6 @@ from stator_core.model.feeds.stream import STAMPS
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.reports import cover_all_hashes
-from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
@@ -35,6 +34,9 @@ from stator_node.features.triggers.turns import cluster_keeper
 from stator_node.features.triggers.turns.taking import Turns
 from stator_node.interfaces import Caller
 from stator_node.pending import when_cancelled
+
+if TYPE_CHECKING:
+    from stator_node.engine.routing.router import ClusterRouter
 
 
 class TriggerRequests:
@@ -109,4 +111,6 @@ class TriggerRequests:
     @cached_property
     def _router(self) -> ClusterRouter:
         """A node loads a gateway's code only for its first dead letter."""
+        from stator_node.engine.routing.router import ClusterRouter
+
         return ClusterRouter(self._calls.view, self._calls, {})
