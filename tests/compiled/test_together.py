@@ -69,7 +69,7 @@ def test_both_builds_serve_one_table_and_open_each_others_folders(compiled, inte
                     pods.nodes[zone].kill()
                     for client in (of_compiled, of_interpreted):
                         written.append(f"key {len(written)}")
-                        put(client, written[-1])
+                        blackbox.surely(put, client, written[-1])
                     start_node(zone, interpreted if variables is compiled else compiled)
 
                 assert all(has(of_compiled, it) and has(of_interpreted, it) for it in written)

@@ -150,7 +150,7 @@ def test_a_supervisor_with_an_empty_folder_takes_up_the_cluster_though_a_node_is
     supervisor.kill()
     pods.nodes[PLACES[0]].kill()
     shutil.rmtree(tmp_path / "steering")
-    put(client, "without")
+    surely(put, client, "without")
 
     pods.start_supervisor()
     # The node that is away is awaited, and not given up.
