@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import os
 import re
@@ -42,6 +43,18 @@ def build_for_kubernetes(into: Path, work: Path, helm: str, defaults: dict[str, 
     _write_manifests(into, helm, _package_chart(into, work, helm, defaults))
 
 
+def install_locked(environment: Path, requirement: str) -> Path:
+    """Install into a new virtual environment, with the lock's versions. Return its Python."""
+    _python("venv", "--without-pip", environment)
+    python = f"--python={environment}/bin/python"
+    wanted = "--quiet", f"--constraint={LOCK}", requirement
+    # uv needs a tenth of pip's time. It ignores pip's settings, so pip installs what it could not.
+    with contextlib.suppress(subprocess.CalledProcessError):
+        _python("uv", "pip", "install", python, *wanted)
+    _python("pip", python, "install", "--no-compile", *wanted)
+    return environment / "bin" / "python"
+
+
 def _python(*words: object, at: Path = ROOT, **variables: str) -> None:
     command = [sys.executable, "-m", *map(str, words)]
     subprocess.run(command, cwd=at, env=os.environ | variables, check=True, stdout=sys.stderr)
@@ -78,11 +91,9 @@ def _write_manifests(into: Path, helm: str, chart: Path) -> None:
 def _write_sbom(into: Path, work: Path) -> None:
     """CycloneDX, of the Python packages that the image has: the wheel with the locked versions."""
     environment, wheel = work / "installed", into / f"stator-{version()}-py3-none-any.whl"
-    _python("venv", "--without-pip", environment)
-    pip = "pip", "--python", environment / "bin" / "python", "--quiet"
-    _python(*pip, "install", "--no-compile", f"--constraint={LOCK}", f"{wheel}{IMAGE_EXTRAS}")
+    python = install_locked(environment, f"{wheel}{IMAGE_EXTRAS}")
     # The project is the SBOM's subject. As an installed package it would name the wheel's path.
-    _python(*pip, "uninstall", "--yes", "stator")
+    _python("pip", f"--python={python}", "uninstall", "--quiet", "--yes", "stator")
     _python(
         *("cyclonedx_py", "environment", environment, "--output-reproducible"),
         f"--pyproject={ROOT / 'pyproject.toml'}",

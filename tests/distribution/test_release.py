@@ -11,13 +11,12 @@ import re
 import subprocess
 import sys
 import tarfile
-import venv
 import zipfile
 from pathlib import Path
 
 import pytest
 import yaml
-from releasing.artifacts import LOCK, version
+from releasing.artifacts import LOCK, install_locked, version
 
 from cluster.separate import create_music, has, put
 from support.blackbox import ROOT, Stator, boto3_client
@@ -44,10 +43,7 @@ def dist(tmp_path_factory):
 @pytest.mark.parametrize("build", ["interpreted", "compiled"] if GIVEN else ["interpreted"])
 def test_a_wheel_serves_three_zones(dist, build, tmp_path):
     (wheel,) = dist.glob("*-cp3*.whl" if build == "compiled" else "*-py3-none-any.whl")
-    programs = tmp_path / "environment/bin"
-    venv.create(programs.parent, symlinks=True)
-    pip = [sys.executable, "-m", "pip", "--python", programs / "python", "install", "--no-compile"]
-    subprocess.run([*pip, "--quiet", f"--constraint={LOCK}", wheel], check=True)
+    programs = install_locked(tmp_path / "environment", str(wheel)).parent
 
     said = subprocess.check_output([programs / "stator", "--version"], cwd=tmp_path, text=True)
     assert said == f"stator {version()} ({build})\n"
