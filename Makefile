@@ -93,7 +93,7 @@ test-long-processes: setup .venv/installed-release $(SERVERS) # clusters of proc
 		tests $(addprefix --ignore=,tests/differential $(SEEDED))
 
 test-compiled: setup compiled # the two builds give the same answers and histories, and work in one cluster
-	$(PYTEST) -n $(WORKERS) --timeout 400 tests/compiled
+	$(PYTEST) -n $(WORKERS) --dist loadgroup --timeout 400 tests/compiled
 
 test-kubernetes: setup kubernetes-packages ## the operator and the chart in a real cluster (THOROUGH=0)
 	$(PYTEST) -n auto --dist loadgroup $(if $(ALL),,-m "not thorough") tests/kubernetes
@@ -223,12 +223,13 @@ clean: ## remove what was built here, but not the data
 # For CI, before `setup`: uv unpacks the dependencies in a fifth of pip's time. Pip installs whatever it has left out.
 packages-by-uv: | .venv/bin/pip
 	-$(INSTALL_LOCKED) uv && \
-		$(BIN)/uv pip install --quiet --python $(BIN)/python --constraint requirements.lock -r pyproject.toml --extra development --extra fuzz
+		$(BIN)/uv pip install --quiet --python $(BIN)/python --constraint requirements.lock -r pyproject.toml --extra development --extra fuzz --extra release && \
+		touch .venv/installed-fuzz .venv/installed-release
 
-.venv/installed-fuzz: .venv/installed-development
+.venv/installed-fuzz: pyproject.toml requirements.lock | .venv/installed-development
 	-$(INSTALL_LOCKED) -e '.[fuzz]' && touch $@
 
-.venv/installed-mutate .venv/installed-release: .venv/installed-%: .venv/installed-development
+.venv/installed-mutate .venv/installed-release: .venv/installed-%: pyproject.toml requirements.lock | .venv/installed-development
 	$(INSTALL_LOCKED) -e '.[$*]'
 	@touch $@
 

@@ -7,6 +7,7 @@ with as many zones as `--zones` says.
 
 from __future__ import annotations
 
+import functools
 import gc
 import itertools
 import os
@@ -49,6 +50,9 @@ for name in [name for name in os.environ if name.startswith("OTEL_")]:
 CreateTable = Callable[..., str]
 BEGUN_FIRST = ("tests/cluster/", "tests/released/")
 ALL_LONG = re.compile(r"^pytestmark = \[?pytest\.mark\.long\b", re.MULTILINE)
+# Few files of these folders have long tests, and those that do have one of these words.
+MOSTLY_QUICK = ("tests/node/", "tests/operator/")
+SOME_LONG = re.compile(r"mark\.long\b|support\.backups\.ingesting")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -58,10 +62,27 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """`make test` need not compile and import a file that has only long tests."""
-    if config.getoption("markexpr") == "not long" and collection_path.match("test_*.py"):
-        return bool(ALL_LONG.search(collection_path.read_text(encoding="utf-8"))) or None
+    """A run need not compile and import a file that has no test for it."""
+    if not collection_path.match("test_*.py"):
+        return None
+    match config.getoption("markexpr"):
+        case "not long":
+            return bool(ALL_LONG.search(collection_path.read_text(encoding="utf-8"))) or None
+        case "long and not thorough":
+            return looks_quick(collection_path, config) or None
     return None
+
+
+@functools.cache
+def looks_quick(path: Path, config: pytest.Config) -> bool:
+    is_likely = path.relative_to(config.rootpath).as_posix().startswith(MOSTLY_QUICK)
+    return is_likely and not SOME_LONG.search(path.read_text(encoding="utf-8"))
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """`make test` fails for a long test that CI would overlook."""
+    if item.get_closest_marker("long") and looks_quick(item.path, item.config):
+        raise pytest.UsageError(f"{item.nodeid} is long: add its mark to SOME_LONG in conftest.py")
 
 
 @pytest.hookimpl(wrapper=True)

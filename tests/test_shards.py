@@ -47,9 +47,12 @@ def test_a_failure_is_explained_and_counts_even_if_it_passes_the_second_time(cap
     assert "1 passed" in capfd.readouterr().out
 
 
-def test_a_test_that_hangs_ends_its_shard_and_is_named(monkeypatch, capfd):
-    Path("test_a.py").write_text("import threading\ndef test_hangs(): threading.Event().wait()")
-    monkeypatch.setattr(shards, "FIRST", [*shards.FIRST, "-o", "faulthandler_timeout=0.5"])
+@pytest.mark.parametrize("before", ["pass", "assert False"])
+def test_a_test_that_hangs_ends_its_shard_and_is_named(before, monkeypatch, capfd):
+    hanging = "import threading\ndef test_hangs(): threading.Event().wait()"
+    Path("test_a.py").write_text(f"def test_before(): {before}\n{hanging}")
+    monkeypatch.setattr(shards, "AGAIN", ["--collect-only"])
+    monkeypatch.setattr(shards, "FIRST", [*shards.FIRST, "--hang-seconds=0.5"])
 
     assert shards.run(1, ["test_a.py"]) == 1
     assert "in test_hangs" in capfd.readouterr().err

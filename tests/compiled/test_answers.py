@@ -26,8 +26,11 @@ TOKEN = re.compile(rb'"NextToken":"[^"]*"')  # It names a table of its own serve
 DEPTHS = (30, 33, 200, 500, 1_000, 100_000)
 
 
-@pytest.fixture(scope="module", params=["1", "3"])
+@pytest.fixture(
+    scope="module", params=[pytest.param(it, marks=pytest.mark.xdist_group(it)) for it in "13"]
+)
 def zones(request):
+    """Each size stays with one worker, so that its servers start only once."""
     return request.param
 
 

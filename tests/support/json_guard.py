@@ -11,6 +11,7 @@ from pathlib import Path
 import orjson
 from compiling import sources
 
+SCALARS = frozenset({str, int, float, bool, type(None)})
 honest = orjson.dumps
 
 
@@ -32,19 +33,26 @@ def dumps(value, /, default=None, option=None):
     return honest(value, default, option)
 
 
+@functools.cache
+def _written_fields(kind):
+    """The fields that orjson writes, if it is a dataclass."""
+    if not dataclasses.is_dataclass(kind):
+        return ()
+    if kind.__module__ in _compiled():
+        raise CompiledDataclass(f"{kind.__name__}: see docs/design/compiled.md")
+    return [each.name for each in dataclasses.fields(kind) if not each.name.startswith("_")]
+
+
 def _look_at(whole):
     """Without recursion, because tests also give orjson what is nested too deeply for it."""
     seen, left = set(), [whole]
     while left:
-        if id(value := left.pop()) in seen:
+        if type(value := left.pop()) in SCALARS or id(value) in seen:
             continue
         seen.add(id(value))
-        if dataclasses.is_dataclass(value):
-            if type(value).__module__ in _compiled():
-                raise CompiledDataclass(f"{type(value).__name__}: see docs/design/compiled.md")
-            names = (each.name for each in dataclasses.fields(value))
-            left += (getattr(value, name) for name in names if not name.startswith("_"))
-        elif isinstance(value, dict):
+        if isinstance(value, dict):
             left += value.values()
-        elif isinstance(value, list | tuple):
+        elif isinstance(value, (list, tuple)):
             left += value
+        else:
+            left += [getattr(value, name) for name in _written_fields(type(value))]

@@ -7,7 +7,9 @@ Rewriting all `assert` statements would take a fifteenth of a first run. So a fa
 local variables, and is then run again with rewriting. It stays a failure whatever that run says.
 """
 
+import faulthandler
 import json
+import os
 import subprocess
 import sys
 import tempfile
@@ -19,16 +21,43 @@ from pathlib import Path
 
 TESTS_FAILED, NO_TESTS = 1, 5  # pytest's exit codes
 OUTCOMES = "failed", "error", "passed", "skipped"
-# pytest-timeout raises once, and an event loop can swallow that. This ends the shard for certain,
-# and prints the stack of the test that hangs.
-WATCHDOG = ["-o", "faulthandler_timeout=300", "-o", "faulthandler_exit_on_timeout=true"]
-FIRST = ["--assert=plain", "--showlocals", *WATCHDOG]
+FIRST = ["--assert=plain", "--showlocals", "--hang-seconds=300"]
 AGAIN = ["--last-failed", "--last-failed-no-failures=none", "--maxfail=3", "-rfEp"]
+
+
+class Watchdog:
+    """Ends a shard that hangs, and prints its stack. An event loop can swallow pytest-timeout.
+
+    pytest's `faulthandler_timeout` starts a thread for each test, which adds half to a small one.
+    """
+
+    def __init__(self, seconds, errors):
+        self._seconds, self._errors = seconds, errors
+        self._renew_at = 0.0
+
+    def pytest_runtest_logstart(self):
+        if (now := time.monotonic()) >= self._renew_at:
+            faulthandler.dump_traceback_later(self._seconds, file=self._errors, exit=True)
+            self._renew_at = now + self._seconds / 100
+
+    def pytest_exception_interact(self):
+        self._renew_at = 0.0  # At a failure, pytest cancels the timer.
+
+    def pytest_unconfigure(self):
+        faulthandler.cancel_dump_traceback_later()
+        os.close(self._errors)
 
 
 def pytest_addoption(parser):
     parser.addoption("--shard", metavar="K/N", help="collect only part K of N of the test files")
     parser.addoption("--counts", type=Path, help="write the numbers of outcomes to this file")
+    parser.addoption("--hang-seconds", type=float, help="end the run if one test takes so long")
+
+
+def pytest_configure(config):
+    if (seconds := config.getoption("--hang-seconds")) is not None:
+        # A copy, because a test's standard error is captured.
+        config.pluginmanager.register(Watchdog(seconds, os.dup(sys.stderr.fileno())))
 
 
 def pytest_terminal_summary(terminalreporter, config):

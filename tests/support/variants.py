@@ -1,4 +1,4 @@
-"""Parameters of which CI always runs one, and the others in turns; see `turns.py`."""
+"""Parameters of which CI always runs one, and the others only when it is thorough."""
 
 from __future__ import annotations
 
