@@ -190,6 +190,7 @@ def test_a_pool_that_an_older_release_left_is_taken_over(release, older):
     assert release.spec().get("enforceCapacity") is enforcement_of(older)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("release", ["Helm 3"], indirect=True)
 def test_sizes_are_compared_by_their_bytes(release):
     release.put("install", CHART, "1Gi")

@@ -32,9 +32,10 @@ def test_the_seeds_meet_every_liberty_of_the_source():
     assert wanted <= counts.keys()
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 @pytest.mark.timeout(1800)
-@pytest.mark.parametrize("days", [0, pytest.param(7, marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("days", [0, 7])
 def test_two_thousand_shards_are_followed_through_their_rolls(days):
     """A week of calls would take hours, so the run is frozen or dead for most of each day.
 

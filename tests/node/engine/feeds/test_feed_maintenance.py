@@ -6,6 +6,8 @@ import asyncio
 from types import SimpleNamespace
 from typing import Any
 
+import pytest
+
 from stator_core.engine.partitions.changes import trim_body
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.entry_format import EntryKind
@@ -86,6 +88,7 @@ def test_a_stream_is_trimmed_after_a_day_on_every_replica() -> None:
     virtual_hosts.run(run())
 
 
+@pytest.mark.long
 def test_a_feed_that_indexes_alone_follow_is_trimmed_once_their_cursors_are_saved() -> None:
     async def run() -> None:
         async with QuietCluster() as cluster:

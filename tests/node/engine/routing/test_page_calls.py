@@ -230,6 +230,7 @@ async def test_a_client_cannot_pass_for_a_gateway_to_read_for_nothing():
             assert await cluster.execute("Query", **body, **forged) == honest
 
 
+@pytest.mark.long
 @in_virtual_time
 async def test_the_cache_hears_of_a_write_to_any_part():
     async with CachedCluster() as cluster:

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from stator_core.engine.placement.types import NodeState
 from stator_core.problems import Cause
 from stator_node.engine.cluster_client.reports import entries_behind
@@ -34,6 +36,7 @@ def test_a_held_report_comes_with_news_or_else_in_its_time() -> None:
     virtual_hosts.run(run())
 
 
+@pytest.mark.long
 def test_a_calm_cluster_does_little_and_still_notices_trouble_at_once():
     calls = []
 

@@ -66,6 +66,7 @@ def test_a_key_is_a_problem_only_if_it_lasts_and_then_does_not_flap():
     assert not list(found)
 
 
+@pytest.mark.long
 @in_virtual_time
 async def test_one_key_is_split_by_size_and_merged_again_when_it_is_emptied(configure):
     configure(split_bytes=20_000, merges=True)
@@ -99,6 +100,7 @@ async def test_one_key_that_is_written_all_over_is_split_by_heat(configure):
         assert not problems(cluster)
 
 
+@pytest.mark.long
 @in_virtual_time
 async def test_a_sort_key_that_only_rises_is_not_split_by_heat_but_named(configure):
     configure(split_write_units=7.0, partitions_for_units_per_node_max=0)
@@ -122,6 +124,7 @@ async def test_a_sort_key_that_only_rises_is_not_split_by_heat_but_named(configu
         assert await listed(keys, cluster.partition_calls, []) == []
 
 
+@pytest.mark.long
 @in_virtual_time
 async def test_an_index_waits_for_the_finalized_level_and_then_splits_as_it_is(configure):
     configure(split_bytes=20_000)

@@ -98,7 +98,9 @@ async def work_among(users):
         tracemalloc.stop()
 
 
-@pytest.mark.parametrize("users", [300, pytest.param(4_999, marks=pytest.mark.long)])
+@pytest.mark.parametrize(
+    "users", [300, pytest.param(4_999, marks=[pytest.mark.long, pytest.mark.thorough])]
+)
 def test_a_change_is_the_same_work_among_many_users(users):
     few, many = run(work_among(10)), run(work_among(users))
 

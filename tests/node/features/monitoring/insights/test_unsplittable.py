@@ -3,6 +3,8 @@
 import asyncio
 from dataclasses import replace
 
+import pytest
+
 from stator_node.cli.usage.listing import hot_listing
 from stator_node.features.monitoring.insights.unsplittable import listed
 from support import small_cluster
@@ -10,6 +12,7 @@ from support.cache.caching import MUSIC, song
 from support.virtual_hosts import in_virtual_time
 
 
+@pytest.mark.long
 @in_virtual_time
 async def test_the_problem_has_the_remedy_and_only_the_listing_has_the_key(monkeypatch):
     limits = replace(small_cluster.CONFIGURATION, split_bytes=10_000, split_rest_seconds=1.0)
