@@ -48,7 +48,7 @@ def install_locked(environment: Path, requirement: str) -> Path:
     _python("venv", "--without-pip", environment)
     python = f"--python={environment}/bin/python"
     wanted = "--quiet", f"--constraint={LOCK}", requirement
-    # uv needs a tenth of pip's time. It ignores pip's settings, so pip installs what it could not.
+    # uv is much faster. It ignores pip's settings, so pip installs what it could not.
     with contextlib.suppress(subprocess.CalledProcessError):
         _python("uv", "pip", "install", python, *wanted)
     _python("pip", python, "install", "--no-compile", *wanted)

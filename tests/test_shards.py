@@ -1,5 +1,6 @@
 """The shards of `make test` run every file once, and one failure fails the run."""
 
+import faulthandler
 from pathlib import Path
 
 import pytest
@@ -47,15 +48,25 @@ def test_a_failure_is_explained_and_counts_even_if_it_passes_the_second_time(cap
     assert "1 passed" in capfd.readouterr().out
 
 
-@pytest.mark.parametrize("before", ["pass", "assert False"])
-def test_a_test_that_hangs_ends_its_shard_and_is_named(before, monkeypatch, capfd):
-    hanging = "import threading\ndef test_hangs(): threading.Event().wait()"
-    Path("test_a.py").write_text(f"def test_before(): {before}\n{hanging}")
-    monkeypatch.setattr(shards, "AGAIN", ["--collect-only"])
+def test_a_test_that_hangs_ends_its_shard_and_is_named(monkeypatch, capfd):
+    Path("test_a.py").write_text("import threading\ndef test_hangs(): threading.Event().wait()")
     monkeypatch.setattr(shards, "FIRST", [*shards.FIRST, "--hang-seconds=0.5"])
 
     assert shards.run(1, ["test_a.py"]) == 1
     assert "in test_hangs" in capfd.readouterr().err
+
+
+def test_the_watchdog_is_not_renewed_for_each_test_but_after_a_failure(monkeypatch):
+    renewals = []
+    monkeypatch.setattr(faulthandler, "dump_traceback_later", lambda *_, **__: renewals.append(1))
+    watchdog = shards.Watchdog(seconds=30_000, errors=2)
+
+    watchdog.pytest_runtest_logstart()
+    watchdog.pytest_runtest_logstart()
+    assert len(renewals) == 1
+    watchdog.pytest_exception_interact()
+    watchdog.pytest_runtest_logstart()
+    assert len(renewals) == 2
 
 
 def test_a_shard_may_be_empty_but_not_all():

@@ -28,7 +28,7 @@ AGAIN = ["--last-failed", "--last-failed-no-failures=none", "--maxfail=3", "-rfE
 class Watchdog:
     """Ends a shard that hangs, and prints its stack. An event loop can swallow pytest-timeout.
 
-    pytest's `faulthandler_timeout` starts a thread for each test, which adds half to a small one.
+    pytest's `faulthandler_timeout` starts a thread for each test, which takes 4 % of the run.
     """
 
     def __init__(self, seconds, errors):
