@@ -63,11 +63,17 @@ class Period:
 
 @dataclass
 class Expiring:
-    """A period in which time to live may have been on, with this attribute."""
+    """A period in which time to live may have been on, with this attribute.
+
+    It was switched on in `region`, surely by `answered`, and off in the Region `ended_in`.
+    """
 
     attribute: str
     began: float
     ended: float = inf
+    ended_in: Any = None
+    region: Any = None
+    answered: float = -inf
 
 
 @dataclass
@@ -194,6 +200,12 @@ class Table:
     @property
     def keys(self):
         return [*HOT, *TWINS, *self.cold]
+
+    def doubt_switches_of(self, region):
+        """The others may not have heard that this Region has switched time to live off."""
+        for each in self.expiring:
+            if each.ended_in is region:
+                each.ended = inf
 
     def saw_all(self, what, copy, items, since, until):
         """Note all items of a scan, a restore or an export, and return their values by key."""

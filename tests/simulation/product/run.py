@@ -31,6 +31,7 @@ from simulation.product.ledger import Fault
 from simulation.product.outside import Outside
 from simulation.product.plan import REFLEXES, Step
 from simulation.product.steps import tables
+from simulation.product.steps.disasters import Disasters
 from simulation.product.steps.kinds import KINDS, Scene
 from simulation.promise import PromiseBroken
 from stator_node import machine
@@ -115,6 +116,7 @@ class Run(logging.Handler):
         self.focus = None  # the copy that the last step has chosen
         self.strong_tables = []  # that span three Regions, or are about to
         self.has_clients = True
+        self.disasters = Disasters(self)
         self.recoveries = []  # from the loss of two copies
         self._limits = {}  # the kinds of the steps under way, by what can end them
         self.faults = []  # the name and the period of each

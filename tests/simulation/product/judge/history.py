@@ -43,12 +43,12 @@ def _settled_after(faults, moment):
 def _expiries(write, copy, faults):
     """Yield the deletions that time to live may have made of a write.
 
-    It is switched at home. A single process there obeys at once, and overrules other Regions.
+    A single process that switches it off obeys at once, and overrules other Regions.
     """
-    due, home = max(write.began, write.expires_at - CLOCK_SECONDS), copy.table.home
-    is_prompt = copy.region is write.region is home and home.size == 1
+    due = max(write.began, write.expires_at - CLOCK_SECONDS)
     attribute = expiry_attribute(EPOCH_SECONDS + write.expires_at)
     for period in copy.table.expiring:
+        is_prompt = copy.region is write.region is period.ended_in and copy.region.size == 1
         if period.attribute == attribute and due < (
             period.ended + CLOCK_SECONDS if is_prompt else _settled_after(faults, period.ended)
         ):

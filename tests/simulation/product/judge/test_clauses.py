@@ -31,7 +31,7 @@ A, B = Write("a", HERE, 1, 2), Write("b", HERE, 5, 6)
     ],
 )
 def test_a_read_may_show_only_what_may_be_current(writes, moment, allowed):
-    table = Table("table", Schema(), HERE, [], expiring=[Expiring("expires", 0, 10)])
+    table = Table("table", Schema(), HERE, [], expiring=[Expiring("expires", 0, 10, HERE)])
     seen = Sighting("a read", Copy(table, HERE), {}, moment, moment)
 
     assert {value for value in ("", "a", "b") if could_show(seen, value, writes, [])} == allowed

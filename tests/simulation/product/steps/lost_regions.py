@@ -25,69 +25,57 @@ from stator_core.features.backups.archive.objects import TIMELINES
 from stator_core.features.backups.archive.pool_objects import RECORDS
 
 
-@contextlib.asynccontextmanager
-async def closed(scene, *regions):
-    """Let these Regions get no new replica. One person takes one procedure to its end."""
-    while not all(each.is_open for each in scene.run.regions):
-        await scene.client.wait("the procedure for another disaster goes on")
-    scene.run.allow_time()
-    for each in regions:
-        each.is_open = False
-    try:
-        yield
-    finally:
-        for each in regions:
-            each.is_open = True
-
-
 @fault(causes=("fill", "election"), weight=1.2)
 async def lose_region(scene):
     """All disks of a Region are lost, or of two. Give them up, restore them, and add replicas."""
     names, regions = {scene.region().name}, scene.run.regions
     if len(regions) > 2 and scene.maybe(0.3):
         names.add(scene.one_of(regions).name)
-    async with closed(scene):
-        await lose_pools(scene, *(each for each in regions if each.name in names))
+    await lose_pools(scene, *(it for it in regions if it.name in names and not it.is_lost))
 
 
 async def lose_pools(scene, *lost):
-    if any(each.is_lost for each in lost):
-        raise Refused("the Region is lost already")
-    run, strong = scene.run, strong_tables.take_over(scene.run)
-    copies = [it for table in run.tables for it in table.copies if it.region in lost]
-    served = [each for each in copies if each.serves]
-    run.note(f"the Regions {lost} are lost")
-    for region in lost:
-        region.is_lost, region.is_open = True, False
-        for each in region.processes():
-            each.lose()
-    for copy in copies:
-        _forget(copy)
-    await scene.a_while()
-    eventual = [each for each in copies if not each.table.is_strong]
+    run = scene.run
+    async with run.disasters.hitting(scene, *lost) as disasters:
+        disasters.take_strong_tables()
+        copies = [it for table in run.tables for it in table.copies if it.region in lost]
+        served = [each for each in copies if each.serves]
+        run.note(f"the Regions {lost} are lost")
+        for region in lost:
+            region.is_lost = True
+            for each in region.processes():
+                each.lose()
+        for copy in copies:
+            _forget(copy)
+        await scene.a_while()
+        eventual = [each for each in copies if not each.table.is_strong]
+        await disasters.while_alone(_give_up_for_good, scene, lost, eventual)
+        await disasters.give_up(*lost)
+        replaced = {each: _replace(run, each) for each in lost}
+        for old, region in replaced.items():
+            run.allow_time()
+            own = {each.table.name: each for each in served if each.region is old}
+            with contextlib.suppress(Refused), backups.must_end_well(region):
+                await _restore_pool(scene, old, region, own)
+        for copy in [each for each in eventual if each.table.copies]:
+            with contextlib.suppress(Refused):  # The survivor may have been deleted.
+                await disasters.while_alone(join_again, scene, copy.table, replaced[copy.region])
+
+
+async def _give_up_for_good(scene, lost, eventual):
+    strong = scene.run.disasters.strong
     for copy in eventual:
         await _until_acquainted(scene, copy.table)
     for copy in eventual:
         for survivor in list(copy.table.copies):
             await _give_up(survivor, copy.region)
-    for table, is_at_rest in strong.items():
+    for table, is_at_rest in list(strong.items()):
         if len(lost) == 1:
             await strong_tables.keep_one_replica(scene, table, *lost, is_at_rest=is_at_rest)
         else:
             await strong_tables.go_on_alone(scene, table, is_at_rest=is_at_rest)
+        del strong[table]
     await _give_up_the_rest(scene, lost)
-    replaced = {each: _replace(run, each) for each in lost}
-    for old, region in replaced.items():
-        run.allow_time()
-        own = {each.table.name: each for each in served if each.region is old}
-        for copy, found in await _restore_pool(scene, old, region, own):
-            if not own[copy.table.name].table.copies:
-                await backups.adopt(run, copy, found)
-    for copy in [each for each in eventual if each.table.copies]:
-        with contextlib.suppress(Refused):  # The survivor may have been deleted.
-            await _join_again(scene, copy.table, replaced[copy.region])
-    for region in replaced.values():
-        region.is_open = True
 
 
 def _replace(run, lost):
@@ -110,13 +98,13 @@ async def _give_up_the_rest(scene, lost):
 def _forget(copy):
     """Of a lost replica's writes, only those must survive from which all others were filled."""
     table, copy.serves, copy.is_lost = copy.table, False, True
+    copy.region.run.disasters.note_loss(copy)
     table.copies.remove(copy)
     asked = [it.asked_at if it.source is copy.region else -inf for it in table.copies]
     for writes in table.writes.values():
         for each in writes:
             each.may_be_lost |= each.region is copy.region and each.ended > min(asked, default=inf)
-    for period in table.expiring if copy.region is table.home else ():
-        period.ended = inf  # The others may not have heard that it was switched off.
+    table.doubt_switches_of(copy.region)
     if copy.region is table.home and not copy.region.is_lost:
         table.home = None  # The history of its hot keys cannot go on without the lost writes.
 
@@ -161,7 +149,7 @@ async def _give_up(survivor, lost):
 
 
 async def _restore_pool(scene, lost, region, served):
-    """Return the copy and the items of each table of `served` that has come back."""
+    """Judge each table of `served` that comes back. Clients get those that have no replica left."""
     promised = {name: it.restorable_until for name, it in served.items() if it.restorable_until > 0}
     owners = region.earlier_owners - lost.earlier_owners
     body = {"Owner": min(owners, default="0" * 32)} if lost.earlier_owners else {}
@@ -174,8 +162,8 @@ async def _restore_pool(scene, lost, region, served):
     except Refused as error:
         shown = {"Status": str(error), "Tables": []}
     if shown["Status"] == "FAILED":
-        raise PromiseBroken(f"a pool is not restored: {shown}")
-    restored = []
+        raise Refused(f"a pool is not restored: {shown}")
+    run, restored = scene.run, []
     for each in shown["Tables"]:
         if source := served.get(name := each["TableName"]):
             copy, found = await backups.filled(scene, source.table, region, name)
@@ -185,7 +173,10 @@ async def _restore_pool(scene, lost, region, served):
                 backups.saw_state("a restored pool", source, found, at, at)
     for name, at in promised.items():
         await _restore_what_was_shown(scene, region, served[name], at)
-    return restored
+    for copy, found in restored:
+        is_listed = any(copy.table.name in it.since for it in run.recoveries if it.pool is region)
+        if not (served[copy.table.name].table.copies or is_listed):
+            await backups.adopt(run, copy, found)
 
 
 async def _restore_what_was_shown(scene, region, source, at):
@@ -196,7 +187,7 @@ async def _restore_what_was_shown(scene, region, source, at):
         await scene.client.call(region, "StatorRestore", **body)
         _, found = await backups.filled(scene, source.table, region, name)
     except Refused as error:
-        raise PromiseBroken(f"a time that was shown cannot be restored: {error}") from None
+        raise Refused(f"a time that was shown cannot be restored: {error}") from None
     backups.saw_state(
         "a lost pool's archive", source, found, at - EPOCH_SECONDS, at - EPOCH_SECONDS
     )
@@ -217,13 +208,14 @@ async def _join(copy, request):
     try:
         await request
     except Refused:
-        copy.table.copies.remove(copy)
+        if copy in copy.table.copies:
+            copy.table.copies.remove(copy)
         raise
     await until_state(copy, "ACTIVE")
     await tables.open_to_clients(copy)
 
 
-async def _join_again(scene, table, region):
+async def join_again(scene, table, region):
     """A hasty operator first tries to join the outdated table, which must never do harm."""
     survivor, restored = await _survivor(scene, table), Copy(table, region, asked_at=scene.run.now)
     if len(table.copies) == 1 and scene.maybe(0.7):
@@ -257,26 +249,38 @@ async def give_up_too_early(scene):
     run = scene.run
     shared = [it for table in run.tables if len(table.copies) > 1 for it in table.copies]
     region = scene.region(lambda it: run.strong_tables or any(each.region is it for each in shared))
-    async with closed(scene, region):
-        if region.is_lost:
-            raise Refused("the Region is lost")
-        strong, given_up = strong_tables.take_over(run), {}
+    async with run.disasters.hitting(scene, region) as disasters:
+        disasters.take_strong_tables()
+        disasters.unreachable.append(region)
+        given_up = {}
         with _unreachable(scene, region):
             await scene.a_while()
-            eventual = [it for table in run.tables if not table.is_strong for it in table.copies]
-            for copy in [each for each in eventual if each.region is region]:
-                await _until_acquainted(scene, copy.table, without=copy)
-                if await _is_known_elsewhere(copy):
-                    _forget(copy)
-                    given_up[copy] = [await _give_up(it, region) for it in list(copy.table.copies)]
-            for table, is_at_rest in strong.items():
-                await strong_tables.keep_one_replica(scene, table, region, is_at_rest=is_at_rest)
+            await disasters.while_alone(_give_up_for_now, scene, region, given_up)
+            await disasters.give_up(region)
             await scene.a_while()
         run.allow_time()
-        for table, is_at_rest in strong.items():
-            await strong_tables.until_freed(Copy(table, region), is_at_rest=is_at_rest)
-        for copy, losses in given_up.items():
-            await _take_back(scene, copy, is_only_full_copy=any(losses))
+        await disasters.while_alone(_take_all_back, scene, region, given_up)
+
+
+async def _give_up_for_now(scene, region, given_up):
+    """Note in `given_up`, for each replica, whether the others had to accept a loss."""
+    eventual = [it for table in scene.run.tables if not table.is_strong for it in table.copies]
+    for copy in [each for each in eventual if each.region is region]:
+        await _until_acquainted(scene, copy.table, without=copy)
+        if await _is_known_elsewhere(copy):
+            _forget(copy)
+            given_up[copy] = [await _give_up(it, region) for it in list(copy.table.copies)]
+    for table, is_at_rest in list(scene.run.disasters.strong.items()):
+        await strong_tables.keep_one_replica(scene, table, region, is_at_rest=is_at_rest)
+
+
+async def _take_all_back(scene, region, given_up):
+    strong = scene.run.disasters.strong
+    for table, is_at_rest in list(strong.items()):
+        await strong_tables.until_freed(Copy(table, region), is_at_rest=is_at_rest)
+        del strong[table]
+    for copy, losses in given_up.items():
+        await _take_back(scene, copy, is_only_full_copy=any(losses))
 
 
 async def _is_known_elsewhere(copy):
@@ -314,7 +318,7 @@ async def _take_back(scene, old, *, is_only_full_copy):
     if is_only_full_copy:
         with contextlib.suppress(Refused):  # Their indexes or settings may differ by now.
             return await _merge(scene, returned, values)
-    return await _join_again(scene, table, old.region)
+    return await join_again(scene, table, old.region)
 
 
 async def _merge(scene, returned, values):

@@ -48,7 +48,7 @@ async def _end_of_a_backfill(scene, pool):
 
 
 async def _end_of_time_to_live(scene, pool):
-    copy = scene.copy(lambda it: it.region is it.table.home is pool and not it.table.is_strong)
+    copy = scene.copy(lambda it: it.region is pool and not it.table.is_strong)
     if not await copy.expires_by():
         await tables.toggle_time_to_live(scene, copy)
     await asyncio.sleep(6)  # No recovery may lose the writes before this.

@@ -16,7 +16,6 @@ from simulation.product.ledger import Copy, Recovery
 from simulation.product.steps import backups, faults, lost_regions
 from simulation.product.steps.kinds import fault
 from simulation.product.steps.missed import MISSED
-from simulation.product.steps.recovered_regions import SharedTables
 from simulation.promise import PromiseBroken
 from stator_core.engine.system_partition.records import SYSTEM_NAME, SYSTEM_PARTITION
 
@@ -43,7 +42,7 @@ OF_RECORDS = (
 async def lose_two_copies(scene):
     """The third copy is down for a while before, and misses the steps of that time."""
     run, pool = scene.run, scene.pool()
-    async with pool.recovering, contextlib.AsyncExitStack() as stack:
+    async with pool.recovering:
         name, meanwhile = None, partial(asyncio.sleep, scene.one_of(BEHIND_SECONDS))
         if not scene.target and (missed := [it for it in MISSED if it in run.plan.features]):
             name, meanwhile = await MISSED[scene.one_of(missed)](scene, pool)
@@ -52,12 +51,11 @@ async def lose_two_copies(scene):
         behind, *lost = _holders(scene, pool, name)
         with behind.down(power=scene.maybe()):
             await meanwhile()
-            if len(run.regions) > 1:
-                await stack.enter_async_context(lost_regions.closed(scene, pool))
             _lose(scene, pool, lost)
         run.note(f"{lost} are lost, and {behind} was behind")
-        run.allow_time()
-        if recovery := await _recover(scene, pool):
+        async with run.disasters.hitting(scene, pool):
+            recovery = await _recover(scene, pool)
+        if recovery:
             run.allow_time()
             await _take_stock(scene, recovery)
 
@@ -109,12 +107,13 @@ async def _recover(scene, pool):
     """Return None if there was nothing to recover, or nothing to recover from."""
     run, recovery = scene.run, Recovery(pool, scene.run.now)
     run.recoveries.append(recovery)
-    shared = SharedTables(scene, pool)
+    for each in pool.processes("supervisor") if len(run.regions) > 1 and scene.maybe() else ():
+        each.lose_disk()  # Otherwise its copy of the catalog remembers the replicas.
     with contextlib.ExitStack() as unsupervised:
         while plan := await _plan(scene, pool):
             if not plan["Partitions"] and "INTERRUPTED" not in str(plan):
                 break
-            if any([shared.take(), _accept(run, recovery, plan["Partitions"])]):
+            if _accept(run, recovery, plan["Partitions"]):
                 await asyncio.sleep(REQUEST_SECONDS)
                 continue
             absent = pool.processes("supervisor") if scene.maybe(0.4) else ()
@@ -134,10 +133,9 @@ async def _recover(scene, pool):
             await asyncio.sleep(UNSUPERVISED_SECONDS if absent else 0)
             break
         else:
-            shared.put_back()
-            await lost_regions.lose_pools(scene, pool)
+            if not pool.is_lost:
+                await lost_regions.lose_pools(scene, pool)
             return None
-    await shared.go_on({name: at - DOUBTFUL_SECONDS for name, at in recovery.since.items()})
     return recovery if recovery.since else None
 
 
@@ -150,7 +148,10 @@ def _accept(run, recovery, losses):
     run.note(f"writes may be missing since {since}")
     states = [it.state for each in pool.processes("node") for it in each.replicas if it.state]
     held = {each.table.table_id for each in states}
-    for copy in [it for table in run.tables for it in table.copies if it.region is pool]:
+    doubtful = {name: at - DOUBTFUL_SECONDS for name, at in since.items()}
+    has_lost_replica = run.disasters.rewind(pool, doubtful, with_records=SYSTEM_NAME in since)
+    copies = [it for table in run.tables for it in table.copies if it.region is pool]
+    for copy in [each for each in copies if not each.is_lost]:
         # No plan can name a table of which no survivor has heard.
         if copy.table.name in since or (SYSTEM_NAME in since and copy.table_id not in held):
             recovery.copies += [copy] * copy.serves
@@ -164,7 +165,7 @@ def _accept(run, recovery, losses):
     if SYSTEM_NAME in since:
         run.free_names.clear()
         run.interrupt(OF_RECORDS)
-    return len(recovery.copies) > before
+    return has_lost_replica or len(recovery.copies) > before
 
 
 async def _take_stock(scene, recovery):
@@ -205,7 +206,7 @@ async def _go_on_with(scene, recovery, old):
     for key, value in values.items():
         if not history.could_show(table.sightings[-1], value, table.writes[key], others):
             raise PromiseBroken(f"a recovered table has a wrong item: {key} of {old} is {value!r}")
-    was_on = table.expiring and table.expiring[-1].ended == inf
+    was_on = any(each.ended == inf for each in table.expiring)
     if await copy.expires_by() and not was_on:
         raise PromiseBroken(f"a recovery has switched time to live on: {old}")
     if SYSTEM_NAME not in recovery.since:

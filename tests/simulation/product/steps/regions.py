@@ -79,8 +79,9 @@ async def replicate(scene, source, region):
 
 
 def _without_replica(scene, table):
-    taken = [each.region for each in table.copies]
-    return [each for each in scene.run.regions if each not in taken and each.is_open]
+    run = scene.run
+    taken = [it.region.name for it in table.copies] + run.disasters.lost_replicas(table)
+    return [each for each in run.regions if each.name not in taken and not each.is_lost]
 
 
 @operation("regions", causes=("fill", "fill", "fill", "record", "backfill", "files"), weight=4)
@@ -108,15 +109,22 @@ async def _replicated(scene):
 
 @operation("regions", causes=(*tables.CHANGE, "leaving", "leaving"), weight=3)
 async def remove_replica(scene):
-    """It takes writes until it closes, and must deliver all that it has acknowledged."""
+    """It takes writes until it closes, and must deliver all that it has acknowledged.
+
+    Mostly the newer of two goes, because a source may not. The other may be in any state.
+    """
     asked, leaving = sorted(await _replicated(scene), key=lambda it: it.asked_at)
-    await scene.until(lambda: leaving.serves)
-    if not (asked.serves and leaving.serves):
-        raise Refused("this step needs two replicas that serve")
+    is_direct = scene.maybe(0.3)
+    if is_patient := scene.maybe(0.8):
+        await scene.until(lambda: leaving.serves)
+    if not (is_patient and leaving.serves):
+        asked, leaving = leaving, asked
+    if not leaving.serves:  # The product deletes only a replica that is ACTIVE.
+        asked, leaving = leaving, tables.any_replica(scene, leaving.table)
     leaving.serves, leaving.is_leaving = False, True
     scene.run.start(_write_until_closed(scene, leaving))
     with contextlib.suppress(Refused):  # The replica's state says what has come of it.
-        if scene.maybe(0.3):
+        if is_direct or not asked.serves:
             await tables.when_free(leaving, "DeleteTable")
         else:
             body = {"ReplicaUpdates": updates("Delete", leaving.region)}
@@ -149,7 +157,7 @@ async def _until_left(scene, leaving, asked):
         may_be_asked = asked.is_lost and asked.region.name in str(shown["Regions"])
         if shown["State"] == "LEAVING" or may_be_asked or await is_deleted(leaving):
             await scene.client.wait(f"a replica does not leave: {leaving}: {shown}")
-        elif "NotDeleted" in str(shown) and any(not it.is_leaving for it in leaving.table.copies):
+        elif "NotDeleted" in str(shown) and any(it.serves for it in leaving.table.copies):
             if not scene.run.faults:
                 raise PromiseBroken(f"a deletion is cancelled without a fault: {shown}")
             await tables.when_free(leaving, "DeleteTable", done_if="NotFound")
@@ -176,17 +184,18 @@ async def compare_regions(scene):
 
 @fault("regions", "expiring items", causes=tables.CHANGE, weight=2)
 async def switch_time_to_live_apart(scene):
-    """Another Region misses several changes, and goes on expiring items by the first setting."""
-    run, table = scene.run, (await _replicated(scene))[0].table
-    home = scene.one_of(each for each in table.copies if each.region is table.home)
-    if not await home.expires_by():
-        await tables.toggle_time_to_live(scene, home)
-    await insist(run, home, scene.chance, "batch_write", table.cold[:25])
+    """A Region misses several changes, and expires items by the first setting, or by its own."""
+    run, (copy, _) = scene.run, await _replicated(scene)
+    table, is_contested = copy.table, scene.maybe()
+    if not await copy.expires_by():
+        await tables.toggle_time_to_live(scene, copy)
+    await insist(run, copy, scene.chance, "batch_write", table.cold[:25])
     await asyncio.sleep(1)
     with cut_off(run, scene.one_of(each.region for each in table.copies)):
         for _ in range(scene.one_of((2, 3))):
-            await tables.toggle_time_to_live(scene, home)
+            await tables.toggle_time_to_live(scene, copy)
             await asyncio.sleep(scene.one_of(APART_SECONDS))
+            copy = tables.any_replica(scene, table) if is_contested else copy
 
 
 @contextlib.contextmanager

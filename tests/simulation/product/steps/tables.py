@@ -7,7 +7,7 @@ from math import inf
 from simulation.product import items
 from simulation.product.client import Refused
 from simulation.product.judge import active_indexes
-from simulation.product.ledger import Copy, Expiring, Period, Stream, Table, Trigger
+from simulation.product.ledger import CLOCK_SECONDS, Copy, Expiring, Period, Stream, Table, Trigger
 from simulation.product.outside import FUNCTIONS, TABLE_KEY
 from simulation.product.steps.kinds import operation
 from simulation.product.workload import Request, insist
@@ -247,27 +247,38 @@ async def change_destination(scene):
 
 
 async def toggle_time_to_live(scene, copy):
-    """Switch it off, or on with one of the attributes."""
-    run, periods = scene.run, copy.table.expiring
-    async with copy.table.changing["time to live"]:
-        is_on = bool(periods) and periods[-1].ended == inf
-        if not is_on:
-            periods.append(Expiring(scene.one_of(items.EXPIRIES), run.now))
-        wanted = {"Enabled": not is_on, "AttributeName": periods[-1].attribute}
-        await when_free(copy, "UpdateTimeToLive", done_if="already", TimeToLiveSpecification=wanted)
+    """Switch it off, or on with one of the attributes. Of two Regions, the later one wins."""
+    run, region, periods = scene.run, copy.region, copy.table.expiring
+    async with copy.table.changing[f"time to live in {region}"]:
+        old = await copy.expires_by()
+        own = Expiring(old or scene.one_of(items.EXPIRIES), run.now, region=region, answered=inf)
+        periods += [] if old else [own]
+        wanted = {"Enabled": not old, "AttributeName": own.attribute}
+        try:
+            body = {"TimeToLiveSpecification": wanted, "done_if": "already"}
+            answer = await when_free(copy, "UpdateTimeToLive", **body)
+        finally:
+            own.answered = run.now
         run.note(f"the time to live of {copy} is {wanted}")
-        if is_on:
-            periods[-1].ended = run.now
+        for each in periods:
+            # Without an answer, another Region's change may have been taken for this one.
+            is_older = answer and each.answered < own.began - CLOCK_SECONDS
+            if each is not own and each.ended == inf and (each.region is region or is_older):
+                each.ended, each.ended_in = run.now, region
+
+
+def any_replica(scene, table):
+    return scene.one_of(each for each in table.copies if each.serves)
 
 
 @operation("expiring items", causes=FILL, weight=2)
 async def switch_time_to_live(scene):
-    """Once, or several times."""
-    copy = scene.copy(lambda it: it.region is it.table.home and not it.table.is_strong)
+    """Once, or several times, each in any Region."""
+    copy = scene.copy(lambda it: not it.table.is_strong)
     await toggle_time_to_live(scene, copy)
     for _ in range(scene.one_of((0, 0, 1, 2))):
         await scene.a_while()
-        await toggle_time_to_live(scene, copy)
+        await toggle_time_to_live(scene, any_replica(scene, copy.table))
 
 
 @operation(causes=("description", "split"), weight=0.5)

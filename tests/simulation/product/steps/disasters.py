@@ -1,0 +1,309 @@
+"""What disasters mean for global tables, whose clients go on in every Region that is not hit.
+
+A Region that is lost or given up has a procedure whose every answer is known, in `lost_regions.py`.
+After a quorum recovery, or once a second disaster begins, nobody knows what a Region has missed.
+The operator then drops that procedure wherever it is, and does what each status advises.
+Afterwards each table is replicated again, or a status says why not.
+"""
+
+import asyncio
+import contextlib
+import re
+from collections import defaultdict
+from math import inf
+
+from simulation.product.client import Refused
+from simulation.product.ledger import Copy
+from simulation.product.steps import lost_regions, strong_tables, tables
+from simulation.product.steps.regions import is_deleted, replication_of
+from simulation.promise import PromiseBroken
+
+OF_REPLICAS = {"add_replica", "remove_replica", "compare_regions", "pause_replication"}
+OF_REPLICAS |= {"switch_time_to_live_apart"}
+EXCHANGE_SECONDS = 5.0  # for the few messages by which a table rejoins
+PATIENCE_SECONDS = 10.0  # with a Region that has a disaster of its own
+WHY_APART = "GivenUp|NotDeleted|Incomplete|OnlyFullCopy|RegionSeparated"
+
+
+class Disasters:
+    """Those under way. The last one to end puts the global tables in order."""
+
+    def __init__(self, run):
+        self._run = run
+        self._scenes = []
+        self._limit = None  # by which the next disaster ends the operator's present work
+        self._reset()
+
+    def _reset(self):
+        self.follows_statuses = False
+        self.strong = {}  # the strong tables that are to end, each with whether it was at rest
+        self._regions = []
+        self._shared = defaultdict(list)  # by table: the Regions in which a replica was hit
+        self._since = {}  # by pool and table name: from when on writes may be missing
+        self.unreachable = []  # the Regions that are given up although they live
+
+    @contextlib.asynccontextmanager
+    async def hitting(self, scene, *regions):
+        run = self._run
+        if self._limit or any(each is not scene for each in self._scenes):
+            run.note("disasters overlap")
+            run.counts["overlapping disasters"] += 1
+            self.follows_statuses = True
+        if self._limit and not self._limit.expired():
+            self._limit.reschedule(0)
+        self._scenes.append(scene)
+        self._regions += regions
+        self._note_shared(*regions)
+        run.allow_time()
+        try:
+            yield self
+        except Refused:
+            await self._end(scene)
+            raise
+        await self._end(scene)
+
+    async def _end(self, scene):
+        self._scenes.remove(scene)
+        if not self._scenes:
+            await self._until_the_next(self._put_in_order(scene))
+
+    async def while_alone(self, procedure, *arguments):
+        """Take a part of the procedure for a single disaster, for as long as there is no other."""
+        if not self.follows_statuses:
+            await self._until_the_next(procedure(*arguments))
+
+    async def _until_the_next(self, work):
+        try:
+            async with asyncio.timeout(None) as limit:
+                self._limit = limit
+                await work
+        except TimeoutError:
+            if not limit.expired():
+                raise
+        finally:
+            if self._limit is limit:
+                self._limit = None
+
+    def lost_replicas(self, table):
+        """Return the names of the Regions in which the operator is about to add it again."""
+        return [each.name for each in self._shared.get(table, ())]
+
+    def note_loss(self, copy):
+        if len(copy.table.copies) > 1 and not copy.table.is_strong:
+            self._shared[copy.table].append(copy.region)
+
+    def _note_shared(self, *hit):
+        for table in self._run.tables:
+            if table in self._shared or (len(table.copies) > 1 and not table.is_strong):
+                self._shared[table] += [it.region for it in table.copies if it.region in hit]
+
+    def take_strong_tables(self):
+        self.strong |= strong_tables.take_over(self._run)
+
+    def rewind(self, pool, since, *, with_records):
+        """Keep clients away from the replicas that a recovery takes back, as the manual demands.
+
+        `since` has the tables that its plan lists. Return whether clients have lost a replica.
+        """
+        if len(self._run.regions) == 1:
+            return False
+        self.follows_statuses, had_clients = True, False
+        self._since |= {(pool, name): at for name, at in since.items()}
+        self._note_shared(pool)
+        self.take_strong_tables()
+        for table in (*self._shared, *self.strong):
+            for copy in table.copies if with_records or table.name in since else ():
+                if copy.region is pool:
+                    had_clients |= not copy.is_lost
+                    copy.serves, copy.has_recovery, copy.is_lost = False, False, True
+        return had_clients
+
+    async def give_up(self, *lost):
+        """Ask each other Region that answers in time, unless `while_alone` has done so."""
+        for region in list(self._run.regions) if self.follows_statuses else ():
+            with contextlib.suppress(Refused, TimeoutError):
+                async with asyncio.timeout(PATIENCE_SECONDS):
+                    for shown in () if region in lost else await self._statuses(region):
+                        for each in lost if shown.get("Consistency") != "STRONG" else ():
+                            await self._steer(region, shown, "GIVE_UP", each.name)
+
+    async def _statuses(self, region):
+        return (await self._run.client.call(region, "StatorDescribeReplication"))["Tables"]
+
+    async def _steer(self, region, shown, action, other):
+        body = {"TableName": shown["TableName"], "RegionName": other, "Action": action}
+        self._run.note(f"{region} is asked {body}")
+        with contextlib.suppress(Refused):
+            await self._run.client.call(region, "StatorUpdateReplication", AcceptLoss=True, **body)
+
+    async def _put_in_order(self, scene):
+        if self.follows_statuses:
+            for table in list(self.strong):
+                self._run.allow_time()
+                await self._end_strong_table(scene, table)
+                del self.strong[table]
+            self._run.allow_time()
+            found = await self._read_at_rest()
+            members = [it for table, shown in found.items() for it in self._judge(table, shown)]
+            for each in members:
+                if not each.serves:
+                    with contextlib.suppress(Refused):  # A new step may have removed it.
+                        await tables.open_to_clients(each)
+            await self._add_replicas_again(scene)
+        self._reset()
+
+    async def _end_strong_table(self, scene, table):
+        run, (pool, *others) = self._run, self._regions
+        if not others:
+            if self.strong[table] and (pool, table.name) in self._since:
+                await _until_log_is_lost(Copy(table, pool))
+            await strong_tables.keep_one_replica(scene, table, pool, is_at_rest=False)
+            await strong_tables.until_freed(Copy(table, pool), is_at_rest=False)
+            return
+        served = [each for each in table.copies if each.serves]
+        for each in served:
+            each.serves = False
+        table.copies = []
+        await asyncio.sleep(strong_tables.REQUEST_SECONDS)
+        for region in (*(each.region for each in served[:1]), *run.regions):
+            await strong_tables.until_freed(Copy(table, region), is_at_rest=False)
+        if served and await is_deleted(served[0]):
+            raise PromiseBroken(f"the last copy is deleted: {served[0]}")
+
+    async def _read_at_rest(self):
+        """Return the status of each global table in each Region, while no step changes one.
+
+        Steps go on until the statuses are calm. One that still waits then has lost its subject.
+        """
+        run = self._run
+        while True:
+            await self._until_settled()
+            self._note_shared()
+            before = self._ledger()
+            found = {table: await self._read(table) for table in list(self._shared)}
+            if OF_REPLICAS.isdisjoint(run.under_way) and before == self._ledger():
+                return found
+            self._note_shared()
+            run.interrupt(OF_REPLICAS)
+
+    def _ledger(self):
+        return [(it, it.serves) for table in self._shared for it in table.copies]
+
+    async def _read(self, table):
+        found = {}
+        for region in self._run.regions:
+            if not await is_deleted(copy := Copy(table, region, asked_at=self._run.now)):
+                found[region] = copy, await replication_of(copy)
+        return found
+
+    async def _until_settled(self):
+        """Follow the manual in every Region, until no status has changed for a while."""
+        run, calm_since = self._run, self._run.now
+        while run.now < calm_since + EXCHANGE_SECONDS:
+            for region in run.regions:
+                for shown in await self._statuses(region):
+                    await self._follow(region, shown)
+                    if not _is_settled(shown):
+                        await run.client.wait(f"a global table does not settle: {region}: {shown}")
+                        calm_since = run.now
+            await asyncio.sleep(1)
+
+    async def _follow(self, region, shown):
+        for each in shown["Regions"]:
+            if each.get("Trouble", {}).get("Reason") == "ReplicaMissing":
+                await self._steer(region, shown, "GIVE_UP", each["Name"])
+            elif each["Paused"]:
+                await self._steer(region, shown, "RESUME", each["Name"])
+        copies = [it for table in self._shared for it in table.copies if it.region is region]
+        for copy in filter(_is_being_deleted, copies) if "NotDeleted" in str(shown) else ():
+            if copy.table.name == shown["TableName"]:
+                await tables.when_free(copy, "DeleteTable", done_if="NotFound")
+
+    def _judge(self, table, found):
+        """Return the replicas with which the table's history goes on, and drop all others."""
+        for each in table.copies:
+            if each.serves and each.region not in found:
+                raise PromiseBroken(f"a disaster has deleted a sound replica: {each}")
+        if any(map(_is_being_deleted, table.copies)):
+            return []
+        old = {each.region: each for each in table.copies if _is_there(each, found)}
+        first = max(old, key=lambda it: (old[it].serves, it not in self._regions), default=None)
+        names = [first.name, *(it["Name"] for it in found[first][1]["Regions"])] if first else []
+        members = []
+        for region, (copy, _) in found.items():
+            if region.name in names:
+                members.append(old[region] if region in old and not old[region].is_lost else copy)
+            elif (
+                region in old
+                and old[region].table_id
+                and not self._may_part((first, region), found)
+            ):
+                raise PromiseBroken(f"Regions are apart after a disaster: {found}")
+        for each in members:
+            each.is_leaving = False
+            if "Incomplete" in str(found[each.region][1]):
+                each.source = None
+        dropped = [each for each in table.copies if each not in members]
+        if dropped or self._shared[table]:
+            self._excuse_losses(table, members)
+        for each in dropped:
+            each.serves, each.is_lost = False, True
+            table.doubt_switches_of(each.region)
+            if table.home is each.region:
+                table.home = None  # Its hot keys' history cannot go on without the lost writes.
+        table.copies = members
+        return members
+
+    def _may_part(self, regions, found):
+        """Two Regions that were told to give each other up have nothing to report."""
+        return re.search(WHY_APART, str([found[it] for it in regions])) or all(
+            each in self.unreachable for each in regions
+        )
+
+    def _excuse_losses(self, table, members):
+        """A write must survive if a sound replica has taken it, or was filled with it."""
+        sound, regions = [it for it in members if it.serves], [it.region for it in members]
+        for write in (each for writes in table.writes.values() for each in writes):
+            is_taken = any(it.region is write.region and it.asked_at < write.began for it in sound)
+            is_copied = any(it.source is write.region and write.ended < it.asked_at for it in sound)
+            is_old = write.ended < self._since.get((write.region, table.name), -inf)
+            is_old &= write.region in regions or len(self._regions) == 1
+            # A deletion in a plain table leaves no tombstone, so its item may come back.
+            write.may_be_lost |= not (is_taken or is_old or (is_copied and write.value))
+        for each in members:
+            each.source = None
+
+    async def _add_replicas_again(self, scene):
+        for table, hit in list(self._shared.items()):
+            lacking = {each.name for each in hit} - {each.region.name for each in table.copies}
+            for region in (each for each in self._run.regions if each.name in lacking):
+                self._run.allow_time()
+                with contextlib.suppress(Refused):  # The survivor may have been deleted.
+                    await lost_regions.join_again(scene, table, region)
+
+
+def _is_there(copy, found):
+    there = found.get(copy.region)
+    return there and copy.table_id in ("", there[0].described["TableId"])
+
+
+def _is_being_deleted(copy):
+    """Whether a step deletes it in the knowledge that it is the last copy."""
+    return bool(copy.table_id) and not (copy.serves or copy.is_leaving or copy.is_lost)
+
+
+def _is_settled(shown):
+    return shown["State"] not in ("JOINING", "LEAVING") and all(
+        each["State"] == "ACTIVE"
+        and each["LinkUp"]
+        and not each["Comparing"]
+        and each.get("Trouble", {}).get("Reason") in (None, "ClockSkew")
+        for each in shown["Regions"]
+    )
+
+
+async def _until_log_is_lost(copy):
+    while (shown := await replication_of(copy))["State"] != "ABSENT":
+        if shown.get("Trouble", {}).get("Reason") == "LogLost":
+            return
+        await copy.region.run.client.wait(f"a recovered strong table names no cause: {shown}")
