@@ -31,6 +31,23 @@ KEY = "AKIA", "secret"
 SETTLE_SECONDS = 20.0
 
 
+class View:
+    """The catalog as a gateway knows it. While it `is_behind`, it has missed every table."""
+
+    def __init__(self, catalog) -> None:
+        self._catalog, self.is_behind = catalog, False
+
+    def __getattr__(self, name):
+        return getattr(self._catalog, name)
+
+    @property
+    def tables(self):
+        return {} if self.is_behind else self._catalog.tables
+
+    def serving(self, name):
+        return self._catalog.serving("" if self.is_behind else name)
+
+
 class Gateway:
     """`instead` answers an operation in the place of all that stands behind the server."""
 
@@ -47,7 +64,9 @@ class Gateway:
         self.define = self.lists.define
         link = ControlLink(lambda _: lambda body, caller: self.define(body, caller))
         settings = SimpleNamespace(account=ACCOUNT)
-        role = GatewayRole(settings, world.catalog, link, {}, Sources(), self.clock)
+        self.role = role = GatewayRole(
+            settings, View(world.catalog), link, {}, Sources(), self.clock
+        )
         self.contents = contents = Contents(CacheRules())
         freshness = OneProcess(world.executor.commit, contents)
         role.add_stage("cache", partial(CacheStage, role, contents, freshness, self.counters))

@@ -15,7 +15,12 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
-from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_core.errors import (
+    DynamoDBError,
+    InternalServerError,
+    ResourceNotFoundException,
+    ServiceUnavailable,
+)
 from stator_core.features.cache.dax import cbor, keys, requests, results
 from stator_core.features.cache.dax.attribute_lists import Lookup
 from stator_core.features.cache.dax.cbor import Malformed
@@ -35,7 +40,17 @@ from stator_node.features.cache.dax.addresses import Addresses
 from stator_node.features.cache.dax.limits import DaxLimits
 from stator_node.features.cache.dax.schemas import Schemas
 from stator_node.interfaces import Caller
-from stator_node.pending import Pending, Tasks, answer_to, as_pending, begun, failed, pass_on, then
+from stator_node.pending import (
+    Pending,
+    Tasks,
+    after,
+    answer_to,
+    as_pending,
+    begun,
+    failed,
+    pass_on,
+    then,
+)
 from stator_node.roles.gateway import GatewayRole
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS, Begun
 
@@ -135,13 +150,23 @@ class Methods:
         call = Call(operation, body, (Shape(table, schema),)) if memo is None else memo.call
         return self._answered(call, client, answer, keeps)
 
-    def answer(self, request: Request, data: bytes, client: Client) -> Answer:
+    def answer(
+        self, request: Request, data: bytes, client: Client, *, has_polled: bool = False
+    ) -> Answer:
         """`data` are the request's bytes."""
         if (own := _OWN.get(request.method)) is not None:
             self._context.admit(client.caller)
             return own(self, client, *request.arguments)
         lookup = self._lists.lookup(client.caller)
-        call = self._translated(request, client, lookup)
+        try:
+            call = self._translated(request, client, lookup)
+        except DynamoDBError as error:
+            # Another node may have told the client the keys of a table that this one has missed.
+            is_unknown = isinstance(error, ResourceNotFoundException | ServiceUnavailable)
+            if is_unknown and not has_polled and (poll := self._role.refresh_tables):
+                return after(poll(), partial(self.answer, request, data, client, has_polled=True))
+            self._role.turned_away(request.method.name, {}, error)
+            raise
         if lookup.is_missing:
             return self._tasks.start(self._after_lists(request, client, lookup))
         keeps = not any(each.paths and reach_into_lists(each.paths) for each in call.shapes)
@@ -162,26 +187,22 @@ class Methods:
     def _translated(self, request: Request, client: Client, lookup: Lookup) -> Call:
         schema_of = partial(self._schemas.of, client.identity)
         try:
-            try:
-                call = requests.translate(request, client.dialect, schema_of, lookup)
-            except DynamoDBError as error:
-                if not isinstance(error, Malformed):
-                    self._context.admit(client.caller)  # Others learn nothing of tables.
-                raise
-            if lookup.is_missing:
-                self._context.admit(client.caller)
+            call = requests.translate(request, client.dialect, schema_of, lookup)
         except DynamoDBError as error:
-            self._role.turned_away(request.method.name, {}, error)
+            if not isinstance(error, Malformed):
+                self._context.admit(client.caller)  # Others learn nothing of tables.
             raise
+        if lookup.is_missing:
+            self._context.admit(client.caller)
         return call
 
     async def _after_lists(self, request: Request, client: Client, lookup: Lookup) -> bytes:
         try:
             await self._lists.complete(lookup, client.caller)
+            call = self._translated(request, client, lookup)
         except DynamoDBError as error:
             self._role.turned_away(request.method.name, {}, error)
             raise
-        call = self._translated(request, client, lookup)
         return await answer_to(self._execute(call, client, keeps=False))
 
     def _execute(self, call: Call, client: Client, keeps: bool) -> Answer:

@@ -6,7 +6,8 @@ import pytest
 
 from fuzz.dax import NAMES, REQUESTS
 from stator_core import errors
-from stator_core.features.cache.dax.stream import Method
+from stator_core.features.cache.dax.stream import Method, read_request
+from stator_node.pending import Pending
 from support import dax_wire as wire
 from support.dax_wire import expression, joined, path, projection, request, value
 
@@ -143,3 +144,44 @@ def test_the_one_node_is_a_leader_at_the_address_that_the_client_came_by(gateway
     assert gateway.connect().call(Method.ENDPOINTS) == [
         {0: 7, 1: "127.0.0.1", 2: b"\x7f\0\0\x01", 3: 8111, 4: 1, 5: "zone", 6: 0}
     ]
+
+
+def miss_all_tables(gateway):
+    """Return the list of the polls that the gateway begins."""
+    gateway.role.known.is_behind, polls = True, []
+    gateway.role.refresh_tables = lambda: polls.append(Pending()) or polls[-1]
+    return polls
+
+
+SAMPLES = {read_request(it).method.name: it for it in (*REQUESTS[:-1], request(*QUERY))}
+OF_TABLES = ["DEFINE_KEY_SCHEMA", *(name for name in SAMPLES if not name.isupper())]
+
+
+@pytest.mark.parametrize("method", OF_TABLES)
+def test_a_missed_table_is_served_to_a_client_that_has_its_schema_from_elsewhere(gateway, method):
+    connection = gateway.connect()
+    connection.list_id(*NAMES)
+    polls = miss_all_tables(gateway)
+
+    assert connection.send(SAMPLES[method]) == b""
+    gateway.role.known.is_behind = False
+    gateway.do(polls.pop().resolve, None)
+
+    assert (connection.exchange(b"")[0], polls) == ([], [])
+
+
+@pytest.mark.parametrize("method", OF_TABLES)
+def test_a_table_is_denied_after_one_poll(gateway, method):
+    connection, polls = gateway.connect(), miss_all_tables(gateway)
+
+    assert connection.send(SAMPLES[method]) == b""
+    gateway.do(polls.pop().resolve, None)
+
+    assert b"ResourceNotFoundException" in connection.send(b"") and polls == []
+
+
+def test_a_client_that_may_not_use_the_cache_causes_no_poll(gateway):
+    connection, polls = gateway.connect(), miss_all_tables(gateway)
+    gateway.refusal_of_all = errors.AccessDeniedException("no")
+
+    assert b"AccessDeniedException" in connection.send(request(*QUERY)) and polls == []
