@@ -95,6 +95,14 @@ def only_new_streams_have_dated_shards(deployment):
     assert not {5, 0} & set(ages("Before"))
 
 
+def records_of(pool, user):
+    """Return the type and the error of each record of this user's finalizing."""
+    found = pool.api("Scan", TableName="trail", ConsistentRead=True)["Items"]
+    events = [json.loads(each["event"]["S"]) for each in found]
+    assert {each["eventName"] for each in events} == {"StatorFinalizeUpgrade"}
+    return [(it["eventType"], it.get("errorCode")) for it in events if it["userAgent"] == user]
+
+
 @pytest.mark.parametrize("release", latest_in_ci(LEVELS))
 def test_a_pool_is_finalized_only_when_no_old_process_runs(release, tmp_path):
     with ZonedPool(tmp_path) as pool:
@@ -122,16 +130,24 @@ def test_a_pool_is_finalized_only_when_no_old_process_runs(release, tmp_path):
             until(lambda: "older release" in checks()[0].get("Reason", ""), "the check waits")
         restart_as(None, pool, standby, node)
         with pytest.raises(NotDone, match=r"gateway-\S+ runs an older release"):
-            pool.cluster("finalize")
+            pool.cluster("finalize", "--audit=table:trail", "--user=ann")
+        until(
+            lambda: ("AwsApiCall", "ResourceInUseException") in records_of(pool, "ann"),
+            "its record",
+        )
         restart_as(None, pool, gateway)
 
         with pool.zone_lost(ZONES[2]), pytest.raises(NotDone, match="does not answer"):
             pool.cluster("finalize")
+        with pytest.raises(NotDone, match="audit is - or table:NAME"):
+            pool.cluster("finalize", "--audit=file")
         level = LEVELS[release]
         until(lambda: level_of(pool.nodes[ZONES[2]].data) == level, "a new disk at the old level")
         assert f"Format level {level} of {NEWEST}" in status_tables(pool.steer("status"))
 
-        assert pool.steer("finalize")["FormatLevel"] == NEWEST
+        assert pool.steer("finalize", "--audit=table:trail", "--user=bob")["FormatLevel"] == NEWEST
+        assert ("StatorIntent", None) in records_of(pool, "bob")
+        until(lambda: ("AwsApiCall", None) in records_of(pool, "bob"), "the record of its outcome")
 
         with pool.zone_lost(pool.leader().zone):
             assert pool.steer("status")["format_level"] == NEWEST

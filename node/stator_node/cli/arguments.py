@@ -340,7 +340,13 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
     transfer.add_argument("subject", metavar="PARTITION", type=_partition, help=PARTITION_NAMES)
     transfer.add_argument("node", metavar="NODE", help=NODE_NAMES)
     add_check(actions.add_parser("check", help="start a check of a table, without waiting for it"))
-    actions.add_parser("finalize", help=FINALIZE_PURPOSE)
+    finalize = actions.add_parser("finalize", help=FINALIZE_PURPOSE)
+    finalize.add_argument(
+        "--audit", metavar="SINK", help="record it in a pool's audit: `-` or `table:NAME` (none)"
+    )
+    finalize.add_argument(
+        "--user", default="stator", metavar="NAME", help="who asks, for that record (stator)"
+    )
     for action in actions.choices.values():
         action.add_argument(
             "--folder", type=Path, default=Path("data"), help="the cluster's directory (./data)"

@@ -85,6 +85,8 @@ async def _ask(settings: ClusterSettings) -> Any:
             "status": settings.status,
             "minutes": settings.minutes,
             "top": settings.top,
+            "audit": settings.audit,
+            "user": settings.user,
         }
         answer = await links.request(
             place.name,

@@ -39,3 +39,5 @@ class ClusterSettings:
     status: bool = False
     minutes: int | None = None
     top: int | None = None
+    audit: str | None = None  # the sink that records `finalize`
+    user: str | None = None

@@ -28,6 +28,7 @@ from stator_node.cli.usage.listing import hot_listing
 from stator_node.printing import escape_what_cannot_be_printed
 
 REPLACE_ANNOTATION = "stator.dev/replace"
+AUDITING_LEVEL = 3  # Releases from before this format level refuse `finalize --audit`.
 
 
 def main() -> None:
@@ -154,7 +155,14 @@ def _transfer(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
 
 
 def _finalize(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
-    out.write(finalized(ask(kubectl, find_pool(kubectl, settings.pool), "finalize")))
+    view, flags = find_pool(kubectl, settings.pool), []
+    if (audit := view.pool.get("spec", {}).get("audit")) is not None:
+        if ask(kubectl, view, "status").get("newest_format_level", 1) >= AUDITING_LEVEL:
+            sink = f"table:{audit['table']}" if "table" in audit else "-"
+            flags = [f"--audit={sink}", f"--user={kubectl.user()}"]
+        else:
+            print("kubectl stator: this pool's release does not audit finalizing", file=sys.stderr)
+    out.write(finalized(ask(kubectl, view, "finalize", *flags)))
 
 
 def _report(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:

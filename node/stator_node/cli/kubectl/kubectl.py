@@ -13,7 +13,7 @@ import select
 import subprocess
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed, wait
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from subprocess import PIPE
 from typing import Any, NamedTuple
 
@@ -56,6 +56,12 @@ class Kubectl:
         listed = json.loads(self("get", kinds, *words, "--output=json"))
         items: list[dict[str, Any]] = listed["items"]
         return items
+
+    def user(self) -> str:
+        """Return the person's name in Kubernetes, or `kubectl` if the server does not tell it."""
+        with suppress(KubectlFailed):
+            return self("auth", "whoami", "--output=jsonpath={.status.userInfo.username}").strip()
+        return "kubectl"
 
     def execute(self, pod: str, container: str, *command: str) -> str:
         """What a command in a container prints. Raises KubectlFailed."""

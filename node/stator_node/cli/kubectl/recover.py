@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import sys
-from contextlib import suppress
 from typing import TextIO
 
 from stator_core.json_types import Json
@@ -39,7 +38,7 @@ def recover(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
     flags += ["--output=json", *["--accept-empty"] * settings.accept_empty]
 
     def ask(plan_id: str | None) -> Json:
-        confirmed = [] if plan_id is None else [f"--confirm={plan_id}", f"--user={_user(kubectl)}"]
+        confirmed = [] if plan_id is None else [f"--confirm={plan_id}", f"--user={kubectl.user()}"]
         words = "stator", "recover", *flags, *confirmed
         return dict(json.loads(kubectl.execute(pod, STORAGE, *words)))
 
@@ -47,9 +46,3 @@ def recover(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
         converse(ask, settings.confirm, settings.output, sys.stdin, out)
     except Refused as error:
         raise KubectlFailed(str(error)) from None
-
-
-def _user(kubectl: Kubectl) -> str:
-    with suppress(KubectlFailed):
-        return kubectl("auth", "whoami", "--output=jsonpath={.status.userInfo.username}").strip()
-    return "kubectl"

@@ -56,6 +56,7 @@ LOOK_SECONDS = 0.05
 FREEZE_SECONDS_MAX = 1.0  # until a round has seen that it is frozen
 ACTIVATION_SECONDS_MAX = 3.0
 TABLE_MEMBERS = ("TableName", "TableArn", "ResourceArn")
+AUDITED_FINALIZE = "FinalizeWithAudit"  # an internal operation: {"audit": SINK, "user": NAME}
 
 
 class NotPossible(Exception):
@@ -87,7 +88,7 @@ class SupervisorRequests:
             OperationCode.CLUSTER_BACKUPS: self._backups,
             OperationCode.CLUSTER_CHECK: self._check,
             OperationCode.CLUSTER_HOT: self._hot,
-            OperationCode.CLUSTER_FINALIZE: lambda _: self._as_client("StatorFinalizeUpgrade", {}),
+            OperationCode.CLUSTER_FINALIZE: self._finalize,
             OperationCode.CLUSTER_DRAIN: self._drain,
             OperationCode.CLUSTER_REMOVE: self._remove,
             OperationCode.CLUSTER_SPLIT: self._split,
@@ -216,6 +217,16 @@ class SupervisorRequests:
         names = {"TableName": "subject", "Minutes": "minutes", "Limit": "top"}
         body = {name: members[given] for name, given in names.items()}
         return await self._as_client("StatorListHotKeys", body)
+
+    async def _finalize(self, members: Members) -> Members:
+        if members.get("audit") is None:
+            return await self._as_client("StatorFinalizeUpgrade", {})
+        if AUDITED_FINALIZE not in self._tables:
+            raise NotPossible(
+                "only a supervisor with --operator-port writes to an audit: use `stator upgrade "
+                "finalize`, which the gateway records"
+            )
+        return await self._as_client(AUDITED_FINALIZE, members)
 
     async def _as_client(self, operation: str, body: Members) -> Members:
         try:

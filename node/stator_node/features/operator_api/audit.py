@@ -1,4 +1,4 @@
-"""Records those of the operator's requests that are audited like a client's.
+"""Records the requests of the operator and of `kubectl stator` that are audited like a client's.
 
 An export takes items out of the pool, and a finalized upgrade cannot be rolled back. Other changes
 of objects are not audited. A supervisor has no flags of the audit: each request names the sink.
@@ -9,6 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
+import orjson
+
+from stator_core.errors import ValidationException
+from stator_core.format_level import NEWEST
 from stator_core.json_types import Members
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.access.audit.auditor import Auditor, Execute
@@ -16,8 +20,11 @@ from stator_node.features.access.audit.record_queue import RecordQueue
 from stator_node.features.access.audit.stage import sink_of
 from stator_node.features.access.flags import STANDARD_OUTPUT, TABLE, AuditSettings
 from stator_node.features.operator_api.backups import answer_of
-from stator_node.features.operator_api.http_messages import malformed
+from stator_node.features.operator_api.http_messages import Refused, malformed
+from stator_node.features.upgrade.feature import finalize
 from stator_node.interfaces import Caller, Clock, Executor, Origin
+from stator_node.pending import Pending, Tasks
+from stator_node.roles.control import FormatLevel
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +36,7 @@ class OperatorAudit:
     caller: Caller
     clock: Clock
     _trails: dict[str, RecordQueue] = field(default_factory=dict)  # by sink
+    _tasks: Tasks = field(default_factory=Tasks)
 
     async def run(
         self, execute: Execute, operation: str, body: Members, *, sink: str | None, by: str
@@ -39,6 +47,24 @@ class OperatorAudit:
             execute = Auditor(frozenset({operation}), execute, *parts).execute
         caller = replace(self.caller, origin=Origin(user_agent=by))
         return await answer_of(execute(operation, body, caller))
+
+    def finalize_for(self, level: FormatLevel, command: Members, _: Caller) -> Pending[bytes]:
+        """Answer `AUDITED_FINALIZE`. A person's attempt is recorded even if it is refused."""
+
+        async def recorded() -> bytes:
+            try:
+                answer = await self.run(
+                    lambda *_: self._tasks.start(finalize(level, NEWEST)),
+                    "StatorFinalizeUpgrade",
+                    {},
+                    sink=command["audit"],
+                    by=command["user"],
+                )
+            except Refused as refused:
+                raise ValidationException(refused.message) from None
+            return orjson.dumps(answer)
+
+        return self._tasks.start(recorded())
 
     async def stop(self) -> None:
         for trail in self._trails.values():

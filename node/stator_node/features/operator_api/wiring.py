@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from stator_node.engine.routing.router import ClusterRouter
+from stator_node.engine.supervisor.requests import AUDITED_FINALIZE
 from stator_node.engine.transport.tls_files import for_listening
 from stator_node.engine.transport.tls_renewal import Renewal
 from stator_node.features.access.feature import Access
@@ -50,6 +51,7 @@ def serve(
     jobs = feature.find(Backups).service.jobs
     audit = OperatorAudit(router, role.catalog, role.caller, role.clock)
     role.at_stop(audit.stop)
+    role.internal[AUDITED_FINALIZE] = partial(audit.finalize_for, role.format_level)
     requests = OperatorRequests(
         *(data.cluster_id, data.view, data.supervisor, role.clock, tables, data.connected),
         *(backups, regions.want if regions else None, feature.find(Access).account),
