@@ -25,3 +25,5 @@ class ArchivedRecords:
     is_secret: bool = False  # the pool key seals them
     # The text of each policy, after the name of its record.
     policies: Callable[[ByName], Iterable[tuple[str, str]]] = lambda _: ()
+    # The records, with the text of each policy passed through a function.
+    with_policies: Callable[[ByName, Callable[[str], str]], ByName] = lambda records, _: records

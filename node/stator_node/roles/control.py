@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Awaitable, Callable, Collection, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol
@@ -37,6 +37,8 @@ if TYPE_CHECKING:
     from stator_node.engine.cluster_client.reports import NodeView, ReportedReplica
     from stator_node.engine.cluster_client.view import ClusterView
     from stator_node.engine.supervisor.supervisor import Supervisor
+
+Finder = Callable[[str], Iterable[Resource] | Awaitable[Iterable[Resource]]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,7 +149,7 @@ class ControlRole(Role):
         self.internal: dict[str, ApiOperation] = {}  # that only gateways ask
         self.requests: dict[int, Callable[[dict[str, Any]], bytes]] = {}  # by OperationCode
         # By kind: the resources of a name, as policies see them.
-        self.finders: dict[str, Callable[[str], Iterable[Resource]]] = {}
+        self.finders: dict[str, Finder] = {}
         self.sources, self.sinks = Sources(), Sinks()  # what this process counts; who keeps counts
         self.archived: dict[str, ArchivedRecords] = {}  # by kind
         self.ask_region: AskRegion | None = None  # where there are Regions

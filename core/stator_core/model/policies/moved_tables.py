@@ -1,9 +1,11 @@
-"""Finds the policies that stop restricting tables when their ARNs get another Region."""
+"""Keeps a policy's restrictions when a pool's restore gives streams or tables other ARNs."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Mapping
+from itertools import compress
+from typing import Any
 
 from stator_core.model.policies import wildcards
 from stator_core.model.policies.normal_form import normalized
@@ -11,7 +13,8 @@ from stator_core.model.policies.normal_form import normalized
 
 def lapses(text: str, old_regions: Collection[str], new_region: str) -> bool:
     """Return whether a valid policy withholds tables of an old Region, but not those of the new."""
-    for patterns in _withheld(text):
+    for statement in json.loads(normalized(text))["Statement"]:
+        _, patterns = _withheld(statement)
         covers = [wildcards.arn_matcher(_pattern(each)) for each in patterns]
         for fields in (each.split(":") for each in patterns if each.count(":") >= 3):
             service, region = (wildcards.matcher(_pattern(each)) for each in fields[2:4])
@@ -22,11 +25,34 @@ def lapses(text: str, old_regions: Collection[str], new_region: str) -> bool:
     return False
 
 
-def _withheld(text: str) -> Iterator[list[str]]:
-    """Yield the resources of each Deny, and the exceptions of each Allow."""
-    for statement in json.loads(normalized(text))["Statement"]:
-        named = statement.get("Resource" if statement["Effect"] == "Deny" else "NotResource", [])
-        yield [named] if isinstance(named, str) else named
+def with_new_streams(text: str, successors: Mapping[str, str]) -> str:
+    """Return a valid policy so that it withholds the successor of each stream that it withholds.
+
+    `successors` has the restored table's ARN by its old stream's. A new label is not known before
+    the table is filled, so all of that table's streams are added. No Allow grants more.
+    """
+    document, is_changed = json.loads(normalized(text)), False
+    for statement in document["Statement"]:
+        member, patterns = _withheld(statement)
+        covers = [wildcards.arn_matcher(_pattern(each)) for each in patterns]
+        dated = compress(covers, map(_may_depend_on_label, patterns))
+        wanted = {f"{new}/stream/*" for it in dated for old, new in successors.items() if it(old)}
+        if missing := sorted(arn for arn in wanted if not any(each(arn) for each in covers)):
+            statement[member], is_changed = [*patterns, *missing], True
+    return normalized(json.dumps(document)) if is_changed else text
+
+
+def _may_depend_on_label(pattern: str) -> bool:
+    """Few patterns do, so the others need not be tried on thousands of streams."""
+    is_open = pattern == "*" or pattern.endswith("/*")
+    return not is_open and any(each in pattern for each in ("/stream/", "*", "?"))
+
+
+def _withheld(statement: Mapping[str, Any]) -> tuple[str, list[str]]:
+    """Return the member with the resources of a Deny or the exceptions of an Allow, and those."""
+    member = "Resource" if statement["Effect"] == "Deny" else "NotResource"
+    named = statement.get(member, [])
+    return member, [named] if isinstance(named, str) else named
 
 
 def _pattern(text: str) -> wildcards.Pattern:

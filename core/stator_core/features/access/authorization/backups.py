@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
+import orjson
+
 from stator_core.features.access.authorization.kms_keys import on_specified_key
 from stator_core.features.access.authorization.required import (
     ARCHIVED_TABLE,
@@ -66,12 +68,13 @@ def _to_point(body: Body, table_lookup: TableLookup) -> list[Permission]:
 
 
 def _own_restore(body: Body, table_lookup: TableLookup) -> list[Permission]:
-    """A deleted table's Denies still count. Another cluster's has no ARN by which to deny it."""
+    """The Denies of a deleted table count, and so do those of another pool's."""
     if body.get("BackupArn") is not None:
         return _also("StatorRestore", _from_backup)(body, table_lookup)
     needs = _also("StatorRestore", _to_point)(body, table_lookup)
     name, seconds = restore.parse_to_point(body, table_lookup.account, table_lookup.signed)
-    source = f"{name}/{seconds or ''}/{body.get('SourceTableId') or ''}"
+    chosen = (str(body.get(each) or "") for each in ("SourceTableId", "ClientToken"))
+    source = orjson.dumps([name, seconds, *chosen]).decode()
     for action in ("RestoreTableToPointInTime", "StatorRestore"):
         need = Permission(f"dynamodb:{action}", table_lookup.arn(name), is_implied=True)
         needs.append(table_lookup.looked_up(need, ARCHIVED_TABLE, source))

@@ -34,7 +34,8 @@ DESTINATION: Final = "destination"  # a queue or topic by its ARN; it is found o
 # The queue, topic or objects that a function is bound to. The name is UUID/FUNCTION, and without
 # FUNCTION it is that mapping's.
 FUNCTION_TARGET: Final = "function's target"
-# The deleted tables that a restore may read. By TABLE/TIME/ID; the last two may be empty.
+# The tables that a restore may read, and that only the archive has. The name is the JSON of
+# [table, time or null, SourceTableId, ClientToken]; the last two may be empty.
 ARCHIVED_TABLE: Final = "archived table"
 # What sending needs, by the service in an ARN.
 SENDING: Final = {"sqs": "sqs:SendMessage", "sns": "sns:Publish", "s3": "s3:PutObject"}

@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from stator_core.features.backups.requests.members import invalid
 from stator_core.json_types import Members
+from stator_core.model.policies import documents
+from stator_core.model.policies.moved_tables import with_new_streams
+from stator_core.model.policies.policy import Kind, PolicyRefused
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.replicas.marks import INCOMPLETE, mark_of, marked
 from stator_core.model.replicas.time_to_live import without_outdated
+from stator_core.model.tables.arn import stream_arn
 from stator_core.model.tables.description import stream_label
 from stator_core.model.tables.table import ResourcePolicy, Table, TimeToLive
 from stator_core.requests.members.shapes import BOOLEAN, DOUBLE, STRING, Structure, check
@@ -66,7 +71,7 @@ def with_settings(filled: Table, source: Table, now: float) -> Table:
         table_class=source.table_class,
         deletion_protection=source.deletion_protection,
         tags=source.tags,
-        policies=_policies(source, label),
+        policies=_policies(source, filled.arn, label),
         insights=tuple(
             replace(each, identifier=identifiers[each.identifier], since=int(now * 1000))
             for each in source.insights
@@ -82,10 +87,14 @@ def with_access_of(source: Table, served: Table) -> Table:
     return source.changed(policies=served.policies, tags=served.tags, latest_stream_label=label)
 
 
-def _policies(source: Table, label: str | None) -> tuple[ResourcePolicy, ...]:
+def _policies(source: Table, arn: str, label: str | None) -> tuple[ResourcePolicy, ...]:
     """The stream is a new one, and its policy names it."""
     own = [each for each in source.policies if each.stream_label is None]
     old = source.latest_stream_label
     if label is None or old is None or (policy := source.policy_of(old)) is None:
         return tuple(own)
-    return (replace(policy, document=policy.document.replace(old, label), stream_label=label), *own)
+    text = policy.document.replace(old, label)
+    with suppress(PolicyRefused):  # An early release has stored texts that are no policies.
+        documents.parse(text, Kind.RESOURCE, stored=True)
+        text = with_new_streams(text, {stream_arn(source.arn, old): arn})  # for parts of the label
+    return (replace(policy, document=text, stream_label=label), *own)

@@ -321,8 +321,30 @@ def archived_account(store: AccountStore) -> ArchivedRecords:
                 yield name, entity.document
 
     return ArchivedRecords(
-        store.archived, store.restore, count, conflicts, is_secret=True, policies=policies
+        store.archived,
+        store.restore,
+        count,
+        conflicts,
+        is_secret=True,
+        policies=policies,
+        with_policies=_with_policies,
     )
+
+
+def _with_policies(archived: ByName, change: Callable[[str], str]) -> ByName:
+    """Every version of a managed policy is changed, because any may become the default."""
+    records = dict(archived)
+    for name, entity in _entities(archived).items():
+        if isinstance(entity, Holder):
+            inline = {key: change(text) for key, text in entity.inline.items()}
+            records[name] = {**archived[name], "inline": inline}
+        elif isinstance(entity, ManagedPolicy):
+            versions = {
+                key: {**each, "document": change(each["document"])}
+                for key, each in entity.versions.items()
+            }
+            records[name] = {**archived[name], "versions": versions}
+    return records
 
 
 def _kind(name: str) -> str | None:

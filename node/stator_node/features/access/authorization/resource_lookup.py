@@ -9,7 +9,7 @@ Another Region is sent {"resources": [[KIND, NAME]]}. An earlier release ignores
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Awaitable, Iterable, Mapping
 from typing import Any, Final
 
 import orjson
@@ -22,6 +22,7 @@ from stator_core.model.tables.status import is_of_rehearsal
 from stator_core.model.tables.table import ResourcePolicy, Table
 from stator_node.interfaces import AskRegion, Caller
 from stator_node.pending import Pending, Tasks
+from stator_node.roles.control import Finder
 
 MESSAGE: Final = "resources"
 ANSWER_SECONDS: Final = 3.0
@@ -31,8 +32,6 @@ _OF_REHEARSALS: Final = ResourcePolicy(
     '"Condition":{"StringNotEquals":{"aws:PrincipalType":"Account"}}}}',
     "0",
 )
-
-Finder = Callable[[str], Iterable[Resource]]
 
 
 def as_authorized(table: Table) -> Table:
@@ -61,7 +60,7 @@ class ResourceLookup:
 
     async def receive(self, _sender: str, asked: list[list[str]]) -> Members:
         """Another Region's `MESSAGE`."""
-        return {MESSAGE: [self._find(kind, name) for kind, name in asked]}
+        return {MESSAGE: [await self._find(kind, name) for kind, name in asked]}
 
     async def _look_up(self, lookups: list[Lookup]) -> bytes:
         by_region: dict[str, list[Lookup]] = {}
@@ -76,7 +75,7 @@ class ResourceLookup:
     async def _ask(self, region: str, lookups: list[Lookup]) -> list[Any]:
         asked = [[each.kind, each.name] for each in lookups]
         if region in ("", self._region):
-            return [self._find(*each) for each in asked]
+            return [await self._find(*each) for each in asked]
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
                 answer = self._ask_region and await self._ask_region(region, {MESSAGE: asked})
@@ -86,9 +85,12 @@ class ResourceLookup:
             return [str(error)] * len(asked)
         return (answer or {}).get(MESSAGE) or [None] * len(asked)
 
-    def _find(self, kind: str, name: str) -> list[tuple[Any, ...]] | None:
+    async def _find(self, kind: str, name: str) -> list[tuple[Any, ...]] | None:
         find = self._tables_named if kind == TABLE else self._finders.get(kind)
-        return None if find is None else [each.told() for each in find(name)]
+        if find is None:
+            return None
+        found = find(name)
+        return [each.told() for each in (await found if isinstance(found, Awaitable) else found)]
 
     def _tables_named(self, name: str) -> Iterable[Resource]:
         for each in self._tables if name == EVERY else {name} & self._tables.keys():

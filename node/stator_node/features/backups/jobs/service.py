@@ -16,6 +16,7 @@ import orjson
 
 from stator_core.engine.scheduling import Clients
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_core.features.access.authorization.lookups import Resource
 from stator_core.json_types import Members
 from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.ingestion.file_sinks import FileSink
@@ -30,6 +31,7 @@ from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.backups.jobs.operations import OPERATIONS
+from stator_node.features.backups.jobs.restore.archived_access import ArchivedAccess
 from stator_node.features.backups.jobs.restore.other_regions import RemoteSources, SharedArchive
 from stator_node.features.backups.jobs.restore.pool_restores import PoolRestores
 from stator_node.features.backups.jobs.restore.rehearsals import Rehearsals
@@ -111,6 +113,7 @@ class BackupService:
         self._backups = backups = TableBackups(context)
         self._lifecycle.before_deletion = backups.before_deletion
         self._restores = restores = Restores(context, backups)
+        self._access = ArchivedAccess(context)
         exports, bulk_puts = Exports(context), BulkPuts(context, sink)
         rehearsals = Rehearsals(context, restores, self._scan)
         own = StatorOperations(context, backups, restores)
@@ -142,6 +145,10 @@ class BackupService:
 
     def operations(self) -> dict[str, ApiOperation]:
         return {name: partial(self._start, name) for name in self._operations}
+
+    async def archived_tables(self, source: str) -> list[Resource]:
+        """Answer the lookup `ARCHIVED_TABLE`. Raises DynamoDBError."""
+        return await self._access.resources(source) if self._context else []
 
     def billed_amounts(self, since: float) -> Mapping[str, Mapping[str, int]]:
         return billed_amounts(self._backups.all() if self._context else (), self.jobs, since)

@@ -14,7 +14,6 @@ from stator_node.features.backups.archive.management.archive_manager import Arch
 from stator_node.features.backups.archive.problems import WatchedStore
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords, RecordArchiver
 from stator_node.features.backups.jobs.restore import other_regions
-from stator_node.features.backups.jobs.restore.archived_access import archived_tables
 from stator_node.features.backups.jobs.service import BackupService
 from stator_node.roles.control import ControlRole
 
@@ -36,7 +35,7 @@ def attach(
     role.operations |= service.operations()
     role.reconcilers["archive"] = partial(_reconcile_archive, role, archive)
     role.reconcilers["jobs"] = service.jobs.reconcile
-    role.finders[ARCHIVED_TABLE] = partial(archived_tables, role.catalog.tables, archive)
+    role.finders[ARCHIVED_TABLE] = service.archived_tables
     role.run(archive.run)
     role.run(service.run)
     role.add_metrics(archive.families)

@@ -9,6 +9,7 @@ from stator_core.model.replicas.marks import INCOMPLETE, Mark, mark_of, marked
 from stator_core.model.replicas.time_to_live import SETTING
 from stator_core.model.tables.table import Insight, ResourcePolicy, TimeToLive
 from stator_core.requests.tables import create_table
+from support.access.access_policies import deny, document
 from support.global_tables.agreements import MUSIC, agreement_at, replica
 from support.one_node import table_body
 from support.table_bodies import index
@@ -23,12 +24,13 @@ def test_what_named_the_old_stream_and_indexes_names_the_new():
     body = table_body(GlobalSecondaryIndexes=[index("kept", "b"), index("going", "b")])
     source = made(body | {"StreamSpecification": stream}, 1, 1000.0)
     (kept, going), old = source.global_indexes, source.latest_stream_label
+    denying = lambda label: document(deny(resource=f"{source.arn}/stream/{label}", Principal="*"))
     source = source.changed(
         global_indexes=(replace(kept, warm_throughput=(9, 9)), replace(going, status="DELETING")),
         insights=tuple(Insight(each, "THROTTLED_KEYS", 0) for each in (1, 2, 3)),
         policies=(
             ResourcePolicy("of a stream before", "1", "1970"),
-            ResourcePolicy(f"stream/{old}", "2", old),
+            ResourcePolicy(denying(old), "2", old),
             ResourcePolicy("own", "3"),
         ),
         stream_tags=(("a", "b"),),
@@ -39,10 +41,13 @@ def test_what_named_the_old_stream_and_indexes_names_the_new():
     table = restore_all.with_settings(filled, source, 3000.0)
     new = table.latest_stream_label
     assert (table.stream_view, table.stream_tags, new > old) == ("KEYS_ONLY", (("a", "b"),), True)
-    assert table.policies == (ResourcePolicy(f"stream/{new}", "2", new), ResourcePolicy("own", "3"))
+    assert table.policies == (ResourcePolicy(denying(new), "2", new), ResourcePolicy("own", "3"))
     assert [each.identifier for each in table.insights] == [11, 12]
     assert [(it.name, it.warm_throughput) for it in table.global_indexes] == [("kept", (9, 9))]
     assert table.table_class == source.table_class
+
+    source = source.changed(policies=(ResourcePolicy(denying(f"{old[:-4]}*"), "2", old),))
+    assert "/stream/*" in restore_all.with_settings(filled, source, 3000.0).policy_text(new)
 
 
 def test_a_replica_stays_incomplete_and_gets_no_time_to_live_that_had_ended():

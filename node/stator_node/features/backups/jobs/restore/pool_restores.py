@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
+from functools import partial
 
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.engine.scheduling import WorkClass
@@ -23,8 +24,8 @@ from stator_core.features.backups.requests.restore_all import RestoreAll
 from stator_core.json_types import Members
 from stator_core.limits import TABLES_MAX
 from stator_core.model.formats.object_format import NotRestorable
-from stator_core.model.policies.moved_tables import lapses
-from stator_core.model.tables.arn import region_of
+from stator_core.model.policies.moved_tables import lapses, with_new_streams
+from stator_core.model.tables.arn import region_of, stream_arn, table_arn
 from stator_core.model.tables.table import Table, from_json
 from stator_node import machine
 from stator_node.engine.storage.pool_key import PoolKeyRefused
@@ -199,16 +200,31 @@ class PoolRestores:
             )
 
     def _opened(self, record: PoolRecord) -> tuple[dict[str, ByName], list[str]]:
-        """Return the records by kind, and warnings for those left out. Raises PoolKeyRefused."""
+        """Return the records by kind, and warnings of what differs. Raises PoolKeyRefused."""
         opened, warnings = {}, []
+        follow = partial(with_new_streams, successors=self._successors(record))
         for kind, part in record.parts.items():
             if kind not in self._records.kinds:
                 warnings.append(f"Not restored: {kind}, which this version does not know.")
             elif (records := self._records.opened(kind, part)) is None:
                 warnings.append(f"Not restored: {kind}, whose pool key is declared lost.")
             else:
-                opened[kind] = records
+                opened[kind] = self._records.kinds[kind].with_policies(records, follow)
+                if changed := [name for name in records if records[name] != opened[kind][name]]:
+                    warnings.append(
+                        f"Streams get new ARNs. The policies of {_some(changed)} withheld an old "
+                        "one, so they now withhold all streams of its table."
+                    )
         return opened, warnings
+
+    def _successors(self, record: PoolRecord) -> dict[str, str]:
+        """Return the ARN that each table with a stream gets, by the ARN of that stream."""
+        account = self._records.account
+        return {
+            stream_arn(each.arn, label): table_arn(self._maker_of(each).region, account, each.name)
+            for each in record.tables
+            if each.stream_view and (label := each.latest_stream_label)
+        }
 
     def _maker_of(self, table: Table) -> Caller:
         """Return a caller under whom the table keeps its ARN, because policies name it by that."""
