@@ -144,7 +144,8 @@ def local_control(
     scheduler_of(loop).clients = Clients(meters.consumed)
     executor = ItemExecutor(commit, loop, of_tables, commit.stamps, counter.writes, meters=meters)
     volume = Volume(settings.folder, settings.disk_reserve)
-    data = LocalData(commit, executor, streams, meters, settings.folder, volume, walker)
+    expiries = LocalExpiries(catalog, executor, of_tables, round_seconds=settings.ttl_round_seconds)
+    data = LocalData(commit, executor, streams, expiries, meters, settings.folder, volume, walker)
     work = LocalTableWork(catalog, executor, counter)
     life = table_lifecycle(settings, catalog, work, of_tables)
     role = ControlRole(
@@ -155,7 +156,6 @@ def local_control(
     for feature in features.all:
         feature.local_control(role, data)
     role.operations |= role.life.answered_when_done(role.operations.copy())
-    expiries = LocalExpiries(catalog, executor, of_tables, round_seconds=settings.ttl_round_seconds)
     if isinstance(of_tables, MovableClock):
         of_tables.on_moved = expiries.wake
     role.run(expiries.run)

@@ -12,6 +12,7 @@ from stator_core.features.capacity.strict.rules import EASY, STRICT
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.item_executor import ItemExecutor
+from stator_node.engine.local.expiries import LocalExpiries
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.storage.stored_level import StoredLevel
@@ -48,6 +49,7 @@ class LocalData:
     commit: GroupCommit
     executor: ItemExecutor
     streams: LocalStreams
+    expiries: LocalExpiries
     meters: Meters
     folder: Path
     volume: Volume

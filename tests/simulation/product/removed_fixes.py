@@ -26,6 +26,7 @@ POOL = ("few steps", "pool", "no spare nodes", "no regions")
 REGIONS = ("few steps", "one process", "regions", "no three regions")
 SPARE_NODES = ("few steps", "spare nodes", "no regions")
 SLOW_FILL = ("feed_batch_entries", "region_seconds")
+EXPIRES_UNASKED = ("feeds/expiry_sweep.py", "and table.replication.peers:", "and False:")
 
 
 class Fix(NamedTuple):
@@ -169,6 +170,7 @@ FIXES = {
             "add_replica>switch_time_to_live@fill",
         ),
         [
+            EXPIRES_UNASKED,
             ("replicas/time_to_live.py", "return agreement is None or (", "return True or ("),
             (
                 "replication/applying.py",
@@ -211,6 +213,7 @@ FIXES = {
         "shows a wrong item",
         (*REGIONS, "expiring items", ">switch_time_to_live_apart"),
         [
+            EXPIRES_UNASKED,
             (
                 "global_tables/replicated_writes.py",
                 "if changed < head.ttl_version <= expired:",

@@ -78,10 +78,12 @@ def cuts(run):
     """During the first, an item that is about to expire is renewed on the other side."""
     chance = run.world.random
     link(run, run.regions)
-    cut(run, *run.regions[:2])
-    for region, kind in zip(run.regions, ("expire", "PutItem"), strict=False):
-        run.result(region, run.clients.write(region, kind, "renewed"))
-        run.pass_time(0.2)
+    first, second = run.regions[:2]
+    run.result(first, run.clients.write(first, "expire", "renewed"))
+    run.pass_time(0.2)  # It expires only once the other Regions have answered.
+    cut(run, first, second)
+    run.result(second, run.clients.write(second, "PutItem", "renewed"))
+    run.pass_time(0.2)
     with stormy(run):
         for _ in range(2):
             cut(run, *chance.sample(run.regions, 2), both=chance.random() < 0.7)

@@ -116,6 +116,7 @@ class OneProcess(Region):
         life, own = self._control(catalog, LocalTableWork(catalog, executor, counter), items, calls)
         self.router = Router(catalog, executor, life, StreamOperations(streams, clock), own)
         expiries = LocalExpiries(catalog, executor, clock, round_seconds=TTL_ROUND_SECONDS)
+        expiries.confirmed_at = items.confirmed_at
         for part in (items, streams, expiries):
             self.start(part.run())
         return commit

@@ -30,6 +30,7 @@ class Side(LoopClock):
         node = self.node = Node(store, clock=self)
         parts = node.catalog, node.executor, node.streams
         self.plane = LocalReplication(*parts, self._carry, self)
+        node.expiries.confirmed_at = self.plane.confirmed_at
         self.running = asyncio.create_task(self.plane.run())
 
     async def crash(self):

@@ -39,6 +39,7 @@ class Region(LoopClock):
         node.life._delay_seconds = 0.05
         parts = node.catalog, node.executor, node.streams
         self.control(node.life, LocalReplication(*parts, self.carry, self))
+        node.expiries.confirmed_at = self.plane.confirmed_at
         self.running.append(asyncio.create_task(self.plane.run()))
         return self
 

@@ -140,7 +140,8 @@ class Triggering:
     async def start(self):
         it = self.process
         if isinstance(it, Node):
-            life, data = it.life, LocalData(it.commit, it.executor, it.streams, None, None, None)
+            life, parts = it.life, (it.commit, it.executor, it.streams, it.expiries)
+            data = LocalData(*parts, None, None, None)
         else:
             life, data = it.tables, ClusterData(it.view, it.partition_calls, it.supervisor, set)
         parts = it.store, it.catalog, life, data, it.clock, self.function

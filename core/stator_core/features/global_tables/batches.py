@@ -132,7 +132,9 @@ def _decode(data: bytes) -> tuple[Head, list[Write]]:
     return head, writes
 
 
-def admitted(table: Table | None, head: Head) -> tuple[Table, Replication]:
+def admitted(
+    table: Table | None, head: Head, *, is_empty: bool = False
+) -> tuple[Table, Replication]:
     """Raises ResourceNotFoundException unless this table takes from that sender now."""
     if table is None or table.table_id != head.target_id or table.status.startswith("DELET"):
         raise ResourceNotFoundException("The replica does not exist in this Region")
@@ -143,6 +145,8 @@ def admitted(table: Table | None, head: Head) -> tuple[Table, Replication]:
     peer = table.replication.peer(head.source_region) if table.replication else None
     if table.replication is None or peer is None or peer.table_id != head.source_id:
         raise ResourceNotFoundException("This Region does not know the sender as a replica")
+    if is_empty:  # It only asks for a setting, and those travel during a pause and a copy too.
+        return table, table.replication
     if peer.is_paused:
         raise ResourceNotFoundException("This Region has paused the link")
     if table.is_being_filled and not head.is_copy:  # A file could replace what it writes.

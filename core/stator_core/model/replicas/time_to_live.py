@@ -4,6 +4,9 @@
 
 An expiry is replicated like any other deletion, so a single replica with an outdated setting would
 delete items in every Region. Only an ACTIVE replica applies the settings of other Regions.
+
+A replica deletes only what was already due when all its peers last confirmed that they knew no
+later setting. They can undo a wrong expiry only if they have the item, and they may not have it.
 """
 
 from __future__ import annotations
@@ -11,6 +14,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from stator_core.model.replicas.agreement import Agreement, State
+from stator_core.model.tables.description import DAY_SECONDS
 from stator_core.model.tables.table import Table, TimeToLive
 
 SETTING: Final = "expires_by:"  # the name of the agreement's fact
@@ -29,6 +33,11 @@ def may_expire(table: Table) -> bool:
     return agreement is None or (
         agreement.me.state is State.ACTIVE and agreement.get(SETTING) == table.expires_by
     )
+
+
+def is_written_since(written: float, confirmed_at: float, now: float) -> bool:
+    """A time over a day ahead comes from a wrong clock, and must not keep its item for years."""
+    return confirmed_at < written < now + DAY_SECONDS
 
 
 def setting_version(table: Table) -> int:

@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -25,12 +26,14 @@ from typing import Protocol
 
 import orjson
 
+from stator_core.clock import milliseconds_of
 from stator_core.engine.partitions.partition import point_reads_at
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.feeds import expiry
 from stator_core.model.formats import item_format
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys import keys
+from stator_core.model.replicas.time_to_live import is_written_since
 from stator_core.model.tables.table import Table
 from stator_core.requests.items.delete_item import DeleteItem
 from stator_node import periodic
@@ -49,6 +52,10 @@ SLICE_BYTES_MAX = 16 * 1024 * 1024  # of items in a batch, which the feed may ha
 USUAL_ENTRY_BYTES = 256  # of the index by expiry
 ROUND_SECONDS = 5.0
 ENTRY_STEPS = 20  # what an entry counts for, in the scheduler's steps
+
+# Takes a partition's id and its global table. Returns the epoch second at which all other Regions
+# last confirmed the setting, or 0, and has them asked again for a later round.
+ConfirmedAt = Callable[[int, Table], float]
 
 
 @dataclass(slots=True)
@@ -131,8 +138,14 @@ class SweepPass(Pass):
     """One scan of what is due in one partition."""
 
     def __init__(
-        self, partition: SweptPartition, clock: Clock, counts: SweepCounts, sizes: SliceSizes
+        self,
+        partition: SweptPartition,
+        clock: Clock,
+        counts: SweepCounts,
+        sizes: SliceSizes,
+        confirmed_at: ConfirmedAt,
     ) -> None:
+        self._confirmed_at = confirmed_at
         self._partition = partition
         self._sizes = sizes
         self._clock = clock
@@ -190,7 +203,13 @@ class SweepPass(Pass):
             return True
         if not self._position:
             self._counts.backlog_seconds = now - expiry.read_key(found[0][0]).second
-        stale = self._begin(table, _within_slice(found, added, batch), now, batch)
+        confirmed_at = math.inf
+        if table.replication is not None and table.replication.peers:
+            confirmed_at = self._confirmed_at(self._partition.partition_id, table)
+            found = [each for each in found if expiry.read_key(each[0]).second <= confirmed_at]
+            if not found:
+                return True
+        stale = self._begin(table, _within_slice(found, added, batch), now, confirmed_at, batch)
         self._sizes.begun(table, owed)
         if stale:
             batch.removals.append(
@@ -199,7 +218,12 @@ class SweepPass(Pass):
         return cursor.is_exhausted and self._position > found[-1][0]
 
     def _begin(
-        self, table: Table, found: Iterable[tuple[bytes, bytes]], now: float, batch: _Batch
+        self,
+        table: Table,
+        found: Iterable[tuple[bytes, bytes]],
+        now: float,
+        confirmed_at: float,
+        batch: _Batch,
     ) -> list[Operation]:
         """Delete the items that match their due entries, and return the stale entries' removals.
 
@@ -228,9 +252,11 @@ class SweepPass(Pass):
             batch.item_bytes += len(payload)
             item = orjson.loads(payload)
             assert table.expires_by is not None
-            if expiry.second_of(item, table.expires_by) != second:
+            if stored is None or expiry.second_of(item, table.expires_by) != second:
                 stale.append(("expiries", key, None))
-            elif expiry.is_due(second, now):
+                continue
+            written = milliseconds_of(item_format.version_of(stored)[0]) / 1000
+            if expiry.is_due(second, now) and not is_written_since(written, confirmed_at, now):
                 request = DeleteItem(table.name, keys.key_of(table, item))
                 batch.deletes.append(executor.write(table, request, by_service=True))
         return stale
@@ -310,6 +336,7 @@ class Expiries(ABC):
 
     def __init__(self, writes: dict[int, int], clock: Clock, round_seconds: float) -> None:
         self.counts: dict[int, SweepCounts] = {}  # of the partitions that are swept
+        self.confirmed_at: ConfirmedAt = lambda _partition_id, _table: 0.0  # without Regions
         self._writes = writes
         self._clock = clock
         self._filling = Rounds(self._fills, round_seconds=round_seconds)
@@ -346,6 +373,6 @@ class Expiries(ABC):
             for each in partitions
         }
         return [
-            SweepPass(each, self._clock, self.counts[each.partition_id], sizes)
+            SweepPass(each, self._clock, self.counts[each.partition_id], sizes, self.confirmed_at)
             for each in partitions
         ]

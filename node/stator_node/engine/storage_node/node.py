@@ -146,7 +146,7 @@ class Node:
         contact = PeerContact(host, Contacts(links))
         self.items = items = PartitionRequests(host, loads, feeder, lock_resolver, contact.age_of)
         self.members = ClusterMembers(store, view, sync.write_now)
-        expiries = ClusterExpiries(host, feeder, items.writes, ttl_round_seconds)
+        self.expiries = expiries = ClusterExpiries(host, feeder, items.writes, ttl_round_seconds)
         reports = ReplicaReports(host, loads, items.read_positions, feeder, expiries)
         self.requests = requests = NodeRequests(host, items, loads, self.members, reports)
         items.register(item_requests.kinds(host, items.read_positions))

@@ -115,7 +115,9 @@ def _wrong_name(role: ControlRole) -> str | None:
         own = table.replication.region
         said = f"table {table.name} is a global table's replica in Region {own}"
         if regions is None:
-            logger.warning("%s; without Regions its changes wait here, and none arrive", said)
+            logger.warning(
+                "%s; without Regions its changes wait here, and none arrive. No item expires", said
+            )
         elif own != regions.own:
             return f"{said}, not {regions.own}: start with {regions.own_flag} {own}"
     return None

@@ -49,6 +49,7 @@ class ReplicationRequests:
         means = CopyMeans(host.snapshot_resources.walker, Clients(host.meters.consumed))
         self._replicator = Replicator(carrier, self._cluster.arrivals.deliver, means, host.clock)
         self._replicator.members.lost_groups = node.recoveries.lost_strong_groups
+        node.expiries.confirmed_at = self._replicator.confirmed_at
         self.families = self._replicator.families
         requests, codes = node.requests, (OperationCode.REPLICATE,)
         node.items.register(RequestKinds(self._of, (OperationCode.JOURNAL,), codes, in_steps=codes))

@@ -37,6 +37,7 @@ def local_control(
     calls = region_calls(role, regions)
     parts = role.catalog, data.executor, data.streams, calls.carry, role.clock
     local = LocalReplication(*parts, data.walker, data.volume.room_bytes)
+    data.expiries.confirmed_at = local.confirmed_at
     role.run(local.run)
     role.add_metrics(local.families)
     role.sources.add_samples(local.samples)

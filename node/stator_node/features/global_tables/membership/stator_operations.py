@@ -51,6 +51,7 @@ from stator_node.features.global_tables.membership.controller import Controller
 from stator_node.features.global_tables.membership.replica_changes import ReplicaChanges
 from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
 from stator_node.features.global_tables.membership.strong_changes import StrongChanges
+from stator_node.features.global_tables.replication.progress import EXPIRY_WAITS
 
 SHAPE = Structure(
     "Replication",
@@ -301,7 +302,10 @@ class StatorOperations:
             why = region_log.problems.get(region) if region_log and not shown["Paused"] else None
             stalled = Problem("Stalled", why) if why else None
             return shown | _shown(contact.trouble or link.trouble or stalled)
-        return shown | _shown(contact.trouble or link.trouble or _problem(member, contact, link))
+        problem = contact.trouble or link.trouble or _stalled(link)
+        if problem and peer and table.expires_by and EXPIRY_WAITS not in problem.message:
+            problem = Problem(problem.reason, f"{problem.message.rstrip('.')}. {EXPIRY_WAITS}")
+        return shown | _shown(problem or _problem(member, contact, link))
 
 
 def _is_strong(spec: Members, regions: Collection[str], own: str) -> bool:
@@ -344,12 +348,16 @@ def _check_giving_up(table: Table, agreement: Agreement, body: Members) -> None:
         )
 
 
+def _stalled(link: Link) -> Problem | None:
+    if link.is_paused_there or not (state := link.state) or not state.trouble:
+        return None
+    has_lasted = state.lag_seconds > STALLED_SECONDS or EXPIRY_WAITS in state.trouble
+    return Problem("Stalled", state.trouble) if has_lasted or not state.is_filled else None
+
+
 def _problem(member: Member, contact: Contact, link: Link) -> Problem | None:
     if link.is_paused_there:
         return Problem("PausedThere", f"{member.region} has paused the link")
-    state = link.state
-    if state and state.trouble and (state.lag_seconds > STALLED_SECONDS or not state.is_filled):
-        return Problem("Stalled", state.trouble)
     if contact.is_skewed:
         return Problem(
             "ClockSkew",

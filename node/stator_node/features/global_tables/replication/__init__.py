@@ -8,6 +8,7 @@ An item's version is a timestamp and its Region's number, and the greater one wi
 - A write's version exceeds the one that it replaces, so no clock has to follow another Region's.
 - A write that changes nothing is sent too, because it must beat older ones in flight.
 - An expiry gets the least possible version, so a renewal elsewhere wins.
+- An item expires only if it was due when all Regions last confirmed the setting.
 - A Region overrules an expiry that the setting in force at its time did not allow.
 - Repair rounds offer everybody's writes, since a lost Region may have told only one peer.
 - Batches name both TableIds, so a replica that was given up cannot write.

@@ -61,6 +61,7 @@ class LocalReplication:
         self._replicator = Replicator(
             carrier, self._deliver, CopyMeans(walker, Clients(consumed)), clock
         )
+        self.confirmed_at = self._replicator.confirmed_at
         self.samples = self._replicator.samples
         self.families = self._replicator.families
         executor.strong_items = StrongItems(

@@ -14,6 +14,7 @@ from stator_node.features.global_tables.replication.region_log_client import Reg
 # Brings a body to a peer's `BatchReceiver.take`, and its answer back. Raises DynamoDBError within
 # seconds, with a message for people.
 Carrier = Callable[[Peer, bytes], Awaitable[bytes]]
+EXPIRY_WAITS = "Time to live waits until that Region confirms the setting, or is given up"
 
 
 class Progress(NamedTuple):

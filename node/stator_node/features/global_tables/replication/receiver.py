@@ -1,8 +1,9 @@
 """Receives a batch from another Region, unpacks it, and routes its writes to their partitions.
 
 A body is a batch (`stator_core.features.global_tables.batches`) in zstd. The answer is {"winners":
-[NUMBER, ...]}, and says that this Region durably has each write or a newer one. The messages of a
-strong table's cross-Region log come the same way, and so do those of a copy.
+[NUMBER, ...], "ttl_version": NUMBER}. It says that this Region durably has each write or a newer
+one, and which setting of time to live it knows. The messages of a strong table's cross-Region log
+come the same way, and so do those of a copy.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from stator_core.errors import ValidationException
 from stator_core.features.global_tables import batches, copy_messages
 from stator_core.features.global_tables.batches import Head, Write
 from stator_core.features.global_tables.strong import messages
+from stator_core.model.replicas.time_to_live import setting_version
 from stator_core.model.sizes import ITEM_BATCH_BYTES_MAX
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.replication.copy_receiving import RunReceiver
@@ -49,8 +51,9 @@ class BatchReceiver:
             return b"{}"
         head, writes = batches.decode(data)
         _check_sender(head.source_region, sender_region)
-        table, _ = batches.admitted(self.tables().get(head.table), head)
-        return orjson.dumps({"winners": await self.deliver(table, head, writes)})
+        table, _ = batches.admitted(self.tables().get(head.table), head, is_empty=not writes)
+        winners = await self.deliver(table, head, writes) if writes else []
+        return orjson.dumps({"winners": winners, "ttl_version": setting_version(table)})
 
 
 def _check_sender(named: str, sender_region: str) -> None:

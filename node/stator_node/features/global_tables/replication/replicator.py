@@ -6,7 +6,9 @@ from collections.abc import Iterator
 from functools import partial
 
 from stator_core.exposition import Family
+from stator_core.model.replicas.time_to_live import setting_version
 from stator_core.model.samples import Sample, series
+from stator_core.model.tables.table import Table
 from stator_node import periodic
 from stator_node.engine.feeds.consumer import Consumers
 from stator_node.engine.feeds.sources import LedPartitions, Source
@@ -43,6 +45,13 @@ class Replicator:
 
     def progress(self) -> list[Progress]:
         return [each.progress() for each in self._current()]
+
+    def confirmed_at(self, partition_id: int, table: Table) -> float:
+        """See `expiry_sweep.ConfirmedAt`."""
+        assert table.replication is not None
+        version, peers = setting_version(table), table.replication.peers
+        senders = (self._senders.get(partition_id, each.consumer_name) for each in peers)
+        return min(each.confirmed_at(version) if each else 0.0 for each in senders)
 
     def samples(self) -> Iterator[Sample]:
         """ReplicationLatency: a value for each batch that has arrived since the last call."""

@@ -14,7 +14,7 @@ import orjson
 
 from stator_core.clock import milliseconds_of
 from stator_core.engine.partitions.state import FeedCursor
-from stator_core.errors import InternalServerError
+from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import WRITES_MAX, Head, Write
 from stator_core.features.global_tables.membership import copying
@@ -30,6 +30,7 @@ from stator_node.engine.feeds.consumer import BatchConsumer
 from stator_node.engine.feeds.portions import Changes, FeedReader, Items, Limit
 from stator_node.engine.feeds.sources import Source
 from stator_node.features.global_tables.replication import reading
+from stator_node.features.global_tables.replication.confirmation import Confirmation
 from stator_node.features.global_tables.replication.copy_sending import CopyMeans, RunSender
 from stator_node.features.global_tables.replication.progress import Carrier, Progress
 from stator_node.features.global_tables.replication.receiver import packed
@@ -67,6 +68,7 @@ class Sender(BatchConsumer):
         self.untold: Point | None = None  # the latencies since they were last taken, in ms
         self._carrier = carrier
         self._clock = clock
+        self._confirmation = Confirmation(clock)
         self._oldest = self._pending = 0
         self._counter = FeedReader(source, self.turn_entries)  # It reads ahead of `reader`.
         self._counted = cursor.delivered  # `_pending` lie between the cursor and this timestamp
@@ -82,8 +84,17 @@ class Sender(BatchConsumer):
     def progress(self) -> Progress:
         """While it `is_current`."""
         start, end = self.source.held()
-        status = self.position.fill_at is None, self._lag_seconds(), self._pending, self.problem
+        problem = self.problem or self._confirmation.problem()
+        status = self.position.fill_at is None, self._lag_seconds(), self._pending, problem
         return Progress(self.source.table().identifier, self.name, start, end - 1, *status)
+
+    def confirmed_at(self, ttl_version: int) -> float:
+        """Return when the peer last knew no later setting of time to live, and ask it again."""
+        self.news.set()
+        return self._confirmation.want(ttl_version)
+
+    def seconds_to_rest(self, seconds: float) -> float:
+        return super().seconds_to_rest(min(seconds, self._confirmation.seconds_to_ask() + 0.001))
 
     async def run(self) -> None:
         try:
@@ -93,6 +104,7 @@ class Sender(BatchConsumer):
 
     async def step(self) -> None:
         await self._count_pending()
+        await self._ask_for_setting()
         duty, is_paused, turns = self._present_duty(), self._peer().is_paused, self._means.turns
         start = self.position.fill_at if duty is Duty.COPIES and not is_paused else None
         if start is None:
@@ -134,6 +146,14 @@ class Sender(BatchConsumer):
             partition_id = self.source.partition_id
             logger.info("partition %d waits for %s: %s", partition_id, self.region, problem)
         self.problem = problem
+
+    async def _ask_for_setting(self) -> None:
+        """While batches fail, their retries ask."""
+        if self.problem is None and not self._confirmation.seconds_to_ask():
+            try:
+                await self._send([], is_offer=True)
+            except DynamoDBError as error:
+                self._confirmation.note_obstacle(str(error))
 
     def _present_duty(self) -> Duty:
         if (table := self.source.table()) is not self._duty[0]:
@@ -201,11 +221,24 @@ class Sender(BatchConsumer):
         if head.ttl_version and not is_offer and any(each.expired_at for each in writes):
             agreement = Agreement.of(self.source.table())
             head = head._replace(ttl_history=history_of(agreement) if agreement else ())
-        answer = await self._carry(packed(batches.encode(head, writes)))
+        sent_at = self._clock.now()
+        body = await self._carry(packed(batches.encode(head, writes)))
         try:
-            return [writes[number] for number in orjson.loads(answer)["winners"][: len(writes)]]
+            answer = orjson.loads(body)
+            winners = [writes[number] for number in answer["winners"][: len(writes)]]
+            self._note_setting(head.ttl_version, answer.get("ttl_version"), sent_at)
         except (ValueError, TypeError, LookupError):
             raise InternalServerError("Its answer cannot be read") from None
+        return winners
+
+    def _note_setting(self, here: int, there: int | None, sent_at: float) -> None:
+        """Releases up to 0.4 name no setting. They undo a wrong expiry once they have its item."""
+        if there is None and self.position.fill_at is not None:
+            self._confirmation.note_obstacle("It runs an earlier release, and is being compared")
+        elif there is not None and there > here:
+            self._confirmation.note_obstacle("It knows a later setting than this Region")
+        else:
+            self._confirmation.note_confirmed(here, sent_at)
 
     def _head(self, *, is_offer: bool = False, is_copy: bool = False) -> Head:
         table, peer = self.source.table(), self._peer()

@@ -1,7 +1,10 @@
 """Time to live in a global table: no item expires by an outdated setting, and none comes back."""
 
 import asyncio
+import math
+from types import SimpleNamespace
 
+import orjson
 import pytest
 
 from stator_core.model.formats.transaction_format import TOMBSTONE, bounds
@@ -26,9 +29,16 @@ async def expiring(west, *others):
 
 async def expire(region):
     """Return how many items this Region has expired so far."""
-    await region.node.expiries.round()
-    await asyncio.sleep(1)
+    for _ in range(2):  # The first round may only ask the other Regions for their setting.
+        await region.node.expiries.round()
+        await asyncio.sleep(2)
     return sum(each.deleted for each in region.node.expiries.counts.values())
+
+
+async def expire_unasked(region):
+    """Sweep as releases up to 0.4 do, which wait for no other Region."""
+    region.node.expiries.confirmed_at = lambda *_: math.inf
+    return await expire(region)
 
 
 async def days_pass(days, *regions):
@@ -88,12 +98,85 @@ async def test_an_expiry_by_a_setting_that_had_ended_is_undone(days, attribute, 
     await set_ttl(west, is_enabled=False)
     if attribute:
         await set_ttl(west, is_enabled=True, attribute=attribute)
-    assert await expire(east) == 1
+    assert await expire_unasked(east) == 1
     await days_pass(days, west, east, south)
 
     east.cut = set()
     await asyncio.sleep(8)
     assert [await each.held() for each in (west, east, south)] == ["ab"] * 3
+
+
+@pytest.mark.parametrize("name", ["a", "c"])
+@pytest.mark.parametrize("lifetime", [-60, 60])
+@in_regions
+async def test_an_item_written_while_apart_outlives_a_replaced_setting(name, lifetime, west, east):
+    await expiring(west, east)
+    east.cut = {"west"}
+    await switch(west, None, "other")
+    await east.put(name, ends=int(east.now()) + lifetime)
+    await days_pass(10, west, east)
+    await expire(east)
+    await days_pass(10, west, east)
+
+    east.cut = set()
+    await asyncio.sleep(8)
+    assert {*await west.held()} == {*await east.held()} == {"a", "b", name}
+
+
+@in_regions
+async def test_no_expiry_overtakes_the_write_of_a_third_region(west, east, south):
+    await expiring(west, east, south)
+    west.cut = {"east", "south"}
+    await switch(west, None)
+    await south.put("c", ends=int(south.now()) - 60)
+    await asyncio.sleep(1)
+    await expire(east)
+
+    for west.cut in ({"south"}, set()):
+        await asyncio.sleep(5)
+    assert [await each.held() for each in (west, east, south)] == ["abc"] * 3
+
+
+@in_regions
+async def test_a_region_that_knows_a_later_setting_confirms_nothing(west, east):
+    await expiring(west, east)
+    assert await expire(east) == 1
+    west.answers = east.answers = lambda *_: asyncio.sleep(0, {})
+    await switch(west, None)
+    await east.put("c", ends=int(east.now()))
+
+    assert await expire(east) == 1
+
+
+@pytest.mark.parametrize("reason", ["Unreachable", "Stalled"])
+@pytest.mark.parametrize("is_given_up", [False, True])
+@in_regions
+async def test_the_status_says_why_expiry_waits(reason, is_given_up, west, east):
+    await expiring(west, east)
+    await west.put("b", ends=int(west.now()) + 3)
+    await asyncio.sleep(1)
+    east.takes_items, east.cut = False, {"west"} if reason == "Unreachable" else set()
+    await asyncio.sleep(3)
+    assert await expire(west) == 0
+    await asyncio.sleep(7)
+    assert await west.problems() == {"east": reason}
+    assert "Time to live waits" in str(await west.call("StatorDescribeReplication"))
+
+    if is_given_up:
+        await west.steer("GIVE_UP", "east")
+    else:
+        east.takes_items, east.cut = True, set()
+    assert (await expire(west), await west.problems()) == (1, {})
+
+
+@in_regions
+async def test_items_expire_while_a_link_is_paused(west, east):
+    await expiring(west, east)
+    await west.steer("PAUSE", "east")
+    await east.steer("PAUSE", "west")
+    await west.put("c", ends=int(west.now()))
+
+    assert await expire(west) == 2
 
 
 @pytest.mark.parametrize("days, is_deleted", [(0, True), (0, False), (10, True)])
@@ -102,7 +185,7 @@ async def test_a_replica_undoes_outdated_expiries_before_it_leaves(days, is_dele
     await expiring(west, east)
     west.cut = {"east"}
     await set_ttl(east, is_enabled=False)
-    assert await expire(west) == 1
+    assert await expire_unasked(west) == 1
     await days_pass(days, west, east)
     if is_deleted:
         await east.call("DeleteTable")
@@ -124,7 +207,7 @@ async def test_it_also_undoes_those_that_a_lost_region_sent_to_a_third(
     await expiring(west, east, south)
     east.cut = {"west", "south"}
     await set_ttl(east, is_enabled=False)
-    assert (await expire(south), await west.held()) == (1, "a")
+    assert (await expire_unasked(south), await west.held()) == (1, "a")
     await east.call("DeleteTable")
     south.cut, east.cut = {"west", "east"}, set()
     await asyncio.sleep(seconds)
@@ -142,7 +225,7 @@ async def test_a_merge_brings_no_outdated_expiry_of_a_region_that_was_given_up(w
     await expiring(west, east)
     west.cut = {"east"}
     await set_ttl(east, is_enabled=False)
-    assert await expire(west) == 1
+    assert await expire_unasked(west) == 1
     await east.steer("GIVE_UP", "west")
     west.cut = set()
     await together(west)
@@ -175,7 +258,7 @@ async def test_later_changes_make_no_outdated_expiry_count(in_west, in_east, wes
     await expiring(west, east, south)
     east.cut = {"west", "south"}
     await switch(west, None)
-    assert await expire(east) == 1
+    assert await expire_unasked(east) == 1
     await switch(west, *in_west)
     await switch(east, *in_east)
 
@@ -191,7 +274,7 @@ async def test_an_expiry_holds_under_a_setting_that_only_its_region_has_seen(wes
     west.answers = east.answers = lambda *_: asyncio.sleep(0, {})
     west.takes_items = False
     await switch(east, "ends")
-    assert await expire(east) == 1
+    assert await expire_unasked(east) == 1
     await switch(east, None)
     await switch(west, "other")
 
@@ -216,7 +299,7 @@ async def test_an_old_item_that_expires_while_a_region_is_away_does_not_come_bac
     await expiring(west, east)
     await days_pass(40, west, east)
     west.cut = {"east"}
-    await expire(west)
+    await expire_unasked(west)
     await set_ttl(west, is_enabled=False)
     await days_pass(10, west, east)
     await tombstones_after_sweep(west)
@@ -261,7 +344,35 @@ async def test_a_cluster_expires_nothing_while_it_is_filled_and_overrules_an_exp
             "UpdateTimeToLive", TimeToLiveSpecification={"Enabled": False, "AttributeName": "ends"}
         )
         west.skew += 3_600
-        assert await expire(west) == 1
+        assert await expire_unasked(west) == 1
         west.cut = set()
         await asyncio.sleep(5)
         assert await west.held() == await east.held() == "ab"
+
+
+@pytest.mark.long
+@in_regions
+async def test_a_cluster_expires_items_only_while_it_reaches_the_other_region(west):
+    async with cluster_region("east", west.world) as east:
+        await linked(west, east)
+        await set_ttl(west, is_enabled=True)
+        west.cut = {"east"}
+        await east.put("b", ends=int(east.now()))
+        await asyncio.sleep(12)
+        assert await east.held() == "ab"
+
+        west.cut = set()
+        await asyncio.sleep(12)
+        assert await west.held() == await east.held() == "a"
+
+
+@in_regions
+async def test_a_peer_of_an_earlier_release_confirms_by_answering(west, east):
+    async def take(*batch):
+        return orjson.dumps({"winners": orjson.loads(await arrivals.take(*batch))["winners"]})
+
+    arrivals = east.plane.arrivals
+    east.plane.arrivals = SimpleNamespace(take=take, runs=arrivals.runs)
+    await expiring(west, east)
+
+    assert await expire(west) == 1
