@@ -70,6 +70,7 @@ class Client:
         self._idle = defaultdict(list)
         self.waiting = {}  # by task: when and why it last waited
         self.unserved = []
+        self.first_used = {}  # by table: when one of its items was first asked for
 
     async def once(self, region, operation, body, *, gateway=None, port=HTTP_PORT, **signing):
         """Send one request, and return the answer's members. Raises Failed."""
@@ -77,6 +78,8 @@ class Client:
             raise Refused("the Region is lost")
         gateway = gateway or self._run.world.random.choice(region.gateways)
         request = self.encoded(region, operation, body, **signing)
+        if operation in OF_ONE_ITEM:
+            self.first_used.setdefault(body["TableName"], self._run.now)
         status, content = await self._noted_exchange(gateway, port, operation, request)
         if self._run.is_verbose:
             self._run.note(f"{gateway} {operation} {body!s:.300} -> {status} {content[:300]}")

@@ -66,6 +66,7 @@ class Process:
         self.free_bytes = hardware.VOLUME_BYTES
         self.store = self.staging = self.engine = None
         self.health = None
+        self.first_start = run.begin_harm("start", [self] * (command in ("gateway", "local")))
         self.on_write = run.moments.look_at
         self.is_lost = self.may_end = False
         self._holds = 0
@@ -171,7 +172,6 @@ class Region:
         self.generation = generation
         self.label = name[:2] + (str(generation + 1) if generation else "")
         self.is_lost = False
-        self.is_open = not generation  # for new replicas, which must wait for its restore
         self.earlier_owners = set()  # of the pools that had its archive before
         self.has_lost_a_copy = False  # A second loss is more than three copies promise to survive.
         self.recovering = asyncio.Lock()  # One person takes one recovery to its end.

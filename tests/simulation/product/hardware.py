@@ -19,11 +19,13 @@ from simulation.machines.disk import HangingSyncs
 from stator_core.engine.ingestion.index_files import is_worth_files
 from stator_core.engine.placement.types import Configuration
 from stator_core.raft.settings import Settings
-from stator_node import maintenance
+from stator_node import machine, maintenance
 from stator_node.api.grpc.server import GrpcServer
 from stator_node.clock import SystemClock
+from stator_node.engine.commit.sliced_walk import SlicedWalk
 from stator_node.engine.commit.sync_thread import SyncThread
 from stator_node.engine.disk_reads.reader_threads import ReaderThreads
+from stator_node.engine.feeds.fill_turns import FillTurns
 from stator_node.engine.object_store.store import OpenStore
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder
@@ -102,7 +104,7 @@ def stand_ins(process, plan):
         TargetCalls: outside.target_calls,
         KmsKeySource: partial(KmsKeySource, monotonic=lambda: KMS_SPEED * node.clock.monotonic()),
         Lines: outside.audit_sink,
-        Health: partial(_health, process),
+        Health: partial(NotedHealth, process),
         KmsPlugin: outside.kms_plugin,
         Node: lambda *parts, **named: process.watch(Node(*parts, **named)),
         maintenance._process: maintenance._Process(),
@@ -122,14 +124,23 @@ def _limits(limits):
     }
     if "files_from_bytes" in limits:
         found[is_worth_files] = lambda items, _size, _passed, left: items > 0 and left > 0
+    if "backfill_seconds" in limits:
+        found[FillTurns] = partial(SlowTurns, limits["backfill_seconds"])
+        found[SlicedWalk] = partial(SlowWalk, limits["backfill_seconds"])
     if "format_level" in limits:
         found[first_level] = lambda _: limits["format_level"]
     return found
 
 
-def _health(process, *parts, **named):
-    process.health = Health(*parts, **named)
-    return process.health
+class NotedHealth(Health):
+    def __init__(self, process, *parts, **named):
+        super().__init__(*parts, **named)
+        self._process, process.health = process, self
+
+    def serves(self, *parts, **named):
+        super().serves(*parts, **named)
+        start = self._process.first_start
+        start.ended = min(start.ended, self._process.region.run.now)
 
 
 def _unlocked_folder(*parts, **named):
@@ -205,3 +216,37 @@ class SlowWalker(Walker):
 
     def close(self):
         pass
+
+
+class SlowTurns(FillTurns):
+    """Each partition's backfill waits up to `seconds`, as it does behind large partitions."""
+
+    def __init__(self, seconds):
+        super().__init__()
+        self._seconds, self._chance, self._has_waited = seconds, machine.chance(), {}
+
+    def is_turn(self, name, news):
+        if news not in self._has_waited:
+            self._has_waited[news] = False
+            seconds = self._seconds * self._chance.uniform(0.3, 1)
+            asyncio.get_running_loop().call_later(seconds, self._wake, news)
+        return self._has_waited[news] and super().is_turn(name, news)
+
+    def _wake(self, news):
+        self._has_waited[news] = True
+        news.set()
+
+
+class SlowWalk:
+    """A single process's backfill waits `seconds` for its first slice."""
+
+    def __init__(self, seconds, *parts):
+        self._seconds, self._walk = seconds, SlicedWalk(*parts)
+
+    def __getattr__(self, name):
+        return getattr(self._walk, name)
+
+    async def next_slice(self, *parts):
+        await asyncio.sleep(self._seconds)
+        self._seconds = 0
+        return await self._walk.next_slice(*parts)

@@ -53,6 +53,7 @@ class Denial(NamedTuple):
     key: Any
     gateways: set[Any]
     requests: list[tuple[str, dict]]  # that are denied; the first changes nothing if it is served
+    made_at: float
 
 
 @dataclass
@@ -81,6 +82,7 @@ class Fault(Period):
     """`victims` are the processes that it has hit."""
 
     victims: list[Any] = field(default_factory=list)
+    table: str = ""  # if it reaches only one
 
 
 @dataclass(eq=False)
@@ -115,6 +117,7 @@ class Trigger(NamedTuple):
     uuid: str
     position: str
     created_at: float
+    changed_at: float = inf
 
 
 @dataclass
@@ -125,6 +128,7 @@ class Stream:
     view: str
     period: Period
     triggers: list[Trigger] = field(default_factory=list)
+    is_rewound: bool = False  # by a quorum recovery, which may have lost delivered records
 
 
 @dataclass(eq=False)
@@ -148,6 +152,7 @@ class Copy:
     denial: Denial | None = None
     stream_denials: dict[str, Denial] = field(default_factory=dict)  # by ARN
     deleted_at: float = inf
+    gone_at: float = inf
     described: dict = field(default_factory=dict)  # as it was last seen
 
     def __repr__(self):

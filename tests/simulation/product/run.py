@@ -120,6 +120,7 @@ class Run(logging.Handler):
         self.recoveries = []  # from the loss of two copies
         self._limits = {}  # the kinds of the steps under way, by what can end them
         self.faults = []  # the name and the period of each
+        self.harms = []  # likewise, of the faults that are only a part of a step
         self.damage = []  # the stored key and the wrong value of each item that a fault has damaged
         self.under_way = []  # the names of steps
         self.counts, self.journal = Counter(), []
@@ -151,6 +152,19 @@ class Run(logging.Handler):
     def is_calm_since(self, since, but=()):
         return all(period.ended < since for name, period in self.faults if name not in but)
 
+    def begin_harm(self, name, victims=(), table=""):
+        """Note a cause of unserved requests, by its name in `judge/availability.py`."""
+        self.harms.append((name, period := Fault(self.now, victims=[*victims], table=table)))
+        return period
+
+    @contextlib.contextmanager
+    def harm(self, name, victims=()):
+        period = self.begin_harm(name, victims)
+        try:
+            yield
+        finally:
+            period.ended = self.now
+
     def start(self, work):
         """Run it beside the rest. A refusal ends it, and any other error ends the run."""
 
@@ -176,6 +190,9 @@ class Run(logging.Handler):
         """Start an empty pool with the name, the archive and the keys of a lost one."""
         region = Region(self, lost.name, lost.size, lost.outside, lost.generation + 1)
         self.regions[self.regions.index(lost)] = region
+        for _, period in self.harms:
+            if any(each.region is lost for each in period.victims):
+                period.ended = min(period.ended, self.now)
         self._separate_regions()
         return region
 
@@ -318,6 +335,8 @@ class Run(logging.Handler):
         loop, error = asyncio._get_running_loop(), record.exc_info and record.exc_info[1]
         actor = loop.node.name if loop else "a thread"
         self.note(f"  {actor}: {record.getMessage()}")
+        if "supervisor leads" in record.getMessage():
+            self.begin_harm("new leader", [loop.node.product]).ended = self.now
         if error and not isinstance(error, StorageFailed):
             self.world.fail(actor, record.getMessage(), error)
         elif wrong := self.large_collections.fault_of(record.getMessage()):

@@ -38,7 +38,7 @@ from stator_core.model.feeds.index_entries import LAG_SECONDS_MAX, IndexEntry
 from stator_core.model.formats import change_format
 from stator_core.model.sizes import BATCH_FILL_BYTES_MAX
 from stator_core.model.tables.table import Index, Table
-from stator_node import maintenance
+from stator_node import machine, maintenance
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered, span_of
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -99,7 +99,7 @@ class IndexFeeder:
         self._global: Consumers[IndexConsumer] = Consumers()
         self._local: Consumers[LocalIndexFilling] = Consumers()
         self._looked_at = -LOOK_SECONDS
-        self.fill_turns = FillTurns()
+        self.fill_turns = machine.part(FillTurns)()
         self.share = IterationShare(host.loop)  # One write may wake twenty consumers.
 
     def wake(self, source: HostedSource) -> None:

@@ -25,6 +25,7 @@ from stator_core.model.keys.key_format import IDENTIFIER_BYTES
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, Table
+from stator_node import machine
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
 from stator_node.engine.commit.storage_errors import name_of
@@ -113,7 +114,8 @@ class LocalTableWork:
             return None if self._is_deleting(name, index.name) else (start, end)
 
         for start, end in keys.scan_bounds(table, None, 0, 1):
-            walk, bounds = SlicedWalk(self._executor.store, "items"), partial(wanted, start, end)
+            walk = machine.part(SlicedWalk)(self._executor.store, "items")
+            bounds = partial(wanted, start, end)
             while not walk.is_over:
                 if await walk.next_slice(WorkClass.FEEDS, bounds) is None:
                     return

@@ -1,8 +1,8 @@
 """The clause about requests that were not served. Each needs a cause that the manual names.
 
 A fault excuses only what it can reach. One within a single zone of a pool does so only for the
-seconds that `docs/reference/failures.md` states. A fault that is not listed here excuses everything
-while it lasts.
+seconds that `docs/reference/failures.md` states. A step that is not listed here, such as the
+procedure for a disaster, excuses nothing by itself: it names each of its faults with `Run.harm`.
 """
 
 import re
@@ -10,9 +10,10 @@ from math import inf
 
 from simulation.promise import PromiseBroken
 
-START_SECONDS = 3.0  # until the processes of a run listen
 RETURN_SECONDS = 10.0  # after a fault, until its victims have started, reconnected and caught up
 ELECTION_SECONDS = 2.0
+STRONG_ELECTION_SECONDS = 3.0
+RECONNECT_SECONDS = 2.0  # until a broken or refused connection is made again
 WITNESS_SECONDS = 5.0  # instead, where a remaining replica may be receiving a snapshot
 SUPERVISOR_SECONDS = 4.0  # more, until another supervisor leads
 # For how long a fault within one zone may disturb requests.
@@ -27,54 +28,54 @@ OF_ONE_ZONE = {
     "cut_some_links": 10.0,
 }
 OF_ONE_REGION = ("crash_everything", "lose_majority", "stall_partition", "key_outage", "kms_outage")
-SPARING_ITEMS = ("store_outage", "store_cut", "cut_regions")  # but for those of strong tables
-HARMLESS = ("function_outage",)
+OF_THE_STORE = ("store_outage", "store_cut")
+OF_ALL_LINKS = ("lost packets", "broken connections")
 COSTING_A_COPY = ("lose_node", "lose_disk", "damage_item")  # which may be missing for good
 OF_ITEMS = re.compile(r"(Batch|Transact)?(Get|Put|Update|Delete|Write)Items?$|Query|Scan|.*Execute")
-# The texts of a 503 that needs no fault, each with the page that documents it.
+READS = ("GetItem", "BatchGetItem", "Query", "Scan")
+NAMES_A_REGION = re.compile(r"Region \w+-\w+-\d")
+KEY_FAILS = "The KMS of the table's key fails"
+# The texts of a 503 that needs no fault, each with the page that documents it, and the seconds
+# for which the server must have tried.
 DOCUMENTED = {
-    "is being loaded into memory": "vectors/search.md",
-    "strongly consistent table are being deleted": "reference/errors.md",
+    "is being loaded into memory": ("vectors/search.md", 0.0),
+    "strongly consistent table are being deleted": ("reference/errors.md", 0.0),
+    "archive is still being read": ("reference/failures.md", 4.0),
 }
+UNCONFIRMED = "since the server or supervisor started"
+UNCONFIRMED_SECONDS = 12.0  # from when a supervisor begins to lead, says `backups/reference.md`
 
 
 def requests_are_served(run):
-    strong = {each.name for each in run.tables if each.is_strong}
-    has_witnesses = "log_entries_kept" in run.plan.limits
+    first_used = run.client.first_used
+    strong = {each.name: first_used.get(each.name, inf) for each in run.tables if each.is_strong}
+    faults, has_witnesses = run.faults + run.harms, "log_entries_kept" in run.plan.limits
     for each in run.client.unserved:
-        if not is_excused(each, run.faults, strong, has_witnesses=has_witnesses):
-            faults = [(name, it) for name, it in run.faults if _overlaps(it, each)]
-            cause = "despite two sound zones" if faults else "without a fault"
-            raise PromiseBroken(f"a request is not served {cause}: {each}, during {faults}")
+        if not is_excused(each, faults, strong, has_witnesses=has_witnesses):
+            during = [(name, it) for name, it in run.faults if _overlaps(it, each)]
+            cause = "despite two sound zones" if during else "without a fault"
+            raise PromiseBroken(f"a request is not served {cause}: {each}, during {during}")
 
 
-def is_excused(request, faults, strong=frozenset(), *, has_witnesses=False):
-    """`strong` has the names of the strong tables, whose requests need other Regions."""
-    is_unheard = request.status is None or "cannot be reached" in request.text  # another Region
-    if is_unheard and request.began < START_SECONDS:
+def is_excused(request, faults, strong, *, has_witnesses=False):
+    """`strong` has the names of the strong tables, each with when clients began to use it."""
+    if _is_documented(request, strong):
         return True
-    if request.status == 503 and any(each in request.text for each in DOCUMENTED):
-        return True
-    if request.status == 200 and request.tables & strong:
-        return True  # It may wait for the first election of its log, or for other Regions' writes.
-    if request.status == 503 and "since the server or supervisor started" in request.text:
-        # The ten seconds of `backups/reference.md` begin only when a supervisor leads.
-        request = request._replace(began=request.began - SUPERVISOR_SECONDS)
-    is_local = bool(OF_ITEMS.match(request.operation)) and not request.tables & strong
-    needed = _needed_by(request, is_local)
+    needs_regions = bool(request.tables & strong.keys() or NAMES_A_REGION.search(request.text))
     present, lost = [], []
     for name, fault in faults:
-        victims = list(filter(needed, fault.victims))
+        victims = [each for each in fault.victims if needs_regions or _is_needed(each, request)]
         if name in COSTING_A_COPY and fault.began <= request.ended:
             lost += victims
-        if not _overlaps(fault, request) or name in HARMLESS + SPARING_ITEMS * is_local:
-            continue
-        if name not in OF_ONE_ZONE and (victims or name not in OF_ONE_REGION):
+        if _explains(name, fault, request, victims, needs_regions):
             return True
-        if victims:
+        if victims and name in OF_ONE_ZONE and _overlaps(fault, request):
             present.append((name, fault, victims))
     hit = [each for _, _, victims in present for each in victims]
-    if hit and not _can_do_without(hit + lost, request):
+    is_lossy = any(
+        name in OF_ALL_LINKS and _overlaps(it, request, RECONNECT_SECONDS) for name, it in faults
+    )
+    if hit and (is_lossy or not _can_do_without(hit + lost, request)):
         return True
     return any(
         _disturbs(request, _struck_at(name, fault), _seconds_of(name, victims, has_witnesses))
@@ -82,16 +83,54 @@ def is_excused(request, faults, strong=frozenset(), *, has_witnesses=False):
     )
 
 
-def _overlaps(fault, request):
-    return fault.began <= request.ended and request.began < fault.ended + RETURN_SECONDS
+def _is_documented(request, strong):
+    if request.status == 200:  # A new strong table first elects the leader of its log.
+        first_uses = [strong[each] for each in request.tables & strong.keys()]
+        return any(request.late_at < each + STRONG_ELECTION_SECONDS for each in first_uses)
+    return request.status == 503 and any(
+        text in request.text and request.ended >= request.began + seconds
+        for text, (_, seconds) in DOCUMENTED.items()
+    )
 
 
-def _needed_by(request, is_local):
-    def is_needed(process):
-        is_near = process.region is request.gateway.region and process.command == "node"
-        return is_near or process is request.gateway or not is_local
+def _explains(name, fault, request, victims, needs_regions):
+    """Judge a fault that is not within one zone. `victims` are those that the request needs."""
+    status, text, seconds_after = request.status, request.text, RETURN_SECONDS
+    match name:
+        case "start" if request.gateway in victims:
+            fits, seconds_after = "does not listen" in text, 0.0
+        case "start":
+            fits, seconds_after = victims and "cannot be reached" in text, RECONNECT_SECONDS
+        case "new leader":
+            fits, seconds_after = victims and UNCONFIRMED in text, UNCONFIRMED_SECONDS
+        case "lost packets":
+            fits, seconds_after = status == 200, RECONNECT_SECONDS
+        case "broken connections":
+            is_doubtful = "may or may not" in text and request.operation not in READS
+            fits = status in (None, 200) or is_doubtful or needs_regions
+            seconds_after = RECONNECT_SECONDS
+        case "destroyed key":
+            fits = status == 503 and KEY_FAILS in text and fault.table in request.tables
+        case "audit_outage":
+            fits = status == 503 and "cannot be put on record" in text
+        case "cut_regions":
+            fits = needs_regions
+        case _ if name in OF_THE_STORE:
+            fits = victims and not OF_ITEMS.match(request.operation)
+        case _:
+            fits = victims and name in OF_ONE_REGION
+    return fits and _overlaps(fault, request, seconds_after)
 
-    return is_needed
+
+def _overlaps(fault, request, seconds_after=RETURN_SECONDS):
+    return fault.began <= request.ended and request.began < fault.ended + seconds_after
+
+
+def _is_needed(process, request):
+    if process.region is not request.gateway.region:
+        return False
+    is_control = process.command == "supervisor" and not OF_ITEMS.match(request.operation)
+    return process is request.gateway or process.command == "node" or is_control
 
 
 def _can_do_without(victims, request):

@@ -10,9 +10,11 @@ from functools import partial
 
 import orjson
 
+from simulation.machines.clocks import EPOCH_SECONDS
 from simulation.product.client import Failed
 from simulation.product.deployment import CACHE_PORT
 from simulation.product.items import HOT, SOME_INDEX_KEYS, TWINS
+from simulation.product.ledger import CLOCK_SECONDS
 from simulation.promise import PromiseBroken
 from support.vectors import search
 
@@ -143,10 +145,13 @@ async def streams_are_equal(run, copy, items):
             delivered = by_key(copy.region.outside.records[trigger.uuid])
             for key in table.keys:
                 expected, found = _summaries(records[key]), _summaries(delivered[key])
+                if stream.is_rewound:  # The records of lost writes are not taken back.
+                    found = [each for each in found if each in expected]
                 later = [it for it in _own_writes(copy, key) if it.began > trigger.created_at]
                 owed = sum(bool(it.value) and it.ended < stream.period.ended for it in later)
                 wrong = fault_of_deliveries(trigger.position, expected, found, owed)
-                if trigger.position == "EXISTING_ITEMS" and stream.period.ended == math.inf:
+                is_whole = stream.period.ended == math.inf and not stream.is_rewound
+                if trigger.position == "EXISTING_ITEMS" and is_whole:
                     wrong = wrong or _fault_of_last(found, values.get(key, ""))
                 if wrong:
                     raise NotYet(
@@ -181,9 +186,10 @@ async def destinations_are_equal(run, copy, items):
     values = dict(copy.table.schema.read(each)[:2] for each in items)
     records = {it["eventID"]: it for it in copy.region.outside.records[copy.destination.arn]}
     changes = defaultdict(list)
-    for each in sorted(
-        records.values(), key=lambda it: it["dynamodb"]["ApproximateCreationDateTime"]
-    ):
+    since = (
+        copy.destination.period.began - CLOCK_SECONDS if copy.destination.is_rewound else -math.inf
+    )
+    for each in sorted((it for it in records.values() if _time_of(it) > since), key=_time_of):
         old, new = each["dynamodb"].get("OldImage"), each["dynamodb"].get("NewImage")
         change = tuple(image["value"]["S"] if image else "" for image in (old, new))
         changes[(old or new)["name"]["S"]].append(change)
@@ -191,6 +197,10 @@ async def destinations_are_equal(run, copy, items):
         writes, period = _own_writes(copy, key), copy.destination.period
         if wrong := fault_of_changes(changes[key], writes, period, values.get(key, "")):
             raise NotYet(f"Kinesis {wrong}: {key} of {copy}, {period}: {changes[key]} for {writes}")
+
+
+def _time_of(record):
+    return record["dynamodb"]["ApproximateCreationDateTime"] / 1e6 - EPOCH_SECONDS
 
 
 def _own_writes(copy, key):

@@ -41,6 +41,7 @@ async def pass_judgement(scene):
         copy.table.saw_all("the final state", copy, items, inf, inf)
         for key in HOT + TWINS:
             await insist(run, copy, scene.chance, "get", key)
+    await deleted.last_states_outlive_recoveries(scene)
     history.sightings_are_current(run)
     history.histories_are_serializable(run)
     for copy in run.copies():

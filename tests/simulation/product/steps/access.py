@@ -10,7 +10,6 @@ from simulation.product.ledger import Denial
 from simulation.product.steps import tables
 from simulation.product.steps.kinds import fault, operation
 from simulation.promise import PromiseBroken
-from stator_core.engine.system_partition.records import SYSTEM_NAME
 from stator_node.api.access_key_forms import AccessKey
 
 # In this time a gateway that reaches a working supervisor must learn of a Deny.
@@ -64,18 +63,10 @@ async def _of_stream(scene, copy, arn):
     return [("GetRecords", iterator), ("GetShardIterator", place), ("DescribeStream", stream)]
 
 
-def may_be_rewound(run, copy):
-    """Whether its pool is lost, or a recovery has listed the table after it ceased to serve."""
-    name, at = copy.table.name, min(copy.deleted_at, run.now)
-    listing = [it for it in run.recoveries if it.pool is copy.region and it.ended > at]
-    is_listed = any(name in it.since or SYSTEM_NAME in it.since for it in listing)
-    return copy.is_lost or copy.region.is_lost or is_listed
-
-
-def _is_in_force(run, copy, denial):
+def _is_in_force(copy, denial):
     """A stream's Deny outlasts the stream's end and its table's."""
     if any(each is denial for each in copy.stream_denials.values()):
-        return copy.serves or (copy in copy.table.deleted and not may_be_rewound(run, copy))
+        return copy.serves or copy in copy.table.deleted
     return copy.serves and copy.denial is denial
 
 
@@ -88,7 +79,7 @@ async def try_everywhere(run, copy):
 
 async def _try(run, copy, denial, gateway):
     """Ask as the denied user. A gateway that has once enforced the Deny must never go back."""
-    if not _is_in_force(run, copy, denial):
+    if not _is_in_force(copy, denial):
         return
     must_deny, chance = gateway in denial.gateways, run.world.random
     name, body = chance.choice(denial.requests) if must_deny else denial.requests[0]
@@ -100,7 +91,7 @@ async def _try(run, copy, denial, gateway):
             denial.gateways.add(gateway)
         if "ConditionalCheckFailed" not in str(error):
             return
-    if must_deny and _is_in_force(run, copy, denial):
+    if must_deny and _is_in_force(copy, denial):
         raise PromiseBroken(f"an acknowledged Deny does not hold: {name} of {copy} at {gateway}")
 
 
@@ -152,7 +143,7 @@ async def deny(scene):
             await call("TagResource", ResourceArn=copy.arn, Tags=[{"Key": "bans", "Value": name}])
         else:
             await give("Deny")
-        copy.denial = denial = Denial(key, set(), _of_table(copy))
+        copy.denial = denial = Denial(key, set(), _of_table(copy), run.now)
         await asyncio.gather(*(_watch(run, copy, denial, it, user) for it in copy.region.gateways))
 
 
@@ -162,14 +153,14 @@ async def deny_stream(scene, copy=None):
     run, copy = scene.run, copy or scene.copy()
     stream = scene.one_of(filter(None, [await tables.with_stream(scene, copy)]))
     user, arn, key = await _new_user(scene, copy.region)
-    denial = Denial(key, set(), await _of_stream(scene, copy, stream.arn))
+    requests = await _of_stream(scene, copy, stream.arn)
     document = _policy("Deny", Principal={"AWS": arn}, Resource=stream.arn)
     async with copy.table.changing["policy"]:
         copy.stream_denials.pop(stream.arn, None)
         await scene.client.call(
             copy.region, "PutResourcePolicy", ResourceArn=stream.arn, Policy=document
         )
-        copy.stream_denials[stream.arn] = denial
+        copy.stream_denials[stream.arn] = denial = Denial(key, set(), requests, run.now)
         await asyncio.gather(*(_watch(run, copy, denial, it, user) for it in copy.region.gateways))
 
 

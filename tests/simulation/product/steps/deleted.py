@@ -5,7 +5,7 @@ import contextlib
 from math import inf
 
 from simulation.product.client import Refused
-from simulation.product.judge import active_indexes
+from simulation.product.judge import active_indexes, rewound
 from simulation.product.ledger import Copy
 from simulation.product.steps import access, backups, tables
 from simulation.product.steps.kinds import fault, operation
@@ -20,7 +20,7 @@ async def delete(copy):
         stream.period.ended = min(stream.period.ended, now)
     await tables.when_free(copy, "DeleteTable", done_if="ResourceNotFound")
     await tables.until_gone(copy)
-    copy.deleted_at = now
+    copy.deleted_at, copy.gone_at = now, copy.region.run.now
 
 
 async def restored_by_name(scene, source):
@@ -38,11 +38,33 @@ async def restored_by_name(scene, source):
     return (await backups.filled(scene, source.table, source.region, name))[1]
 
 
-def is_kept_whole(run, copy):
-    """Whether nothing has happened by which, as the manual says, a deleted table leaves less."""
+def leaves_streams(run, copy):
+    """Whether nothing has happened by which, as the manual says, a deleted table leaves none."""
     name = f"table {copy.table.name} "
     was_locked = any(name in line and "its key" in line for line in run.journal)
-    return not (was_locked or access.may_be_rewound(run, copy))
+    return not (was_locked or copy.is_lost or copy.region.is_lost)
+
+
+def is_kept_whole(run, copy):
+    """Whether its last state must be restorable: no recovery has gone back into its deletion."""
+    plans = [
+        it.since for it in run.recoveries if it.pool is copy.region and it.ended > copy.deleted_at
+    ]
+    return leaves_streams(run, copy) and all(
+        copy.gone_at < rewound.records_kept_until(it) for it in plans
+    )
+
+
+async def restore_last_state(scene, copy):
+    run = scene.run
+    try:
+        found = await restored_by_name(scene, copy)
+    except Refused as error:
+        if is_kept_whole(run, copy):
+            raise PromiseBroken(f"a deleted table is not restored: {error}") from None
+        raise
+    if is_kept_whole(run, copy):
+        backups.saw_state("a deleted table", copy, found, copy.deleted_at, copy.gone_at)
 
 
 @operation(causes=tables.CHANGE)
@@ -58,15 +80,7 @@ async def delete_table(scene):
         had_recovery = copy.has_recovery
     table.deleted.append(copy)
     if had_recovery and scene.maybe():
-        until = run.now
-        try:
-            found = await restored_by_name(scene, copy)
-        except Refused as error:
-            if is_kept_whole(run, copy):
-                raise PromiseBroken(f"a deleted table is not restored: {error}") from None
-            raise
-        if is_kept_whole(run, copy):
-            backups.saw_state("a deleted table", copy, found, copy.deleted_at, until)
+        await restore_last_state(scene, copy)
     is_alone = len(run.under_way) == 1 and run.is_calm_since(run.now - 10)
     if is_alone and all(it.ended < inf for writes in table.writes.values() for it in writes):
         run.free_names.append(table.name)
@@ -92,13 +106,15 @@ async def _create_under(scene, region, key):
 @fault("encryption", causes=("restart", "description"), weight=1.5)
 async def destroy_key(scene):
     """A table is deleted before or after its key. Some of its holders start without that key."""
-    region, key = scene.region(lambda it: it.is_open), f"doomed{next(scene.run.numbers)}"
+    region, key = scene.region(), f"doomed{next(scene.run.numbers)}"
     region.outside.make_key(key)
     copy, is_table_first = await _create_under(scene, region, key), scene.maybe(0.7)
     holders = region.processes("node", "local")
     with contextlib.ExitStack() as stack:
         if len(holders) > 1 and not region.has_lost_a_copy and scene.maybe(0.3):
-            stack.enter_context(scene.one_of(holders).down())  # It misses the deletion.
+            absent = scene.one_of(holders)  # It misses the deletion.
+            stack.enter_context(scene.run.harm("crash", [absent]))
+            stack.enter_context(absent.down())
             timer = asyncio.get_running_loop().call_later(15, stack.close)
             stack.callback(timer.cancel)
         if is_table_first:
@@ -107,8 +123,10 @@ async def destroy_key(scene):
             raise Refused("the Region is lost")
         region.outside.destroy_key(key)
         region.keyless.append(copy)
+        scene.run.begin_harm("destroyed key", table=copy.table.name)
     for each in holders if scene.maybe(0.6) else [scene.one_of(holders)]:
-        each.crash()
+        with scene.run.harm("crash", [each]):
+            each.crash()
     if not is_table_first:
         scene.run.allow_time()
         await delete(copy)

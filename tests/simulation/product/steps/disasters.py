@@ -13,6 +13,7 @@ from collections import defaultdict
 from math import inf
 
 from simulation.product.client import Refused
+from simulation.product.judge import rewound
 from simulation.product.ledger import Copy
 from simulation.product.steps import lost_regions, strong_tables, tables
 from simulation.product.steps.regions import is_deleted, replication_of
@@ -144,11 +145,14 @@ class Disasters:
                 del self.strong[table]
             self._run.allow_time()
             found = await self._read_at_rest()
+            recovered = {it.table_id: it for table in found for it in table.copies if it.is_lost}
             members = [it for table, shown in found.items() for it in self._judge(table, shown)]
             for each in members:
                 if not each.serves:
                     with contextlib.suppress(Refused):  # A new step may have removed it.
                         await tables.open_to_clients(each)
+                        if old := recovered.get(each.table_id):
+                            rewound.carry_over(old, each)
             await self._add_replicas_again(scene)
         self._reset()
 

@@ -157,7 +157,8 @@ async def cut_regions(scene):
 async def lossy_network(scene):
     name, share = scene.one_of((("loss", 0.1), ("reset", 0.01)))
     scene.run.world.network.set_everywhere(name, share)
-    await scene.a_while()
+    with scene.run.harm("lost packets" if name == "loss" else "broken connections"):
+        await scene.a_while()
     scene.run.world.network.set_everywhere(name, 0.0)
 
 

@@ -43,6 +43,7 @@ async def lose_pools(scene, *lost):
         run.note(f"the Regions {lost} are lost")
         for region in lost:
             region.is_lost = True
+            run.begin_harm("crash_everything", region.processes())  # until it is replaced
             for each in region.processes():
                 each.lose()
         for copy in copies:
@@ -236,6 +237,7 @@ def _unreachable(scene, region):
     """The Region is down, or it is cut off and goes on serving its clients."""
     with contextlib.ExitStack() as stack:
         if scene.maybe():
+            stack.enter_context(scene.run.harm("crash_everything", region.processes()))
             for each in region.processes():
                 stack.enter_context(each.down(power=True))
         else:

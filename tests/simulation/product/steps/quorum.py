@@ -11,7 +11,8 @@ from math import inf
 
 from simulation.machines.clocks import EPOCH_SECONDS
 from simulation.product.client import Refused
-from simulation.product.judge import active_indexes, history
+from simulation.product.judge import active_indexes, history, rewound
+from simulation.product.judge.rewound import DOUBTFUL_SECONDS
 from simulation.product.ledger import Copy, Recovery
 from simulation.product.steps import backups, faults, lost_regions
 from simulation.product.steps.kinds import fault
@@ -19,7 +20,6 @@ from simulation.product.steps.missed import MISSED
 from simulation.promise import PromiseBroken
 from stator_core.engine.system_partition.records import SYSTEM_NAME, SYSTEM_PARTITION
 
-DOUBTFUL_SECONDS = 5.0  # before the time that is shown, from when on a transaction may be lost
 REQUEST_SECONDS = 10.0  # until requests from before the recovery have ended
 BEHIND_SECONDS = (0, 0.5, 3, 6, 12, 25)
 UNSUPERVISED_SECONDS = 10.0
@@ -49,7 +49,7 @@ async def lose_two_copies(scene):
         await faults.until_undamaged(scene, pool)  # Nothing could repair the last copy.
         pool.has_lost_a_copy = True
         behind, *lost = _holders(scene, pool, name)
-        with behind.down(power=scene.maybe()):
+        with run.harm("crash", [behind]), behind.down(power=scene.maybe()):
             await meanwhile()
             _lose(scene, pool, lost)
         run.note(f"{lost} are lost, and {behind} was behind")
@@ -76,9 +76,10 @@ def _lose(scene, pool, lost):
         raise Refused("the Region is lost")
     if observer := pool.observer:  # A recovery forks logs on purpose.
         observer.saw = observer.begun = observer.merged = lambda *_, **__: None
-    for each in lost:
-        each.lose()
-        pool.add("node", each.zone)
+    with scene.run.harm("lose_node", lost):
+        for each in lost:
+            each.lose()
+            pool.add("node", each.zone)
 
 
 async def _plan(scene, pool):
@@ -109,7 +110,7 @@ async def _recover(scene, pool):
     run.recoveries.append(recovery)
     for each in pool.processes("supervisor") if len(run.regions) > 1 and scene.maybe() else ():
         each.lose_disk()  # Otherwise its copy of the catalog remembers the replicas.
-    with contextlib.ExitStack() as unsupervised:
+    with run.harm("lose_majority", pool.processes()), contextlib.ExitStack() as unsupervised:
         while plan := await _plan(scene, pool):
             if not plan["Partitions"] and "INTERRUPTED" not in str(plan):
                 break
@@ -157,11 +158,7 @@ def _accept(run, recovery, losses):
             recovery.copies += [copy] * copy.serves
             copy.serves, copy.has_recovery, copy.is_lost = False, False, True
             copy.table.copies.remove(copy)
-        elif SYSTEM_NAME in since:
-            copy.denial = copy.destination = None
-            copy.stream_denials.clear()
-            for stream in copy.streams.values():
-                stream.triggers.clear()
+    rewound.accept(run, recovery)
     if SYSTEM_NAME in since:
         run.free_names.clear()
         run.interrupt(OF_RECORDS)
@@ -209,7 +206,6 @@ async def _go_on_with(scene, recovery, old):
     was_on = any(each.ended == inf for each in table.expiring)
     if await copy.expires_by() and not was_on:
         raise PromiseBroken(f"a recovery has switched time to live on: {old}")
-    if SYSTEM_NAME not in recovery.since:
-        copy.denial = old.denial
     copy.table.known_since = run.now
     await backups.adopt(run, copy, found)
+    rewound.carry_over(old, copy)

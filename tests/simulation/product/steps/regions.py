@@ -201,7 +201,7 @@ async def switch_time_to_live_apart(scene):
 @contextlib.contextmanager
 def cut_off(run, region):
     others = [it for each in run.regions if each is not region for it in each.processes()]
-    with contextlib.ExitStack() as stack:
+    with run.harm("cut_regions"), contextlib.ExitStack() as stack:
         for one, other in itertools.product(region.processes(), others):
             run.world.network.cut(one.name, other.name)
             stack.callback(run.world.network.heal, one.name, other.name)

@@ -218,7 +218,7 @@ async def change_trigger(scene):
     if scene.maybe(0.2):
         await call(copy.region, f"lambda:DELETE {made['UUID']}")
     else:
-        stream.triggers.append(trigger)
+        stream.triggers.append(trigger._replace(changed_at=scene.run.now))
 
 
 async def _until_destination(copy, arn, status):

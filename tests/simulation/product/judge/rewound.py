@@ -1,0 +1,63 @@
+"""What a quorum recovery may take of a table's Denies, triggers, destination and streams.
+
+It may take only what was changed after the times in its plan. The judge demands all the rest.
+`since` has the names that a plan lists, each with the time from which writes may be missing.
+"""
+
+from math import inf
+
+from simulation.product.ledger import CLOCK_SECONDS, Period, Stream
+from stator_core.engine.quorum_recovery.record import OF_DELETED
+from stator_core.engine.system_partition.records import SYSTEM_NAME
+
+DOUBTFUL_SECONDS = 5.0  # before the time that is shown, from when on a transaction may be lost
+
+
+def records_kept_until(since):
+    return since.get(SYSTEM_NAME, inf) - CLOCK_SECONDS
+
+
+def accept(run, recovery):
+    listed = [it for each in run.recoveries for it in each.copies]
+    for copy in [it for table in run.tables for it in table.copies + table.deleted] + listed:
+        if copy.region is recovery.pool:
+            _forget_later_records(copy, recovery.since)
+            if copy in copy.table.deleted:
+                _shorten_streams(copy, recovery.since)
+
+
+def _forget_later_records(copy, since):
+    until = records_kept_until(since)
+    if copy.denial and copy.denial.made_at > until:
+        copy.denial = None
+    copy.stream_denials = {arn: it for arn, it in copy.stream_denials.items() if it.made_at < until}
+    if copy.destination and copy.destination.period.began > until:
+        copy.destination = None
+    for stream in copy.streams.values():
+        stream.triggers = [each for each in stream.triggers if each.changed_at < until]
+
+
+def _shorten_streams(deleted, since):
+    """A survivor that has missed the deletion is listed under the table's plain name."""
+    name = deleted.table.name
+    until = min(since.get(name, inf), since.get(name + OF_DELETED, inf)) - DOUBTFUL_SECONDS
+    for stream in list(deleted.streams.values()):
+        stream.period.ended = min(stream.period.ended, until)
+        stream.is_rewound |= until < inf
+        if until == -inf or stream.period.began > records_kept_until(since):
+            del deleted.streams[stream.arn]
+
+
+def carry_over(old, new):
+    """A listed table goes on as `new`. What it has kept must hold for its further writes."""
+    run = new.region.run
+    new.denial, new.stream_denials = old.denial, old.stream_denials
+    run.counts["Deny kept"] += bool(new.denial) + len(new.stream_denials)
+    if kept := old.destination:
+        new.destination = Stream(kept.arn, kept.view, Period(run.now), is_rewound=True)
+        run.counts["destination kept"] += 1
+    for stream in [each for each in new.streams.values() if each.arn in old.streams]:
+        stream.is_rewound = True
+        for each in old.streams[stream.arn].triggers:
+            stream.triggers.append(each._replace(created_at=run.now))
+            run.counts["trigger kept"] += 1
