@@ -158,11 +158,12 @@ def replica(
 
 def reports(by_node: dict[str, Sequence[dict[str, Any]]]) -> Callable[[SentRequest], Answer | None]:
     """Pods that answer REPORT with these replicas; those that are not named keep silent."""
+    members = {it: {"zone": f"z{it[1:]}"} for it in (*NODES, *by_node)}
 
     def answer(asked: SentRequest) -> Answer | None:
         assert asked.operation == OperationCode.REPORT
         found = by_node.get(asked.node_id)
-        return None if found is None else result({"partitions": found})
+        return None if found is None else result({"partitions": found, "members": members})
 
     return answer
 

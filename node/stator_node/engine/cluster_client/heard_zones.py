@@ -1,11 +1,12 @@
 """Decides whether a view has heard enough storage pods to say that a table does not exist.
 
-A partition has a replica in every zone, but one zone may have missed its creation.
+A partition has a replica in every zone, but one zone may have missed its creation. A pod with a new
+volume holds nothing and does not know whom else to ask, so its report proves nothing.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Set
+from collections.abc import Iterable, Mapping, Set
 
 from stator_node.engine.cluster_client.reports import NodeView
 
@@ -24,17 +25,25 @@ def have_reported(
         for node in heard
         for node_id in node.members.keys() - nodes.keys()
     }
-    whole = [node for node in heard if node.zone not in unheard]
-    if len({node.zone for node in whole}) > 1:
-        return True
-    # A pod with a new volume holds nothing, and does not know whom else to ask.
-    since = [first_at[node.node_id] for node in whole if node.members or node.replicas]
-    is_late = bool(since) and min(since) < late_before
-    return is_late or (bool(since) and not unheard)
+    whole = _of_whole_zones(heard, unheard)
+    return _are_enough(whole, unheard) or any(first_at[it.node_id] < late_before for it in whole)
 
 
 def know_every_table(nodes: Mapping[str, NodeView], heard: Set[str], gone: Set[str]) -> bool:
     """Return whether no table can exist without a replica on one of the `heard` pods."""
-    answering = {node.zone for node_id, node in nodes.items() if node_id in heard}
     silent = {nodes[node_id].zone for node_id in nodes.keys() - heard - gone}
-    return len(silent) <= 1 and len(answering) > len(silent)
+    answering = (node for node in nodes.values() if node.node_id in heard)
+    return _are_enough(_of_whole_zones(answering, silent), silent)
+
+
+def _of_whole_zones(heard: Iterable[NodeView], silent: Set[str]) -> list[NodeView]:
+    """Return the pods that know something, in zones that have no silent pod."""
+    return [it for it in heard if it.zone not in silent and (it.members or it.replicas)]
+
+
+def _are_enough(whole: list[NodeView], silent: Set[str]) -> bool:
+    """Two zones are enough while at most one is silent, and so is the only zone of a pool."""
+    if len(zones := {node.zone for node in whole}) > 1:
+        return len(silent) <= 1
+    listed = {member["zone"] for node in whole for member in node.members.values()}
+    return bool(zones) and not silent and listed <= zones
