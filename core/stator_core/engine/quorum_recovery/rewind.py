@@ -15,6 +15,11 @@ class Notes(dict[str, str]):
         if text not in (before := self.get(name, "")):
             self[name] = (f"{before}; {text}" if before else text)[:NOTE_CHARACTERS_MAX]
 
+    def merge(self, other: dict[str, str]) -> None:
+        for name, texts in sorted(other.items()):
+            for text in texts.split("; "):
+                self.add(name, text)
+
 
 @dataclass(frozen=True)
 class Rewind:

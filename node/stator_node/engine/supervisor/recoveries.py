@@ -1,6 +1,7 @@
 """The supervisor's part of a quorum recovery: it corrects the control store before it leads.
 
-    recoveries   in the control store, with a checksum: JSON of `entries`, each an `Entry`
+    recoveries   in the control store, with a checksum: JSON of `entries`, each an `Entry`, and
+                 of `notes`, those of a correction that is stored only in part
 
 A recovery ends by deposing the supervisor, so its successor always passes through `take_over`.
 Invariant: after a recovery nothing acts on the control store until it is reconciled. `take_over`
@@ -159,6 +160,7 @@ def take_over(
         _correct_record(record, view, found.notes)
     else:
         found.tables |= _activated(catalog, view)
+    found.notes.merge(_interrupted_notes(store))
     covered = _covered(view)
     new[-1] = new[-1].extended(losses=fills.without_survivor(found.tables.values(), covered))
     rewind = _rewind([Entry(each, found.notes, False, sorted(found.unconfirmed)) for each in new])
@@ -178,9 +180,8 @@ def take_over(
     }
     protected = [it.name for it in found.tables.values() if it.fill and it.deletion_protection]
     entries += [Entry(it, rewind.notes, False, sorted(rewind.unconfirmed), protected) for it in new]
-    operations = Catalog.begun(
-        _unwritten(store, catalog, tables), found.deleted.values(), next(identifiers)
-    )
+    unwritten = _store_beforehand(store, catalog, tables, rewind.notes)
+    operations = Catalog.begun(unwritten, found.deleted.values(), next(identifiers))
     freed = sorted(catalog.tables.keys() - found.tables.keys())
     operations += [("meta", TABLE_PREFIX + name.encode(), None) for name in freed]
     store.write([*operations, record.operation(), _stored(entries)], sync=True)
@@ -211,8 +212,7 @@ def _rewind(entries: Sequence[Entry]) -> Rewind:
         frozenset(name for each in entries for name in each.protected),
     )
     for each in entries:
-        for name, text in sorted(each.notes.items()):
-            rewind.note(name, text)
+        rewind.notes.merge(each.notes)
     return rewind
 
 
@@ -267,10 +267,13 @@ def _correct_record(record: SupervisorRecord, view: ClusterView, notes: Notes) -
             notes.add(SYSTEM_NAME, f"the drain of node {node_id} is cancelled")
 
 
-def _unwritten(store: ItemStore, catalog: Catalog, tables: list[Table]) -> list[Table]:
-    """Return the changed tables. If one write cannot hold them, some are stored beforehand.
+def _store_beforehand(
+    store: ItemStore, catalog: Catalog, tables: list[Table], notes: Notes
+) -> list[Table]:
+    """Store some changed tables if one write cannot hold all, and return the other changed ones.
 
-    Those have only other settings, so after a crash the same corrections are found again.
+    Those stored have only other settings, so a crash changes no other correction. The notes go
+    first, because a corrected table no longer shows what was wrong with it.
     """
     before = catalog.tables
     changed = {each.name: each for each in tables if each != before.get(each.name)}
@@ -279,9 +282,17 @@ def _unwritten(store: ItemStore, catalog: Catalog, tables: list[Table]) -> list[
         for name, each in changed.items()
         if name in before and _table_ids([each]) == _table_ids([before[name]])
     ]
-    for each in alike[TABLES_IN_A_WRITE:]:
+    # A fill's table goes last, or the protection that its job gives it would pass for its own.
+    if early := sorted(alike, key=lambda each: each.fill is None)[TABLES_IN_A_WRITE:]:
+        store.write([_stored(read(store), notes=notes)], sync=True)
+    for each in early:
         store.write(Catalog.begun([changed.pop(each.name)], (), catalog.next_identifier), sync=True)
     return [*changed.values()]
+
+
+def _interrupted_notes(store: ItemStore) -> dict[str, str]:
+    stored = store.get_from("meta", RECOVERIES_KEY)
+    return {} if stored is None else decode(stored).get("notes", {})
 
 
 def _replicas(view: ClusterView) -> list[ReportedReplica]:
@@ -309,7 +320,7 @@ def _table_ids(tables: Iterable[Table]) -> dict[int, str]:
     }
 
 
-def _stored(entries: list[Entry]) -> Operation:
+def _stored(entries: list[Entry], **more: object) -> Operation:
     """Release 0.4.0 ignores a further member of the recovery, but not a fourth of the entry."""
     content = [
         (
@@ -319,4 +330,4 @@ def _stored(entries: list[Entry]) -> Operation:
         )
         for it in entries[-RECOVERIES_KEPT:]
     ]
-    return "meta", RECOVERIES_KEY, encode(entries=content)
+    return "meta", RECOVERIES_KEY, encode(entries=content, **more)

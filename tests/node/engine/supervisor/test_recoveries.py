@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from simulation.quorum_recovery.recovery_world import pool_of
+from stator_core.engine.quorum_recovery.catalog import NO_EXPIRY
 from stator_core.engine.quorum_recovery.record import Recovery, TableLoss
 from stator_core.engine.system_partition.records import SYSTEM_NAME
 from stator_core.model.tables.table import TimeToLive
@@ -60,7 +61,9 @@ def test_many_tables_are_corrected_in_several_writes_and_again_after_a_failure()
     recoveries.take_over(store, view_of(), [OF_SYSTEM], recoveries.OwnCopy())
 
     assert [each.expires_by for each in Catalog(store).tables.values()] == [None] * 110
-    assert len(recoveries.read(store)[0].unconfirmed) == 110
+    (entry,) = recoveries.read(store)
+    assert len(entry.unconfirmed) == 110
+    assert [each.count(NO_EXPIRY.format("at")) for each in entry.notes.values()] == [1] * 110
 
 
 @pytest.mark.long
