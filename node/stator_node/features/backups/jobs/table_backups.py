@@ -95,7 +95,7 @@ class TableBackups:
             name = backup.pin_name(described["BackupDetails"]["BackupArn"])
             moment = recovery.moment_in(window, None, table.name)
             manager.retain(name, table, moment, {"backup": described, "token": None})
-        manager.detach(table)
+        manager.end_timelines(table)
 
     async def _archive_all(self, table: Table) -> None:
         while True:
@@ -196,10 +196,8 @@ class TableBackups:
         table = source_table(self._tables, recovery.parse_describe(body))
         manager = self._archive_manager
         await manager.refresh_windows([table])
-        # An outage of the store may last, and tools that only read the setting must keep working.
-        is_store_away = manager.shared.problems.outage.is_set()
-        window = manager.window(table)
-        if window and manager.is_latest_forgotten(window) and not is_store_away:
+        # The refusal must not last, because tools that only read the setting must keep working.
+        if (window := manager.window(table)) and manager.is_latest_expected(window):
             manager.check_latest_known(table, window)
         return self._recovery_of(table)
 

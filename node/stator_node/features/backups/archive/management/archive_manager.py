@@ -160,6 +160,10 @@ class ArchiveManager:
         work = self._works.get(window.timeline)
         return work is None or not work.is_latest_known
 
+    def is_latest_expected(self, window: Window) -> bool:
+        work = self._works.get(window.timeline)
+        return work.is_latest_expected() if work else not self.shared.problems.outage.is_set()
+
     def why_not_stored(self, table: Table, window: Window) -> str:
         """Explain why a table with this window has no `stored_window`."""
         cause = UNCONFIRMED if self.is_latest_forgotten(window) else NO_BASE
@@ -248,11 +252,12 @@ class ArchiveManager:
             else:
                 self._end(present, timeline)
 
-    def detach(self, table: Table) -> None:
-        """End a deleted table's timeline without its last changes. The window stays its days."""
+    def end_timelines(self, table: Table) -> None:
+        """End a deleted table's timelines without its last changes. Each window stays its days."""
+        for name, kept in list(self._record.timelines.items()):
+            if kept.table.table_id == table.table_id and not kept.ended:
+                self._record.change_timeline(name, ended=self.shared.now())
         if (present := self._present(table)) and (timeline := present.archive_timeline):
-            if timeline in self._record.timelines:
-                self._record.change_timeline(timeline, ended=self.shared.now())
             self._catalog.save(present.unarchived())
             self._tidy(timeline)
 
@@ -398,12 +403,6 @@ class ArchiveManager:
             self._give_up(table, timeline)
         elif timeline is not None:
             self._open(table)
-
-    def end_timelines(self, table: Table) -> None:
-        """Let the timelines of a table that feeds none expire after their days."""
-        for name, kept in list(self._record.timelines.items()):
-            if kept.table.table_id == table.table_id and kept.days and not kept.ended:
-                self._record.change_timeline(name, ended=self.shared.now())
 
     def distrust_record(self) -> None:
         """Have the record compared with the store before anything is shown or removed."""

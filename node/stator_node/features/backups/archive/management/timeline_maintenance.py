@@ -42,6 +42,7 @@ logger = logging.getLogger(__name__)
 DAY = stamp_at(86_400_000)
 RETRY_SECONDS = 2.0
 SILENT_SECONDS = 10.0  # After this long without all reports, the window is read from the store.
+REFUSING_SECONDS = SILENT_SECONDS + 2  # By then a store of usual speed has been read.
 TIDY_SECONDS = 3600.0
 STORED_SECONDS = 5.0  # A store that works has every change by then.
 # Removal follows a clock that has jumped, or a long stop, only this much faster than time passes.
@@ -134,6 +135,14 @@ class TimelineMaintenance:
     def has_recovery(self) -> bool:
         table = self.table() if self.name in self._record.timelines else None
         return table is not None and table.recovery_days > 0
+
+    def is_latest_expected(self) -> bool:
+        """Return whether the latest restorable time is unknown, but should be known in seconds.
+
+        An outage of the store may last, and so may the backlog that a slow store has to take.
+        """
+        is_early = self._shared.clock.monotonic() - self._started_at < REFUSING_SECONDS
+        return is_early and not (self.is_latest_known or self._shared.problems.outage.is_set())
 
     def has_beginning(self) -> bool:
         """Return whether the store alone can restore the first moment of the window."""

@@ -392,9 +392,10 @@ async def test_a_window_is_one_moment_until_partitions_have_reported():
 @in_virtual_time
 async def test_the_timelines_of_a_table_end_but_not_those_of_its_namesake():
     it = await ScriptedArchive().start(days=1)
-    for table, has_ended in ((it.table.changed(table_id="other"), False), (it.table, True)):
+    timeline, namesake = it.table.archive_timeline, it.table.changed(table_id="other", identifier=9)
+    for table, has_ended in ((namesake, False), (it.table, True)):
         it.manager.end_timelines(table)
-        assert bool(it.record.timelines[it.table.archive_timeline].ended) == has_ended
+        assert bool(it.record.timelines[timeline].ended) == has_ended
 
 
 @in_virtual_time

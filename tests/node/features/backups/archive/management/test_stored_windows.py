@@ -191,6 +191,22 @@ async def test_a_start_without_the_store_shows_the_setting_but_restores_no_old_s
 
 
 @in_virtual_time
+async def test_a_start_with_a_slow_store_refuses_to_show_the_setting_only_for_some_seconds():
+    pool = await ArchivedPool().make("Music")
+    await shown_after_writing(pool, KEYS)
+    pool.archive.before = lambda *_: asyncio.sleep(8)
+    await pool.restart()
+    with pytest.raises(ServiceUnavailable):
+        await described(pool)
+
+    await asyncio.sleep(SILENT_SECONDS)
+
+    assert await described(pool) == WITHOUT_TIMES
+    refusal = await pool.refusal(RESTORE, TargetTableName="Copy", **LATEST)
+    assert refusal.startswith("ServiceUnavailable: The latest restorable time")
+
+
+@in_virtual_time
 async def test_the_result_of_an_abandoned_lookup_is_not_taken_for_the_latest_state():
     pool = await ArchivedPool().make("Music")
     pool.archive.before = lambda verb, _: asyncio.sleep(1.9 if verb in ("get", "list") else 0)
