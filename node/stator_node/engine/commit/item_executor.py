@@ -33,8 +33,10 @@ from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
     ReplicatedWriteConflictException,
+    ResourceNotFoundException,
     ServiceUnavailable,
     ThrottlingException,
+    ValidationException,
 )
 from stator_core.limits import READ_UNIT_BYTES
 from stator_core.model.formats.item_format import contents_of, payload_and_size, size_of
@@ -68,12 +70,19 @@ FETCH_ROUNDS: Final = (2, 30, FETCHED_ITEMS)  # the most that are preloaded toge
 # Once a batch has replaced this much of large items, its other writes are left unprocessed.
 BATCH_READ_BYTES_MAX: Final = 4 * STEP_BYTES_MAX
 REPLACES_TOO_MUCH: Final = "The batch replaces too many large items at once. Try again."
-# A write that fails so has had no effect and may succeed later, so a batch leaves it unprocessed.
-NOT_WRITTEN: Final[tuple[type[Exception], ...]] = (
+# A read or write that fails so has had no effect and may succeed later.
+REFUSED_FOR_NOW: Final[tuple[type[Exception], ...]] = (
     *THROTTLED,
     ServiceUnavailable,
     ReplicatedWriteConflictException,
     NotLeading,
+)
+# A batch leaves such a write unprocessed, because each error would say that nothing was written.
+# After a batch was validated, a table may still be deleted, get an index, or lack its key.
+NOT_WRITTEN: Final[tuple[type[Exception], ...]] = (
+    *REFUSED_FOR_NOW,
+    ResourceNotFoundException,
+    ValidationException,
 )
 WRITTEN_IN_PART: Final = "The request may have taken effect in part."
 NO_REGIONS: Final = "This table is strongly consistent over Regions, and this server knows of none."
@@ -253,6 +262,8 @@ class ItemExecutor:
                     raise ThrottlingException(REPLACES_TOO_MUCH)
                 written = self.write(table, request, is_free=is_free)
             except NOT_WRITTEN as error:
+                if is_free and not isinstance(error, REFUSED_FOR_NOW):
+                    raise
                 written = failed(error)
             written.listen(done(number))
         if not writes:

@@ -26,7 +26,7 @@ from stator_core.requests.items.put_item import PutItem
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.commit.item_executor import NOT_WRITTEN
+from stator_node.engine.commit.item_executor import NOT_WRITTEN, REFUSED_FOR_NOW
 from stator_node.engine.operations.plain import is_plain_put, put_body
 from stator_node.engine.operations.write_portions import write_portions
 from stator_node.pending import Pending, Tasks, after_others, all_ended, failed
@@ -92,7 +92,7 @@ class Batches:
                 eventual=eventual[part[0].name],
             )
 
-        return self._tasks.start(self._in_parts([entries], send, left))
+        return self._tasks.start(self._in_parts([entries], send, left, REFUSED_FOR_NOW))
 
     def write(self, body: Body) -> Pending[bytes]:
         request = batch_write_item.parse(body)
@@ -121,19 +121,21 @@ class Batches:
 
         asked = zip(request.tables, tables, strict=True)
         portions = write_portions([(table, each) for of, table in asked for each in of.writes])
-        return self._tasks.start(self._in_parts([entries[each] for each in portions], send, left))
+        divided = [entries[each] for each in portions]
+        return self._tasks.start(self._in_parts(divided, send, left, NOT_WRITTEN))
 
     async def _in_parts(
         self,
         portions: list[list[BatchEntry]],
         send: Callable[[Part], Pending[bytes]],
         left: Callable[[Part], Body],
+        refusals: tuple[type[Exception], ...],
     ) -> bytes:
         """Send a batch's portions to their partitions, one after the other, and merge the answers.
 
         `left` reports entries as unprocessed: those that a transaction has locked, and those that
-        were refused for now. If all were, the batch fails instead. A 503 promises that nothing was
-        begun, so it must not be the answer to a batch of which a part was written.
+        got one of the `refusals`. If all did, the batch fails instead. A refusal promises that
+        nothing was begun, so it must not be the answer to a batch of which a part was written.
         Source: AWS API Reference, BatchWriteItem: "If none of the items can be processed ...".
         """
         answers: list[bytes] = []
@@ -160,7 +162,7 @@ class Batches:
                         parts += [[entry] for entry in part]  # to find the locked ones
                     case TransactionConflictException():
                         answers.append(orjson.dumps(left(part)))
-                    case _ if isinstance(error, NOT_WRITTEN):
+                    case _ if isinstance(error, refusals):
                         refused.append(error)
                         if portions and isinstance(error, ServiceUnavailable):
                             # Or each portion would wait its own seconds for the same partition.

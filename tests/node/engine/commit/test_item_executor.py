@@ -14,6 +14,7 @@ from stator_core.errors import (
     InternalServerError,
     ReplicatedWriteConflictException,
     ServiceUnavailable,
+    ValidationException,
 )
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
@@ -435,17 +436,25 @@ def test_a_small_query_is_answered_at_once_and_a_scan_gives_way_to_other_request
 class FailingKms(SlowDisk):
     def __init__(self):
         super().__init__()
-        self.locked, self.get = b"", self._decrypted
+        self.locked, self.get, self.briefly = b"", self._decrypted, True
 
     def _decrypted(self, key):
         if key == self.locked:
-            raise StorageLocked("the KMS does not answer", key, briefly=True)
+            raise StorageLocked("the KMS does not answer", key, briefly=self.briefly)
         return self.get_from("items", key)
 
 
-def test_a_batch_gets_a_503_only_if_it_has_written_nothing() -> None:
+@pytest.mark.parametrize(
+    "briefly, error, of_restore",
+    [
+        (True, ServiceUnavailable, InternalServerError),
+        (False, ValidationException, ValidationException),
+    ],
+)
+def test_a_batch_is_refused_only_if_it_has_written_nothing(briefly, error, of_restore) -> None:
     async def story() -> None:
         node = Node(FailingKms())
+        node.store.briefly = briefly
         await node.create(table_body(**GLOBAL))
         node.store.locked = keys.item_key(node.catalog.tables["Music"], key("b"))
         puts = [{"PutRequest": {"Item": item(each)}} for each in "abc"]
@@ -454,9 +463,9 @@ def test_a_batch_gets_a_503_only_if_it_has_written_nothing() -> None:
 
         assert answer["UnprocessedItems"] == {"Music": [puts[1]]}
         assert (await node.call("Scan", TableName="Music"))["Count"] == 2
-        with pytest.raises(ServiceUnavailable):
+        with pytest.raises(error):
             await node.call("BatchWriteItem", RequestItems=answer["UnprocessedItems"])
-        with pytest.raises(InternalServerError):  # A restore would not send the item again.
+        with pytest.raises(of_restore):  # A restore would not send the item again.
             await put_all(node.executor, node.catalog.tables["Music"], [item("a"), item("b")])
 
     run(story())

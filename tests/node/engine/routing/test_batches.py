@@ -15,6 +15,7 @@ from stator_core.errors import (
     ServiceUnavailable,
     ThrottlingException,
     TransactionConflictException,
+    ValidationException,
 )
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import Scattered
@@ -119,7 +120,15 @@ def test_the_keys_of_an_unavailable_partition_come_back_unprocessed() -> None:
     virtual_hosts.run(run())
 
 
-@pytest.mark.parametrize("error", [ServiceUnavailable, ReplicatedWriteConflictException])
+@pytest.mark.parametrize(
+    "error",
+    [
+        ServiceUnavailable,
+        ReplicatedWriteConflictException,
+        ResourceNotFoundException,
+        ValidationException,
+    ],
+)
 def test_a_batch_that_was_written_in_part_does_not_say_that_nothing_was_begun(error) -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:
