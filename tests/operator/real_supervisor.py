@@ -116,6 +116,7 @@ class RealSupervisor:
             tables,
             backups=of_backups,
             exports=self.exports,
+            audit=audit,
             want_replicas=want_replicas,
             triggers=triggers and OperatorTriggers(triggers, cluster.catalog, clock),
         )

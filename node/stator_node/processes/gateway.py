@@ -75,7 +75,7 @@ def _old_read_families(view: ClusterView) -> Iterator[Family]:
 
 def _poll_for_unknown_tables(role: GatewayRole, view: ClusterView) -> None:
     regions = role.settings.regions
-    others = frozenset(regions.endpoints) - {regions.own} if regions else frozenset()
+    others = regions.others if regions else frozenset()
     role.refresh_tables = poll = FreshPolls(view).next
     role.add_stage("unknown tables", partial(UnknownTables, view, poll, others))
 

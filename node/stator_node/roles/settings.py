@@ -33,6 +33,10 @@ class RegionSettings:
     listens: Address | None  # None: it only calls
     own_flag: str = "--own-region"  # the flag that gave `own`, for messages
 
+    @property
+    def others(self) -> frozenset[str]:
+        return frozenset(self.endpoints) - {self.own}
+
 
 @dataclass(frozen=True, slots=True)
 class SeedFile:

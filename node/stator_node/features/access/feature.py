@@ -126,7 +126,7 @@ def _authorization(
     role: GatewayRole, directory: AccountCache, access: Access, inner: Executor
 ) -> Executor:
     settings, regions = role.settings, role.settings.regions
-    others = frozenset(regions.endpoints) - {regions.own} if regions else None
+    others = regions.others if regions else None
     checks_keys = not access.keys.accepts_any
     place = Place(settings.account, settings.region, others, settings.strict, checks_keys)
     look_up = role.control.operation(LOOK_UP)

@@ -99,7 +99,7 @@ class OperatorRequests:
         """`tables`: None where clients keep the tables themselves. `senders`: who has a link."""
         self.more_facts: Callable[[], Members] = dict  # of GET /v1/pool
         self._senders = senders
-        self._audit, self._tasks = audit, Tasks()
+        self._tasks = Tasks()
         self._backups = backups
         self._want_replicas = want_replicas
         self._cluster_id = cluster_id
@@ -113,10 +113,11 @@ class OperatorRequests:
             ("GET", "partitions", 1): self._partitions,
             ("PUT", "nodes", 2): self._put_node,
             ("DELETE", "nodes", 2): self._delete_node,
-            ("PUT", "format-level", 1): self._put_format_level,
             ("PUT", "replicas", 1): self._put_replicas,
             **(of_features or {}),
         }
+        if audit is not None:
+            self._handlers["PUT", "format-level", 1] = partial(self._put_format_level, audit)
         if accounts is not None:
             self._handlers["PUT", "access", 1] = partial(put_access, accounts)
         if triggers is not None:
@@ -207,19 +208,19 @@ class OperatorRequests:
         with refusing():
             return self._want_replicas(request.members)
 
-    async def _put_format_level(self, request: OperatorRequest) -> Members:
+    async def _put_format_level(self, audit: OperatorAudit, request: OperatorRequest) -> Members:
         wanted = check_members(request.members, {"level": int}, frozenset({"level"}))["level"]
         if wanted > NEWEST:
             raise Refused(HTTPStatus.CONFLICT, "PoolTooOld", f"the newest format level is {NEWEST}")
         level, sink = self._supervisor.level, request.query.get("audit")
-        with refusing():
-            if self._audit is None or level.number >= wanted:
-                await finalize(level, wanted)
-            else:
-                await check_obstacles(level, wanted)  # The operator's retries leave no records.
+        if level.number < wanted:
+            with refusing():
+                # This check keeps the operator's retries out of the audit. `finalize` checks again,
+                # because an older process may connect while the audit writes its intent.
+                await check_obstacles(level, wanted)
                 asked = "StatorFinalizeUpgrade", {"FormatLevel": wanted}
                 by = request.query.get("object", "")
-                await self._audit.run(
+                await audit.run(
                     lambda *_: self._tasks.start(finalize(level, wanted)), *asked, sink=sink, by=by
                 )
         return {"format_level": level.number}

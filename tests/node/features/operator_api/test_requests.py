@@ -9,10 +9,12 @@ from typing import Any
 import pytest
 
 from stator_node.engine.transport.links import Address
+from stator_node.features.operator_api.audit import OperatorAudit
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
 from stator_node.features.operator_api.requests import OperatorRequests
 from support import virtual_hosts
 from support.engine.upgraded_cluster import at_first_level, old_gateway, stored_levels
+from support.one_node import CALLER
 from support.small_cluster import CLUSTER, SmallCluster
 
 
@@ -21,8 +23,9 @@ class Asked:
 
     def __init__(self, cluster: SmallCluster) -> None:
         self.cluster = cluster
+        audit = OperatorAudit(lambda: cluster.router, cluster.catalog, CALLER, cluster.clock)
         self._requests = OperatorRequests(
-            CLUSTER, cluster.view, cluster.supervisor, cluster.clock, None
+            CLUSTER, cluster.view, cluster.supervisor, cluster.clock, None, audit=audit
         )
 
     async def __call__(self, method: str, *path: str, **members: Any) -> Any:
