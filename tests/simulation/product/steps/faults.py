@@ -8,6 +8,7 @@ from functools import partial
 from simulation.machines.disk import FULL
 from simulation.product.hardware import PLACEMENT, VOLUME_BYTES
 from simulation.product.steps.cluster import HOUR, MOVES, skip_time
+from simulation.product.steps.damage import awaits_repair
 from simulation.product.steps.kinds import fault
 from simulation.product.workload import Request
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
@@ -226,22 +227,18 @@ def _is_spare(victim):
         if it.state and not it.rebuilding
     }
     voters = {(it.partition_id, each) for it in held for each in it.configuration.voters}
-    return voters <= whole and not any(map(_may_be_damaged, nodes))
+    return voters <= whole and not _may_be_damaged(region)
 
 
 async def until_undamaged(scene, pool):
-    while any(map(_may_be_damaged, pool.processes("node"))):
+    while _may_be_damaged(pool):
         skip_time(pool, 2 * HOUR)
         await scene.client.wait("no scrub repairs a damaged item")
         await asyncio.sleep(3)
 
 
-def _may_be_damaged(node):
-    try:
-        damage = node.region.run.damage
-        return any(not node.store or node.store.get(key) == wrong for key, wrong in damage)
-    except StorageFailed:
-        return True
+def _may_be_damaged(pool):
+    return awaits_repair(pool.run.damage, [each.store for each in pool.processes("node")])
 
 
 @fault("pool", causes=MOVES)
