@@ -109,4 +109,12 @@ async def test_the_others_report_a_region_that_has_gone_on_alone(west, east, sou
     await together(east, south)
 
     assert await east.problems() == {"east": "RegionSeparated"}
+    assert await south.problems() == {"south": "RegionSeparated"}, "it has only heard of it"
     assert "Trouble" not in want(east, east, south), "a GlobalTable without west is as desired"
+
+    west.cut = set()
+    await west.call("DeleteTable")
+    await asyncio.sleep(1)
+    await east.change("Create", "west")
+    await together(west, east, south)
+    assert await south.problems() == {}
