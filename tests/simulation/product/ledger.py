@@ -97,6 +97,9 @@ class Recovery:
     ended: float = inf
     since: dict[str, float] = field(default_factory=dict)
     copies: list[Any] = field(default_factory=list)
+    judged: int = 0  # of `copies`
+    losses: int = 1  # each of which may need a run of the command
+    limit: Any = None  # by which a further loss ends the operator's present work
 
     def may_repair(self, table, index):
         """Whether an ACTIVE index may be wrong. One that is filled again must be right."""
@@ -110,7 +113,7 @@ class Recovery:
             count, RECOVERIES_KEPT
         ):
             await client.wait("the status does not show a recovery")
-        return shown[-1]["Notes"]
+        return {name: it for each in shown[-self.losses :] for name, it in each["Notes"].items()}
 
 
 class Trigger(NamedTuple):
@@ -162,7 +165,8 @@ class Copy:
         """It is refused as soon as this copy is lost, or the other one that it is `about`."""
 
         def check():
-            if self.is_lost or (about and about.is_lost):
+            is_interrupted = asyncio.current_task().cancelling()  # A refusal would hide that.
+            if (self.is_lost or (about and about.is_lost)) and not is_interrupted:
                 raise Refused(f"a replica of {self.table.name} is lost")
 
         client = self.region.run.client

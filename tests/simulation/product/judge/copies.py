@@ -51,6 +51,14 @@ async def expired_items_are_gone(run, copy, items):
         raise NotYet(f"items do not expire: {copy}: {expiring}")
 
 
+async def the_last_time_to_live_holds(run, copy, items):
+    """All Regions have the same, and none that was surely switched off afterwards."""
+    found = {await each.expires_by() for each in run.copies(lambda it: it.table is copy.table)}
+    allowed = {None, *(each.attribute for each in copy.table.expiring if each.ended == math.inf)}
+    if len(found) > 1 or found - allowed:
+        raise NotYet(f"a time to live is wrong: {copy}: {found} after {copy.table.expiring}")
+
+
 async def regions_are_equal(run, copy, items):
     for other in run.copies(lambda it: it.table is copy.table and it is not copy):
         if wrong := difference(await other.scan(ConsistentRead=True), items):
@@ -268,6 +276,7 @@ def fault_of_changes(changes, writes, period, last):
 
 CLAUSES = (
     expired_items_are_gone,
+    the_last_time_to_live_holds,
     regions_are_equal,
     indexes_are_equal,
     vector_indexes_are_equal,

@@ -26,13 +26,28 @@ PATIENCE_SECONDS = 10.0  # with a Region that has a disaster of its own
 WHY_APART = "GivenUp|NotDeleted|Incomplete|OnlyFullCopy|RegionSeparated"
 
 
+@contextlib.asynccontextmanager
+async def until_superseded(owner):
+    """End the block quietly when somebody makes `owner.limit` expire."""
+    try:
+        async with asyncio.timeout(None) as limit:
+            owner.limit = limit
+            yield
+    except TimeoutError:
+        if not limit.expired():
+            raise
+    finally:
+        if owner.limit is limit:
+            owner.limit = None
+
+
 class Disasters:
     """Those under way. The last one to end puts the global tables in order."""
 
     def __init__(self, run):
         self._run = run
         self._scenes = []
-        self._limit = None  # by which the next disaster ends the operator's present work
+        self.limit = None  # by which the next disaster ends the operator's present work
         self._reset()
 
     def _reset(self):
@@ -46,44 +61,31 @@ class Disasters:
     @contextlib.asynccontextmanager
     async def hitting(self, scene, *regions):
         run = self._run
-        if self._limit or any(each is not scene for each in self._scenes):
+        if self.limit or any(each is not scene for each in self._scenes):
             run.note("disasters overlap")
             run.counts["overlapping disasters"] += 1
             self.follows_statuses = True
-        if self._limit and not self._limit.expired():
-            self._limit.reschedule(0)
+        if self.limit and not self.limit.expired():
+            self.limit.reschedule(0)
         self._scenes.append(scene)
-        self._regions += regions
+        self._regions += [each for each in regions if each not in self._regions]
         self._note_shared(*regions)
         run.allow_time()
         try:
             yield self
-        except Refused:
-            await self._end(scene)
-            raise
-        await self._end(scene)
-
-    async def _end(self, scene):
-        self._scenes.remove(scene)
+        except Refused as error:
+            run.note(f"the procedure ends early: {error}")
+        finally:
+            self._scenes.remove(scene)
         if not self._scenes:
-            await self._until_the_next(self._put_in_order(scene))
+            async with until_superseded(self):
+                await self._put_in_order(scene)
 
     async def while_alone(self, procedure, *arguments):
         """Take a part of the procedure for a single disaster, for as long as there is no other."""
         if not self.follows_statuses:
-            await self._until_the_next(procedure(*arguments))
-
-    async def _until_the_next(self, work):
-        try:
-            async with asyncio.timeout(None) as limit:
-                self._limit = limit
-                await work
-        except TimeoutError:
-            if not limit.expired():
-                raise
-        finally:
-            if self._limit is limit:
-                self._limit = None
+            async with until_superseded(self):
+                await procedure(*arguments)
 
     def lost_replicas(self, table):
         """Return the names of the Regions in which the operator is about to add it again."""
@@ -231,7 +233,11 @@ class Disasters:
         if any(map(_is_being_deleted, table.copies)):
             return []
         old = {each.region: each for each in table.copies if _is_there(each, found)}
-        first = max(old, key=lambda it: (old[it].serves, it not in self._regions), default=None)
+
+        def merit(region):
+            return old[region].serves, len(found[region][1]["Regions"]), region not in self._regions
+
+        first = max(old, key=merit, default=None)
         names = [first.name, *(it["Name"] for it in found[first][1]["Regions"])] if first else []
         members = []
         for region, (copy, _) in found.items():
@@ -240,7 +246,7 @@ class Disasters:
             elif (
                 region in old
                 and old[region].table_id
-                and not self._may_part((first, region), found)
+                and not self._may_part(table, (first, region), found)
             ):
                 raise PromiseBroken(f"Regions are apart after a disaster: {found}")
         for each in members:
@@ -258,10 +264,19 @@ class Disasters:
         table.copies = members
         return members
 
-    def _may_part(self, regions, found):
-        """Two Regions that were told to give each other up have nothing to report."""
-        return re.search(WHY_APART, str([found[it] for it in regions])) or all(
-            each in self.unreachable for each in regions
+    def _may_part(self, table, regions, found):
+        """Two Regions that were told to give each other up have nothing to report.
+
+        Nor has a table that was given up, once a person has added a replica to it.
+        """
+        return (
+            re.search(WHY_APART, str([found[each] for each in regions]))
+            or all(each in self.unreachable for each in regions)
+            or any(
+                _was_given_up(table, it) and shown["Regions"]
+                for it, (_, shown) in found.items()
+                if it in self.unreachable
+            )
         )
 
     def _excuse_losses(self, table, members):
@@ -283,7 +298,13 @@ class Disasters:
             for region in (each for each in self._run.regions if each.name in lacking):
                 self._run.allow_time()
                 with contextlib.suppress(Refused):  # The survivor may have been deleted.
-                    await lost_regions.join_again(scene, table, region)
+                    if not (await replication_of(Copy(table, region)))["Regions"]:
+                        await lost_regions.join_again(scene, table, region)
+
+
+def _was_given_up(table, region):
+    said = rf" {region}-\w+: table {table.name} is a plain table again \(GivenUp\)"
+    return any(re.search(said, line) for line in region.run.journal)
 
 
 def _is_there(copy, found):

@@ -304,6 +304,7 @@ async def _take_back(scene, old, *, is_only_full_copy):
     returned = Copy(table, old.region, asked_at=run.now)
     reasons = ["OnlyFullCopy"] if is_only_full_copy else ["OnlyFullCopy", "GivenUp", "Incomplete"]
     reasons += ["NotDeleted"] * old.is_leaving
+    reasons += ["RegionSeparated"] * (len(run.regions) > 2 and not is_only_full_copy)
     while (shown := await replication_of(returned))["State"] not in NO_MEMBER:
         missing = [each["Name"] for each in shown["Regions"] if "ReplicaMissing" in str(each)]
         if missing:  # A replica was deleted while it was away.

@@ -15,6 +15,7 @@ from simulation.product.judge import active_indexes, history, rewound
 from simulation.product.judge.rewound import DOUBTFUL_SECONDS
 from simulation.product.ledger import Copy, Recovery
 from simulation.product.steps import backups, faults, lost_regions
+from simulation.product.steps.disasters import until_superseded
 from simulation.product.steps.kinds import fault
 from simulation.product.steps.missed import MISSED
 from simulation.promise import PromiseBroken
@@ -40,9 +41,14 @@ OF_RECORDS = (
 
 @fault("pool", causes=("election", "record", "description", "snapshot"), weight=2.5)
 async def lose_two_copies(scene):
-    """The third copy is down for a while before, and misses the steps of that time."""
+    """The third copy is down for a while before, and misses the steps of that time.
+
+    Half of the further losses in a pool come amid its recovery. The others come after it, because
+    the pool seldom survives the first kind.
+    """
     run, pool = scene.run, scene.pool()
-    async with pool.recovering:
+    is_amid = pool.recovering.locked() and scene.maybe()
+    async with contextlib.nullcontext() if is_amid else pool.recovering:
         name, meanwhile = None, partial(asyncio.sleep, scene.one_of(BEHIND_SECONDS))
         if not scene.target and (missed := [it for it in MISSED if it in run.plan.features]):
             name, meanwhile = await MISSED[scene.one_of(missed)](scene, pool)
@@ -53,11 +59,25 @@ async def lose_two_copies(scene):
             await meanwhile()
             _lose(scene, pool, lost)
         run.note(f"{lost} are lost, and {behind} was behind")
-        async with run.disasters.hitting(scene, pool):
-            recovery = await _recover(scene, pool)
-        if recovery:
-            run.allow_time()
-            await _take_stock(scene, recovery)
+        async with _taking_charge(run, pool) as recovery:
+            async with run.disasters.hitting(scene, pool):
+                await _recover(scene, recovery)
+            if recovery.since and not pool.is_lost:
+                run.allow_time()
+                await _take_stock(scene, recovery)
+
+
+@contextlib.asynccontextmanager
+async def _taking_charge(run, pool):
+    """Yield a new recovery, or the one under way, whose procedure then begins again."""
+    if recovery := next((it for it in run.recoveries if it.pool is pool and it.limit), None):
+        run.counts["loss amid a recovery"] += 1
+        recovery.losses += 1
+        recovery.limit.reschedule(0)
+    else:
+        run.recoveries.append(recovery := Recovery(pool, run.now))
+    async with until_superseded(recovery):
+        yield recovery
 
 
 def _holders(scene, pool, name):
@@ -77,7 +97,7 @@ def _lose(scene, pool, lost):
     if observer := pool.observer:  # A recovery forks logs on purpose.
         observer.saw = observer.begun = observer.merged = lambda *_, **__: None
     with scene.run.harm("lose_node", lost):
-        for each in lost:
+        for each in [it for it in lost if not it.is_lost]:
             each.lose()
             pool.add("node", each.zone)
 
@@ -104,10 +124,9 @@ async def _plan(scene, pool):
         await scene.client.wait("a surviving node takes no part in the recovery")
 
 
-async def _recover(scene, pool):
-    """Return None if there was nothing to recover, or nothing to recover from."""
-    run, recovery = scene.run, Recovery(pool, scene.run.now)
-    run.recoveries.append(recovery)
+async def _recover(scene, recovery):
+    """A pool with nothing to recover from is restored instead."""
+    run, pool = scene.run, recovery.pool
     for each in pool.processes("supervisor") if len(run.regions) > 1 and scene.maybe() else ():
         each.lose_disk()  # Otherwise its copy of the catalog remembers the replicas.
     with run.harm("lose_majority", pool.processes()), contextlib.ExitStack() as unsupervised:
@@ -136,8 +155,6 @@ async def _recover(scene, pool):
         else:
             if not pool.is_lost:
                 await lost_regions.lose_pools(scene, pool)
-            return None
-    return recovery if recovery.since else None
 
 
 def _accept(run, recovery, losses):
@@ -168,8 +185,9 @@ def _accept(run, recovery, losses):
 async def _take_stock(scene, recovery):
     run, pool = scene.run, recovery.pool
     run.note(f"the notes are {await recovery.notes()}")
-    for old in recovery.copies:
+    for old in recovery.copies[recovery.judged :]:
         await _go_on_with(scene, recovery, old)
+        recovery.judged += 1
     for copy in run.copies(lambda it: it.region is pool):
         for name, since in recovery.since.items():
             table, _, index = name.partition("/")
