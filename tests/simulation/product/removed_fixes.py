@@ -262,6 +262,16 @@ FIXES = {
         (*SPARE_NODES, *_missed("backfill")),
         [("quorum_recovery/fills.py", "if is_incomplete(each)]", "if False]")],
     ),
+    "index-is-active-early": Fix(
+        "an index differs from its table, for it lacks",
+        (*POOL, ">change_index", "backfill_seconds"),
+        [("supervisor/table_work.py", "descriptions.has_filled(table, index) or", "True or")],
+    ),
+    "single-process-index-is-active-early": Fix(
+        "an index differs from its table, for it lacks",
+        ("few steps", "one process", "no regions", ">change_index", "backfill_seconds"),
+        [("local/table_work.py", "table_status.index_backfilling(", "table_status.index_active(")],
+    ),
     "restore-loses-a-batch": Fix(
         "a backup shows a wrong item",
         (*POOL, ">back_up_and_restore", "no files_from_bytes"),
