@@ -228,7 +228,7 @@ class SlowTurns(FillTurns):
     def is_turn(self, name, news):
         if news not in self._has_waited:
             self._has_waited[news] = False
-            seconds = self._seconds * self._chance.uniform(0.3, 1)
+            seconds = self._seconds * self._chance.uniform(0.5, 1)
             asyncio.get_running_loop().call_later(seconds, self._wake, news)
         return self._has_waited[news] and super().is_turn(name, news)
 

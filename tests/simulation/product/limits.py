@@ -31,7 +31,7 @@ LIMITS = (
     {"slice_bytes": (5_000,), "segment_bytes": (2_000, 9_000)},
     {"job_step_bytes": (3_000,), "export_file_bytes": (3_000,)},
     {"scrub_seconds": (2, 5)},
-    {"backfill_seconds": (3,)},
+    {"backfill_seconds": (6,)},
     {"sync_seconds": (0.004, 0.015)},
     {"store_seconds": (0.05, 0.15)},
     {"region_seconds": (0.1, 0.2)},

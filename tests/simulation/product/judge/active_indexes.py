@@ -16,7 +16,7 @@ BEFORE_THE_RUN = -0.5  # but after the writes with which a restored or imported 
 async def watch_new_index(run, copy, name, asked_at):
     """Read it as soon as it is ACTIVE. It must have all that was written before `asked_at`."""
     for _ in range(LOOKS_MAX):
-        if not (copy.serves and run.has_clients) or await read_index(run, copy, name, asked_at):
+        if not copy.serves or await read_index(run, copy, name, asked_at):
             return
         await asyncio.sleep(LOOK_SECONDS)
 
