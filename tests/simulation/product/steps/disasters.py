@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 import re
 from collections import defaultdict
+from functools import partial
 from math import inf
 
 from simulation.product.client import Refused
@@ -136,8 +137,21 @@ class Disasters:
     async def _steer(self, region, shown, action, other):
         body = {"TableName": shown["TableName"], "RegionName": other, "Action": action}
         self._run.note(f"{region} is asked {body}")
-        with contextlib.suppress(Refused):
-            await self._run.client.call(region, "StatorUpdateReplication", AcceptLoss=True, **body)
+        send = partial(self._run.client.call, region, "StatorUpdateReplication", **body)
+        try:
+            await send()
+        except Refused as error:
+            if "--accept-loss" in str(error):
+                self._accept_loss(shown["TableName"])
+                with contextlib.suppress(Refused):
+                    await send(AcceptLoss=True)
+
+    def _accept_loss(self, name):
+        """The replicas that are being filled need not get their source's items."""
+        for copy in [it for table in self._run.tables for it in table.copies]:
+            if copy.table.name == name and not copy.serves:
+                self._shared[copy.table].append(copy.region)
+                copy.source = None
 
     async def _put_in_order(self, scene):
         if self.follows_statuses:
