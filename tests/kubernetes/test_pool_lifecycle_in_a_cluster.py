@@ -35,6 +35,7 @@ from gateways import (
 )
 from operators import OperatorProcess, define_resources
 from pools import LIFE_SECONDS, POOL, ZONES, Pool, is_serving
+from second_day.marked_values import assert_nothing_shows_marks
 from stator_operator import naming
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.objects.stateful_set import FOLDER
@@ -216,6 +217,7 @@ def test_an_image_rolls_though_operators_are_killed(
     assert [each["updatedPods"] for each in status["zones"]] == [1, 1, 1]
     assert {images_of(each) for each in pool.storage("pods").values()} == {image}
     assert operator.resident_bytes() < MEMORY_BYTES_MAX
+    assert_nothing_shows_marks(pool, operator, tmp_path / "searched")
 
 
 def volumes_with(pool: Pool, text: str) -> list[str]:

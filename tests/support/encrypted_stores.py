@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import hashlib
 import random
@@ -13,6 +14,13 @@ from stator_node.features.encryption.key_sources.key_source import KeyUnavailabl
 from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import SeekingStore
 from support.blackbox import wait_for
+
+VALUE, PARTITION_KEY, INDEX_KEY = MARKS = "Vq7xLm2KpZ9wE1c", "Pk4nRt8YcB3jD0a", "Gi5sWd1HfU6eM8z"
+# Base64 has three forms of a text, by its offset.
+FORMS = [
+    *MARKS,
+    *(base64.b64encode(it[at : at + 12].encode()).decode() for it in MARKS for at in range(3)),
+]
 
 
 class MemoryKeyFiles(dict[int, KeyRecord]):
