@@ -244,7 +244,7 @@ def put_trigger(pool):
     target = {"url": pool.function.url, "protocol": "invoke", "timeout_seconds": 9, "headers": {}}
     members = {"uid": "uid", "table": "Orders", "mapping": mapping, "target": target}
     status = pool.operator.ask("PUT", "triggers/default/orders", **members)
-    pool.statuses.append(status | {"last_error": None})
+    pool.statuses.append([each for each in status.values() if each != status["last_error"]])
     return status
 
 
