@@ -20,9 +20,11 @@ def have_reported(
     """
     heard = [node for node in nodes.values() if node.node_id in first_at]
     unheard = {node.zone for node in nodes.values() if node.node_id not in first_at}
+    # A dead pod's list never changes, so it may name pods that have left since.
+    listing = [node for node in heard if node.members and not node.has_missed_poll] or heard
     unheard |= {
         node.members[node_id]["zone"]
-        for node in heard
+        for node in listing
         for node_id in node.members.keys() - nodes.keys()
     }
     whole = _of_whole_zones(heard, unheard)

@@ -48,3 +48,12 @@ def test_a_pod_with_a_new_volume_is_no_second_zone():
 def test_the_only_zone_that_was_met_is_enough_only_if_it_lists_no_other():
     assert not know_every_table(pods(["c1"], MEMBERS), {"c1"}, set())
     assert know_every_table(pods(["c1"], {"c1": MEMBERS["c1"]}), {"c1"}, set())
+
+
+def test_the_list_of_a_silent_pod_counts_only_while_no_other_pod_has_one():
+    present = {it: {"zone": it[0]} for it in ("a3", "b3", "c3")}
+    for members, is_enough in ((present, True), ({}, False)):
+        nodes = pods(["a1"], MEMBERS) | pods(present, members)
+        nodes["a1"].has_missed_poll = True
+
+        assert have_reported(nodes, dict.fromkeys(nodes, 0.0), late_before=100.0) is is_enough
