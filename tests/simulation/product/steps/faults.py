@@ -252,7 +252,9 @@ async def lose_node(scene):
     victim = await _spare_copy(scene)
     node_id = victim.engine.host.node_id
     victim.lose()
-    if scene.maybe(0.4):
+    if len({each.zone for each in victim.region.processes("node")}) < 2:
+        victim.region.add("node", victim.zone)  # A pool with one zone creates no table.
+    elif scene.maybe(0.4):
         scene.run.start(_remove(scene, victim, node_id))
 
 
