@@ -56,8 +56,10 @@ class ArchiveRequests:
 
     def __init__(self, node: Node, archive: WatchedObjects | None) -> None:
         self._host = host = node.host
+        # A node that lacks the flags fails like one that cannot reach the store.
+        self._archive = archive or WatchedObjects(NoArchive(), host.problems)
         self.archivers = Archivers(
-            archive or NoArchive(), host.store, self._save, host.clock, node.free_bytes
+            self._archive, host.store, self._save, host.clock, node.free_bytes
         )
         self._slices = Slices(node.walker)
         self._owner = (host.store.get_from("meta", OWNER_KEY) or b"").decode()
@@ -78,13 +80,13 @@ class ArchiveRequests:
                 OperationCode.ARCHIVE_RELAY: partial(self._answer, self._relay),
                 OperationCode.ARCHIVE_SETTLE: partial(self._answer, self._settled_covers),
                 OperationCode.ARCHIVE_CONFIRM: partial(self._answer, self._stored_covers),
+                OperationCode.ARCHIVE_PROBE: partial(self._answer, self._probe),
             }
         )
         if archive is not None:
             requests.reported[ARCHIVE] = lambda: self._owner
-            requests.reported[BUNDLES] = requests.reported[TAKES_PROBES] = lambda: True
-            probe = partial(self._probe, archive)
-            requests.register({OperationCode.ARCHIVE_PROBE: partial(self._answer, probe)})
+            requests.reported[BUNDLES] = lambda: True
+        requests.reported[TAKES_PROBES] = lambda: True
         wake = self.archivers.wake
         node.led_partitions.watch(lambda table: table.archive_timeline, wake, outlasts_table=True)
         node.background.append(when_cancelled(tasks.cancel))
@@ -186,9 +188,9 @@ class ArchiveRequests:
     async def _stored_covers(self, asked: tuple[list[str], int]) -> object:
         return pool_objects.to_json(await self.archivers.stored_covers(set(asked[0]), asked[1]))
 
-    async def _probe(self, archive: WatchedObjects, writes: bool) -> bool:
+    async def _probe(self, writes: bool) -> bool:
         # A probe is small, so its success must not hide that the archivers' own requests fail.
-        asked = archive.unwatched if self.archivers.is_about_to_write() else archive
+        asked = self._archive.unwatched if self.archivers.is_about_to_write() else self._archive
         return await is_answered(asked, self._host.node_id, writes=writes)
 
     async def _save(self, operation: Operation) -> None:

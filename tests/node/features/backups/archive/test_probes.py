@@ -145,3 +145,19 @@ async def test_such_a_node_is_given_no_slice_of_a_base_and_no_task():
         await cluster.execute("RestoreTableToPointInTime", TargetTableName="Copy", **latest)
         await cluster.active("Copy")
         assert [name for name in asked if name.startswith("data/")] == []
+
+
+@pytest.mark.long
+@in_virtual_time
+async def test_a_node_that_is_started_without_the_archive_is_named_and_gets_successors():
+    async with archiving() as (cluster, it):
+        victim = cluster.leader()
+        await victim.kill()
+        victim.object_store = None
+        await victim.start()
+        await asyncio.sleep(NOTICE_SECONDS)
+
+        assert named(cluster) == [victim.node_id]
+        assert len(cluster.supervisor.membership.peers_with_store[victim.node_id]) == 2
+        await it.put("a", "second")
+        await it.check_history()
