@@ -17,13 +17,13 @@ Flags = TypeVar("Flags", bound=int)
 _STRICT: Final = 0x20
 _PARTIAL_CHAIN: Final = 0x80000
 
-# By the words of OpenSSL, and of rustls, which obstore uses.
+# By the words of OpenSSL, of gRPC, and of rustls, which obstore uses.
 _LACKS: Final = {
     "unable to get (local )?issuer|self.signed certificate|UnknownIssuer|BadSignature": (
         "lacks a chain to a trusted authority: trust its authority, and have its owner send any "
         "intermediate certificates"
     ),
-    "(Hostname|IP address) mismatch|NotValidForName": (
+    "(Hostname|IP address) mismatch|NotValidForName|Hostname Verification": (
         "lacks this host in its subjectAltName: add it there, or use a name that it has"
     ),
     "has expired|not yet valid|Expired|NotValidYet": (
@@ -39,7 +39,10 @@ _LACKS: Final = {
     "CaUsedAsEndEntity": "is an authority's: issue the server one with basicConstraints=CA:FALSE",
     "UnsupportedCertVersion": "lacks extensions: issue one of version 3, with a subjectAltName",
 }
-_REFUSAL: Final = re.compile(r"(?:certificate verify failed: |InvalidCertificate\()(.*)", re.S)
+_REFUSAL: Final = re.compile(
+    r"(?:certificate verify failed: |InvalidCertificate\(|FAILED: |check failed)(.*)",
+    re.S,
+)
 
 
 def verify_flags(defaults: Flags) -> Flags:

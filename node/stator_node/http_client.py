@@ -16,7 +16,7 @@ from urllib.parse import unquote, urlsplit
 from urllib.request import getproxies, proxy_bypass
 
 import urllib3
-from urllib3.exceptions import HTTPError, LocationValueError
+from urllib3.exceptions import HTTPError, LocationValueError, SSLError
 
 from stator_core.tls_verification import verify_flags
 
@@ -112,6 +112,11 @@ def _proxied(proxy: str, options: dict[str, Any]) -> urllib3.PoolManager:
     url = urllib3.util.parse_url(proxy if "://" in proxy else f"http://{proxy}")
     # urllib3 encodes with Latin-1, so the proxy gets the bytes that the URL stands for.
     headers = urllib3.make_headers(proxy_basic_auth=url.auth and unquote(url.auth, "latin-1"))
+    if url.scheme == "https":  # urllib3 would verify the proxy itself by this Python's default.
+        try:
+            options = options | {"proxy_ssl_context": client_context(options.get("ca_certs"))}
+        except OSError as error:
+            raise SSLError(error) from None
     return urllib3.ProxyManager(url._replace(auth=None).url, proxy_headers=headers, **options)
 
 

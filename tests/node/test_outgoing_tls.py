@@ -2,16 +2,20 @@
 
 import asyncio
 import http.server
+import logging
 import ssl
 import subprocess
 import threading
-from contextlib import closing
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
 from dataclasses import replace
 
 import botocore.session
+import grpc
 import pytest
 
 from stator_core.features.triggers.trigger import Target
+from stator_core.tls_verification import explained
 from stator_node.cli.endpoint import Endpoint
 from stator_node.engine.object_store.settings import beside
 from stator_node.engine.object_store.store import open_store
@@ -28,6 +32,7 @@ from support.backups.store_limits import CREDENTIALS
 
 pytestmark = pytest.mark.long
 
+GRPC_ROOTS = "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"
 NAMED = "subjectAltName=IP:127.0.0.1"
 LEAF = "basicConstraints=CA:FALSE"
 # By name: the issuer and the extensions. No authority has a key usage, which strict checks demand.
@@ -66,16 +71,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    do_GET = do_POST = answer  # noqa: N815
+    do_CONNECT = do_GET = do_POST = answer  # noqa: N815
 
 
 @pytest.fixture
 def connect(folder, monkeypatch):
-    for name in ("REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "SSL_CERT_DIR"):
+    for name in ("REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "SSL_CERT_DIR", GRPC_ROOTS):
         monkeypatch.delenv(name, raising=False)
 
     def connect(client, shown, trusted):
-        for name in ("SSL_CERT_FILE", "AWS_CA_BUNDLE", "OTEL_EXPORTER_OTLP_CERTIFICATE"):
+        for name in ("SSL_CERT_FILE", "AWS_CA_BUNDLE"):
             monkeypatch.setenv(name, str(folder / trusted))
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(folder / shown, folder / f"{shown}.key")
@@ -130,8 +135,8 @@ def migration(url, _trusted):
         JsonClient(session, client, 1).send("ListTables", b"{}")
 
 
-def traces(url, _trusted):
-    exporter = span_export._exporter_to(Collector(url))
+def traces(url, _trusted, *, is_grpc=False):
+    exporter = span_export._exporter_to(Collector(url, is_grpc))
     exporter.export([])
     exporter.shutdown()
 
@@ -183,3 +188,58 @@ def test_only_the_archives_library_refuses_an_authority_as_a_servers_own_certifi
     assert connect(trigger, "self-signed", "self-signed")
     with pytest.raises(Exception, match="CA:FALSE"):
         connect(archive, "self-signed", "self-signed")
+
+
+def test_a_collectors_own_authority_replaces_the_systems(connect, folder, monkeypatch):
+    monkeypatch.setenv("OTEL_EXPORTER_OTLP_CERTIFICATE", str(folder / "self-signed"))
+    assert connect(traces, "self-signed", "root")
+    monkeypatch.setenv("OTEL_EXPORTER_OTLP_TIMEOUT", "0.5")
+    assert not connect(traces, "of-root", "root")
+
+
+@pytest.mark.parametrize(
+    "shown, variables, lack",
+    [
+        ("of-root", {}, None),
+        ("of-root", {"OTEL_EXPORTER_OTLP_TRACES_CERTIFICATE": "self-signed"}, "trusted authority"),
+        ("of-intermediate", {"SSL_CERT_FILE": "intermediate"}, None),
+        ("nameless", {}, "subjectAltName"),
+        ("for-clients", {}, "serverAuth"),
+    ],
+)
+def test_a_collector_with_grpc_is_verified_alike(
+    folder, monkeypatch, caplog, shown, variables, lack
+):
+    monkeypatch.delenv(GRPC_ROOTS, raising=False)
+    monkeypatch.setenv("OTEL_EXPORTER_OTLP_TIMEOUT", "2" if lack else "10")
+    for name, file in ({"SSL_CERT_FILE": "root"} | variables).items():
+        monkeypatch.setenv(name, str(folder / file))
+    monkeypatch.setattr(logging.getLogger("opentelemetry.exporter.otlp"), "propagate", True)
+    of_exporter = logging.getLogger("opentelemetry.exporter.otlp.proto.grpc.exporter")
+    monkeypatch.setattr(of_exporter, "filters", [])  # It drops a message that it has just logged.
+    server = grpc.server(ThreadPoolExecutor(1))
+    pair = (folder / f"{shown}.key").read_bytes(), (folder / shown).read_bytes()
+    port = server.add_secure_port("127.0.0.1:0", grpc.ssl_server_credentials([pair]))
+    server.start()
+    try:
+        traces(f"https://127.0.0.1:{port}", None, is_grpc=True)
+    finally:
+        server.stop(None)
+
+    # The server has no methods, which it can say only after the handshake.
+    assert (lack or "UNIMPLEMENTED") in explained(caplog.text), caplog.text
+
+
+@pytest.mark.parametrize("client", [imports, migration, traces])
+def test_a_proxy_is_verified_by_the_same_rule(connect, monkeypatch, client):
+    def through_proxy(url, trusted):
+        monkeypatch.setenv("https_proxy", url)
+        monkeypatch.setenv("OTEL_EXPORTER_OTLP_CERTIFICATE", str(trusted))
+        with suppress(Exception):  # The proxy forwards nothing.
+            client(url, trusted)
+
+    monkeypatch.setenv("OTEL_EXPORTER_OTLP_TIMEOUT", "0.7")
+    for name in ("no_proxy", "NO_PROXY"):
+        monkeypatch.delenv(name, raising=False)
+    assert connect(through_proxy, "of-intermediate", "intermediate")
+    assert not connect(through_proxy, "nameless", "root")
