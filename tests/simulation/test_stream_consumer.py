@@ -52,6 +52,9 @@ class Told:
     def streams(self, horizon: int, _table_arn: str | None = None) -> list[Stream]:
         return streams_of(STREAMED, self.shards, horizon, deleted=False)
 
+    def check_absent(self, *_) -> None:
+        """It knows all that exists."""
+
     def check_whole(self, _stream: Stream) -> None:
         """They are what they are."""
 

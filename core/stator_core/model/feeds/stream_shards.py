@@ -104,6 +104,12 @@ def partition_of(identifier: str) -> int:
     return int(_parts_of(identifier)["partition"], 16)
 
 
+def created_milliseconds(identifier: str) -> int:
+    """Return the time in an id of either form. Raises ValueError: it is no name of ours."""
+    time, counter = _parts_of(identifier).group("time", "counter")
+    return milliseconds_of(int(time)) if counter is None else int(time)
+
+
 def _parts_of(identifier: str) -> re.Match[str]:
     if (parts := _SHARD_ID.fullmatch(identifier)) is None:
         raise ValueError(f"no shard id: {identifier!r}")

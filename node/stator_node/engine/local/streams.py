@@ -236,6 +236,9 @@ class LocalStreams:
     def check_whole(self, stream: Stream) -> None:
         """Do nothing, since all shards of a table are in this process."""
 
+    def check_absent(self, shard_id: str | None, now_milliseconds: int) -> None:
+        """Do nothing, for the same reason."""
+
     def read(
         self, shard: Shard, position: int, limit: int, answer: Callable[[FeedPage], bytes]
     ) -> Answer:

@@ -15,7 +15,7 @@ from stator_core.limits import (
     STATEMENT_CHARACTERS_MAX,
     TRANSACTION_ACTIONS_MAX,
 )
-from stator_core.model.feeds.stream import read_iterator
+from stator_core.model.feeds.stream import ShardIterator, read_iterator
 from stator_core.model.tables.table import Table
 from stator_core.requests.references.members import OF_ONE_TABLE
 from stator_node.telemetry.slow_requests import Named
@@ -67,14 +67,21 @@ def _index_of_statement(text: object) -> str:
 
 def stream_of(body: Body) -> tuple[str, str]:
     """Return the table's ARN and the stream's label of a GetRecords, or two empty strings."""
+    if (iterator := iterator_of(body)) is None:
+        return "", ""
+    table, _, label = iterator.stream_arn.rpartition("/stream/")
+    return table, label
+
+
+def iterator_of(body: Body) -> ShardIterator | None:
+    """Return the iterator of a GetRecords, if it has a valid one."""
     text = body.get("ShardIterator")
     if not isinstance(text, str) or len(text) > SHARD_ITERATOR_CHARACTERS_MAX:
-        return "", ""
+        return None
     try:
-        table, _, label = read_iterator(text).stream_arn.rpartition("/stream/")
+        return read_iterator(text)
     except ValidationException:
-        return "", ""
-    return table, label
+        return None
 
 
 def _entries(body: Body, member: str) -> list[Body]:

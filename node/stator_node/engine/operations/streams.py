@@ -60,6 +60,9 @@ class StreamSource(Protocol):
     def check_whole(self, stream: Stream) -> None:
         """Raise ServiceUnavailable if some of the stream's shards may not be known here."""
 
+    def check_absent(self, shard_id: str | None, now_milliseconds: int) -> None:
+        """Raise ServiceUnavailable if an unknown shard (or with None, stream) may exist."""
+
     def read(
         self, shard: Shard, position: int, limit: int, answer: Callable[[FeedPage], bytes]
     ) -> Answer:
@@ -129,7 +132,7 @@ class StreamOperations:
         except ResourceNotFoundException:
             raise ResourceNotFoundException(stream.NO_STREAM) from None
         request.check_members(self._clock.now())
-        shard = found.shard(request.shard_id)
+        shard = self._shard(found, request.shard_id)
 
         def answer(position: Position) -> bytes:
             now = self._milliseconds()
@@ -154,7 +157,7 @@ class StreamOperations:
         iterator.check_age(now)
         found = self._stream(iterator.stream_arn)
         try:
-            shard = found.shard(iterator.shard_id)
+            shard = self._shard(found, iterator.shard_id)
         except ResourceNotFoundException:  # It was there when the iterator was given.
             raise TrimmedDataAccessException(stream.TRIMMED) from None
         position = iterator.from_horizon(self._horizon())
@@ -191,7 +194,17 @@ class StreamOperations:
         for each in self._source.streams(self._horizon(), arn.rpartition("/stream/")[0]):
             if each.arn == arn:
                 return each
+        self._source.check_absent(None, self._milliseconds())
         raise stream.not_found(arn)
+
+    def _shard(self, found: Stream, shard_id: str) -> Shard:
+        """A denial needs evidence, because a reader takes it as final and skips the records."""
+        try:
+            return found.shard(shard_id)
+        except ResourceNotFoundException:
+            self._source.check_whole(found)
+            self._source.check_absent(shard_id, self._milliseconds())
+            raise
 
     def _horizon(self) -> int:
         return stream.horizon_at(self._milliseconds())

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from typing import Protocol
 
 from stator_core.errors import InternalServerError, ServiceUnavailable
@@ -27,7 +28,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partial_changes import shown
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.reports import FeedView, cover_all_hashes
-from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.cluster_client.view import NOT_INFORMED, ClusterView
 from stator_node.engine.commit.storage_errors import DAMAGED
 from stator_node.engine.feeds.feed_reading import ChangesPage, read_answer, read_changes_body
 from stator_node.pending import Pending, then
@@ -35,6 +36,8 @@ from stator_node.pending import Pending, then
 logger = logging.getLogger(__name__)
 
 SHARDS_UNKNOWN = "Some partitions of the table have not been heard of yet: try again."
+# A poll may end without the leader's report, and followers apply a split or a roll after it.
+NEW_SHARD_MILLISECONDS = 10_000
 
 
 class KnownTables(Protocol):
@@ -100,6 +103,15 @@ class ClusterStreams:
         )
         if stream.shards and not cover_all_hashes(sorted(heard, key=lambda held: held.start)):
             raise ServiceUnavailable(SHARDS_UNKNOWN)
+
+    def check_absent(self, shard_id: str | None, now_milliseconds: int) -> None:
+        """Raise ServiceUnavailable if another gateway may know what this one does not."""
+        if not self._view.hears_enough_pods():
+            raise ServiceUnavailable(NOT_INFORMED)
+        with suppress(ValueError):  # No gateway has shown an id of another form.
+            age = now_milliseconds - stream_shards.created_milliseconds(shard_id or "")
+            if abs(age) < NEW_SHARD_MILLISECONDS:
+                raise ServiceUnavailable(SHARDS_UNKNOWN)
 
     def read(
         self, shard: Shard, position: int, limit: int, answer: Callable[[FeedPage], bytes]

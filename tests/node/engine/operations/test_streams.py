@@ -41,6 +41,9 @@ class Source:
     def streams(self, horizon: int, table_arn: str | None = None) -> Iterable[Stream]:
         return [self.found]
 
+    def check_absent(self, *_) -> None:
+        """It knows all that exists."""
+
     def check_whole(self, stream: Stream) -> None:
         if not self.is_whole:
             raise ServiceUnavailable("some are missing")
