@@ -14,6 +14,7 @@ from simulation.machines.clocks import EPOCH_SECONDS
 from simulation.product.client import Failed
 from simulation.product.deployment import CACHE_PORT
 from simulation.product.items import HOT, SOME_INDEX_KEYS, TWINS
+from simulation.product.judge import rewound
 from simulation.product.ledger import CLOCK_SECONDS
 from simulation.promise import PromiseBroken
 from support.vectors import search
@@ -132,7 +133,7 @@ async def caches_are_equal(run, copy, items):
 
 async def streams_are_equal(run, copy, items):
     """Also the records that triggers have delivered."""
-    table = copy.table
+    table, emptied_at = copy.table, rewound.emptied_at(copy)
     names = {_text(table.schema.key(key)): key for key in table.keys}
     values = dict(table.schema.read(each)[:2] for each in items)
 
@@ -145,7 +146,8 @@ async def streams_are_equal(run, copy, items):
     for stream in copy.streams.values():
         records = by_key(await _read_stream(run, copy.region, stream.arn))
         for key in table.keys:
-            changes = [_change_of(table.schema, stream.view, each) for each in records[key]]
+            kept = [it for it in records[key] if _is_after(it, emptied_at)]
+            changes = [_change_of(table.schema, stream.view, each) for each in kept]
             writes = _own_writes(copy, key)
             if wrong := fault_of_changes(changes, writes, stream.period, values.get(key, "")):
                 raise NotYet(f"a stream {wrong}: {key} of {copy}, {stream}: {changes} for {writes}")
@@ -165,6 +167,10 @@ async def streams_are_equal(run, copy, items):
                     raise NotYet(
                         f"a trigger {wrong}: {key} of {copy}, {trigger}: {found} for {expected}"
                     )
+
+
+def _is_after(record, moment):
+    return record["dynamodb"]["ApproximateCreationDateTime"] - EPOCH_SECONDS > moment
 
 
 def fault_of_deliveries(position, expected, found, owed):

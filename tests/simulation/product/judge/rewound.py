@@ -17,6 +17,13 @@ def records_kept_until(since):
     return since.get(SYSTEM_NAME, inf) - CLOCK_SECONDS
 
 
+def emptied_at(copy):
+    """Return when a range of it last lost all items. A parent's shard may keep their records."""
+    own = [each for each in copy.region.run.recoveries if each.pool is copy.region]
+    times = [each.began for each in own if each.since.get(copy.table.name) == -inf]
+    return max((it for it in times if it < copy.deleted_at), default=-inf)
+
+
 def accept(run, recovery):
     listed = [it for each in run.recoveries for it in each.copies]
     for copy in [it for table in run.tables for it in table.copies + table.deleted] + listed:
