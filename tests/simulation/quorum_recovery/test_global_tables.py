@@ -7,7 +7,7 @@ import pytest
 from simulation.product.client import Failed
 from simulation.product.plan import Plan
 from simulation.product.run import outcome_of, undisturbed
-from simulation.product.steps.regions import updates
+from simulation.product.steps.regions import cut_off, updates
 from simulation.quorum_recovery.recovery_world import item_of
 from simulation.quorum_recovery.test_reconciliation import DEFINITION, SYSTEM, Pool
 
@@ -24,7 +24,7 @@ REMEMBERING = {
 CASES = [pytest.param(it, marks=[pytest.mark.thorough] * (it != "a peer")) for it in REMEMBERING]
 
 
-def follow(directory, remembering, others, change, check):
+def follow(directory, remembering, others, change, check, recover=Pool.recover):
     nodes, lost = REMEMBERING[remembering]
 
     async def story(pool):
@@ -38,7 +38,7 @@ def follow(directory, remembering, others, change, check):
             await asyncio.sleep(1)
         if remembering != "the supervisor":
             pool.region.processes("supervisor")[0].lose_disk()
-        assert await pool.recover() == ({lost} if nodes > 3 else {SYSTEM, "Music"})
+        assert await recover(pool) == ({lost} if nodes > 3 else {SYSTEM, "Music"})
         await pool.until("ACTIVE", "StatorDescribeReplication", "Music")
         await pool.client.call(pool.regions[1], "PutItem", **MUSIC, Item=item_of("there"))
         await check(pool)
@@ -61,6 +61,38 @@ async def is_refused(pool):
     await pool.until("LogLost", "StatorDescribeReplication", "Music")
     with pytest.raises(Failed, match="quorum recovery"):
         await pool.client.once(pool.region, "PutItem", MUSIC | {"Item": item_of("here")})
+
+
+async def recover_apart(pool):
+    """No request that a global table would answer differently passes, from the first moment."""
+    key, causes = {"Key": {"pk": {"S": "before"}}}, set()
+
+    async def keep_asking(operation, body):
+        while True:
+            try:
+                await pool.client.once(pool.region, operation, MUSIC | key | body)
+                causes.add(f"{operation} has passed")
+            except Failed as error:
+                causes.add("named" if "stator regions status" in str(error) else "")
+            await asyncio.sleep(0.05)
+
+    requests = {"DeleteItem": {}, "GetItem": {"ConsistentRead": True}}
+    with cut_off(pool, pool.region):
+        asking = [asyncio.create_task(keep_asking(*each)) for each in requests.items()]
+        recovered = await pool.recover()
+        await asyncio.sleep(10)
+        for each in asking:
+            each.cancel()
+        assert causes - {""} == {"named"}
+        await pool.until("Unconfirmed", "StatorDescribeReplication", "Music")
+        await asyncio.sleep(9)  # The gateway still retries the last requests.
+    return recovered
+
+
+def test_a_table_that_may_have_missed_its_joining_waits_for_the_other_regions(tmp_path):
+    change = lambda other: {"ReplicaUpdates": updates("Create", other)}
+
+    follow(tmp_path, "a peer", 1, change, is_replicated, recover_apart)
 
 
 @pytest.mark.parametrize("remembering", CASES)

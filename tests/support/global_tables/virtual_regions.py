@@ -29,6 +29,7 @@ class Region(LoopClock):
     def __init__(self, name, world):
         self.name, self.world, self.skew, self.cut = name, world, 0, set()
         self.takes_items, self.answers = True, None
+        self.endpoints = {each: f"{each}:1" for each in NAMES}
         world[name] = self
 
     def now(self):
@@ -45,7 +46,7 @@ class Region(LoopClock):
 
     def control(self, life, plane):
         parts, self.plane = (self.node.catalog, life, plane, self._ask, self), plane
-        context = RegionsContext(self.name, {each: f"{each}:1" for each in NAMES}, *parts)
+        context = RegionsContext(self.name, self.endpoints, *parts)
         self.tables = GlobalTables(context)
         self.running = [asyncio.create_task(self.tables.run())]
 

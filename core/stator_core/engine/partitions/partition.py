@@ -32,7 +32,7 @@ from stator_core.model.formats.entry_format import StoredFamily, StoredWrite
 from stator_core.model.formats.transaction_format import TOMBSTONE
 from stator_core.model.keys import keys
 from stator_core.model.replicas.versions import following, tombstone_writes, version_of
-from stator_core.model.tables.replication import region_number
+from stator_core.model.tables.replication import region_number, unconfirmed
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item
 from stator_core.model.values.partial_item import PARTIAL_FROM_BYTES, parse_for
@@ -161,6 +161,8 @@ def evaluate_write(
     before: Item | None = None
     before_size = 0
     before_payload = after_payload = b""
+    if not is_blind and table.awaits_regions and not view.is_promised:
+        raise unconfirmed(table.name)
     stored = None if is_blind else view.item(key)
     if stored is not None:
         before_payload, before_size = item_format.payload_and_size(key, stored)

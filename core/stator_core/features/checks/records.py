@@ -37,10 +37,15 @@ def awaited_indexes(table: Table) -> list[Index]:
 
 
 def compared_regions(table: Table) -> list[str]:
-    """Return the other Regions that should have all items of the table."""
+    """Return the other Regions that should have all items of the table, or are getting them."""
     agreement, witness = Agreement.of(table), table.strong and table.strong.witness
-    partners = agreement.partners() if agreement else ()
-    return sorted(it.region for it in partners if it.state is State.ACTIVE and it.region != witness)
+    others = agreement.others() if agreement else ()
+    return sorted({it.region for it in others if it.state <= State.ACTIVE and it.region != witness})
+
+
+def is_joining(table: Table, region: str) -> bool:
+    member = agreement.in_region(region) if (agreement := Agreement.of(table)) else None
+    return member is not None and member.state < State.ACTIVE
 
 
 @dataclass(frozen=True, slots=True)

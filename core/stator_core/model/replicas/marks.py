@@ -7,12 +7,14 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from stator_core.model.tables.replication import UNCONFIRMED
 from stator_core.model.tables.table import Table
 
 INCOMPLETE: Final = "Incomplete"  # It may lack items that these Regions had.
 ONLY_FULL_COPY: Final = "OnlyFullCopy"  # These Regions lack its items.
 NOT_DELETED: Final = "NotDeleted"  # Its deletion was cancelled, because it lost these Regions.
 PARTED: Final = "Parted"  # It has left an agreement; see `memberships.py`.
+AUDIT_KEY_NAMES: Final = ("tableName", "moment")  # Only gateways know that table's name.
 
 
 class Mark(NamedTuple):
@@ -37,3 +39,14 @@ def marked(table: Table, kind: str, mark: Mark | None) -> Table:
         return table.changed(history=(*table.history, (f"{kind} {mark.regions}", mark.since)))
     others = (each for each in table.history if not each[0].startswith(f"{kind} "))
     return table.changed(history=tuple(others))
+
+
+def as_unconfirmed(table: Table, region: str | None, now: float) -> Table:
+    """Mark a table that may have forgotten its replicas, if its pool is a Region.
+
+    The audit's table is left out, because the request that releases a table is recorded there
+    first. Records are only added, so a later repair round loses none.
+    """
+    if region is None or table.key_names == AUDIT_KEY_NAMES:
+        return marked(table, UNCONFIRMED, None)
+    return marked(table, UNCONFIRMED, Mark(region, now))

@@ -9,9 +9,19 @@ import zlib
 from dataclasses import dataclass, field
 from typing import Any
 
+from stator_core.errors import ServiceUnavailable
+
 STRONG_TABLES = "global tables with MultiRegionConsistency set to STRONG"  # in refusals
 NO_MORE = "Cannot add replicas to a global table with strong MultiRegionConsistency"
 NO_TIME_TO_LIVE = f"Time To Live is not supported for {STRONG_TABLES}."
+UNCONFIRMED = "Unconfirmed"  # one of `replicas/marks.py`: the other Regions have yet to be asked
+
+
+def unconfirmed(name: str) -> ServiceUnavailable:
+    return ServiceUnavailable(
+        f"Table {name} was recovered or restored, and may belong to a global table. It waits until "
+        "the other Regions have been asked: see `stator regions status`"
+    )
 
 
 @dataclass(frozen=True, slots=True)

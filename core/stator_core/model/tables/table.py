@@ -14,7 +14,7 @@ from typing import Any, Literal
 
 import orjson
 
-from stator_core.model.tables.replication import Replication, Strong, replication_of
+from stator_core.model.tables.replication import UNCONFIRMED, Replication, Strong, replication_of
 
 KeyType = Literal["S", "N", "B"]
 DistanceFunction = Literal["COSINE", "DOT_PRODUCT", "EUCLIDEAN"]
@@ -284,6 +284,8 @@ class Table:
     # Only a record in its feed follows from a write, and that needs none of the item's attributes.
     has_only_feed: bool = field(init=False, compare=False, repr=False)
     is_served: bool = field(init=False, compare=False, repr=False)  # clients reach its items
+    # It is no replica, but may have forgotten that it is one. So it takes no writes.
+    awaits_regions: bool = field(init=False, compare=False, repr=False)
     strong: Strong | None = field(init=False, compare=False, repr=False)
     # Empty until `keys/keys.py` first needs the layouts, and then those. Most copies never do.
     key_layouts: list[Any] = field(init=False, compare=False, repr=False, default_factory=list)
@@ -314,12 +316,15 @@ class Table:
         plain = not has_entries and self.stream_view is None and self.expires_by is None
         has_own = any(each.stream_label is None for each in self.triggers)
         set_derived(self, "records_all", has_own or self.archive_timeline is not None)
-        set_derived(self, "is_plain", plain and not (self.records_all or self.replication))
         is_closed = self.replication is not None and self.replication.is_closed
         set_derived(self, "is_served", self.status in ("ACTIVE", "UPDATING") and not is_closed)
+        is_marked = any(entry.startswith(f"{UNCONFIRMED} ") for entry, _ in self.history)
+        waits = is_marked and self.is_served and self.replication is None
+        set_derived(self, "awaits_regions", waits)
+        set_derived(self, "is_plain", plain and not (self.records_all or self.replication or waits))
         set_derived(self, "strong", self.replication.strong if self.replication else None)
         needs_more = self.indexes or self.expires_by is not None or self.strong is not None
-        set_derived(self, "has_only_feed", not (self.is_plain or needs_more))
+        set_derived(self, "has_only_feed", not (self.is_plain or needs_more or waits))
 
     @property
     def is_witness(self) -> bool:

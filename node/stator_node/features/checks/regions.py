@@ -10,7 +10,7 @@ from typing import Final
 
 from stator_core.errors import DynamoDBError, ServiceUnavailable, ValidationException
 from stator_core.features.checks.entries import Observation, from_rows, to_rows
-from stator_core.features.checks.records import compared_regions
+from stator_core.features.checks.records import compared_regions, is_joining
 from stator_core.features.checks.spans import Reached, Span
 from stator_core.json_types import Members
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, identifier_of
@@ -49,6 +49,8 @@ class Regions:
         asked |= {"table": table.name, "table_id": table.table_id, "identifier": table.identifier}
         if region == OWN:
             return await self._answer(table, asked)
+        if is_joining(table, region):
+            raise ServiceUnavailable(f"Region {region} is compared once its replica is ACTIVE")
         try:
             answer = await self._ask_region(region, {MESSAGE: asked}) if self._ask_region else None
         except ValidationException:

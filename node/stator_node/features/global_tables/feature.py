@@ -7,11 +7,14 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import orjson
 
 from stator_core.errors import ServiceUnavailable
+from stator_core.model.replicas.marks import mark_of, marked
+from stator_core.model.tables.replication import UNCONFIRMED
 from stator_node.features.global_tables.internal_operations import RECEIVE
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, Tasks
@@ -74,6 +77,8 @@ class GlobalTables(Feature):
             logger.error("global tables are not kept: %s", why_not)
         own = make(regions) if regions and not why_not else None
         self.service = own
+        if regions is None:
+            role.at_start(partial(_stop_awaiting_regions, role))
 
         async def answer(message: dict[str, Any], sender: str) -> bytes:
             if own is None:
@@ -104,6 +109,12 @@ class GlobalTables(Feature):
 
             carrier = wiring.region_calls(role, role.regions).carry
             role.add_metrics(node_requests.ReplicationRequests(role.node, carrier).families)
+
+
+async def _stop_awaiting_regions(role: ControlRole) -> None:
+    """A server that was restarted without Regions has none to ask. Raises StorageFailed."""
+    for table in [each for each in role.catalog.tables.values() if mark_of(each, UNCONFIRMED)]:
+        role.life.save(marked(table, UNCONFIRMED, None))
 
 
 def _wrong_name(role: ControlRole) -> str | None:

@@ -50,6 +50,7 @@ class ReplicationRequests:
         self._replicator = Replicator(carrier, self._cluster.arrivals.deliver, means, host.clock)
         self._replicator.members.lost_groups = node.recoveries.lost_strong_groups
         node.expiries.confirmed_at = self._replicator.confirmed_at
+        node.items.has_regions = True
         self.families = self._replicator.families
         requests, codes = node.requests, (OperationCode.REPLICATE,)
         node.items.register(RequestKinds(self._of, (OperationCode.JOURNAL,), codes, in_steps=codes))

@@ -94,3 +94,16 @@ async def test_a_region_of_an_older_release_is_named_and_a_stranger_is_refused(w
     asked = {"table": "Music", "table_id": east.table.table_id, "identifier": 1, "marks": {}}
     with pytest.raises(ServiceUnavailable, match="No active replica"):
         await west.tables.receive("south", {"check": asked})
+
+
+@in_regions
+async def test_a_check_waits_for_a_joining_region_and_then_compares_it(west, east):
+    await linked(west)
+    here, _ = await checks_of(west, east)
+    east.takes_items = False
+    await west.change("Create", "east")
+    here.ask("StatorCheckTable")
+
+    assert "east is compared once" in (await here.until("UNDECIDED", "IDLE")).get("Reason", "")
+    east.takes_items = True
+    assert different((await here.until("IDLE"))["LastCheck"]) == {"east": 0}

@@ -33,7 +33,7 @@ OF_ALL_LINKS = ("lost packets", "broken connections")
 COSTING_A_COPY = ("lose_node", "lose_disk", "damage_item")  # which may be missing for good
 OF_ITEMS = re.compile(r"(Batch|Transact)?(Get|Put|Update|Delete|Write)Items?$|Query|Scan|.*Execute")
 READS = ("GetItem", "BatchGetItem", "Query", "Scan")
-NAMES_A_REGION = re.compile(r"Region \w+-\w+-\d")
+NAMES_A_REGION = re.compile(r"Region \w+-\w+-\d|until the other Regions have been asked")
 KEY_FAILS = "The KMS of the table's key fails"
 # The texts of a 503 that needs no fault, each with the page that documents it, and the seconds
 # for which the server must have tried.

@@ -131,6 +131,18 @@ class Disasters:
                         for each in lost if shown.get("Consistency") != "STRONG" else ():
                             await self._steer(region, shown, "GIVE_UP", each.name)
 
+    async def release_restored_tables(self, region):
+        """They wait for the other Regions. Give up one that stays silent, or still claims them."""
+        patient_until = self._run.now + PATIENCE_SECONDS
+        while len(self._run.regions) > 1:
+            waiting = [it for it in await self._statuses(region) if "takes no writes" in str(it)]
+            if not waiting:
+                return
+            for shown in waiting if self._run.now > patient_until else ():
+                for other in re.findall(r"give-up (\S+) --table", str(shown)):
+                    await self._steer(region, shown, "GIVE_UP", other)
+            await self._run.client.wait(f"restored tables are not released: {waiting}")
+
     async def _statuses(self, region):
         return (await self._run.client.call(region, "StatorDescribeReplication"))["Tables"]
 

@@ -165,6 +165,7 @@ async def _restore_pool(scene, lost, region, served):
     if shown["Status"] == "FAILED":
         raise Refused(f"a pool is not restored: {shown}")
     run, restored = scene.run, []
+    await run.disasters.release_restored_tables(region)
     for each in shown["Tables"]:
         if source := served.get(name := each["TableName"]):
             copy, found = await backups.filled(scene, source.table, region, name)

@@ -16,6 +16,7 @@ from stator_core.model.replicas.marks import INCOMPLETE, mark_of, marked
 from stator_core.model.replicas.time_to_live import without_outdated
 from stator_core.model.tables.arn import stream_arn
 from stator_core.model.tables.description import stream_label
+from stator_core.model.tables.replication import UNCONFIRMED
 from stator_core.model.tables.table import ResourcePolicy, Table, TimeToLive
 from stator_core.requests.members.shapes import BOOLEAN, DOUBLE, STRING, Structure, check
 
@@ -61,7 +62,9 @@ def with_settings(filled: Table, source: Table, now: float) -> Table:
     identifiers[source.identifier] = filled.identifier
     agreement = Agreement.of(source)
     expires_by = (without_outdated(source, agreement, now) if agreement else source).expires_by
-    return marked(filled, INCOMPLETE, mark_of(source, INCOMPLETE)).changed(
+    for kind in (INCOMPLETE, UNCONFIRMED):
+        filled = marked(filled, kind, mark_of(source, kind))
+    return filled.changed(
         global_indexes=indexes,
         warm_throughput=source.warm_throughput,
         stream=source.stream if label else None,

@@ -29,6 +29,7 @@ import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.throttling import refusals
 from stator_core.engine.throttling.allowance import Limit
 from stator_core.engine.transactions.evaluation import ONGOING
@@ -42,6 +43,7 @@ from stator_core.errors import (
 )
 from stator_core.model.feeds.index_entries import BatchRefused
 from stator_core.model.formats.item_format import Damaged
+from stator_core.model.tables.replication import unconfirmed
 from stator_core.model.tables.table import Table
 from stator_core.raft.raft import Raft
 from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode
@@ -153,6 +155,7 @@ class PartitionRequests:
         self._loads = loads
         self._operations: dict[int, Served] = {}
         self.writes: dict[int, int] = {}  # by table identifier, for statistics
+        self.has_regions = False
         self.disk_reads = disk_reads_of(host.store)
         self.read_positions = ReadPositions(host.store)
         self._registered: list[RequestKinds] = []
@@ -235,6 +238,9 @@ class PartitionRequests:
         if hosted.state.frozen_for is not None:
             # The left neighbour may have taken over the range already, and accepted writes.
             request.answer(Status.UNAVAILABLE, b"")
+            return
+        if self.has_regions and _awaits_regions(hosted.state, request.operation):
+            request.answer(Status.UNAVAILABLE, refusal(unconfirmed(hosted.state.table.name)))
             return
         if request.operation in self._reads:
             if hosted.state.table.strong and not asked and request.operation in self._of_items:
@@ -452,6 +458,14 @@ class PartitionRequests:
         for kinds in self._registered:
             operations.update(kinds.of(hosted, executor, guard))
         return hosted, operations, guard, executor
+
+
+def _awaits_regions(state: PartitionState, operation: int) -> bool:
+    """Return whether a write or strong read must wait, because this may be a global table."""
+    if state.table.replication or not (state.is_unconfirmed or state.table.awaits_regions):
+        return False
+    is_of_items = not state.is_of_index and operation != OperationCode.READ_CHANGES
+    return is_of_items and operation in OF_CLIENTS
 
 
 def _may_lack_answered_writes(hosted: HostedReplica) -> bool:

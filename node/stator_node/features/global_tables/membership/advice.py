@@ -14,6 +14,7 @@ from stator_core.model.replicas.marks import (
     ONLY_FULL_COPY,
     mark_of,
 )
+from stator_core.model.tables.replication import UNCONFIRMED
 from stator_core.model.tables.table import Table
 from stator_core.times import time_text
 from stator_node.features.global_tables.membership.context import Problem
@@ -87,6 +88,17 @@ def not_replicated(region: str) -> Problem:
         f"{region} has a global table of this name, whose replica here is lost. This table is a "
         "restored or new one, and no writes are replicated to or from it. Send its clients to "
         f"{region}, and give this Region up there",
+    )
+
+
+def unconfirmed(silent: str | None) -> Problem:
+    said = "It was recovered or restored, and may belong to a global table. It takes no writes"
+    if silent is None:
+        return Problem(UNCONFIRMED, f"{said} for some seconds, in which other Regions can claim it")
+    return Problem(
+        UNCONFIRMED,
+        f"{said} until {silent} answers that it has no replica of it. If that Region is lost, or "
+        f"never had the table, run `stator regions give-up {silent} --table TABLE`",
     )
 
 

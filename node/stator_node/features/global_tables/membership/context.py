@@ -16,7 +16,7 @@ from stator_core.json_types import Members
 from stator_core.model.replicas import memberships
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.replicas.marks import INCOMPLETE, mark_of
-from stator_core.model.tables.replication import Peer
+from stator_core.model.tables.replication import Peer, unconfirmed
 from stator_core.model.tables.status import not_found
 from stator_core.model.tables.table import Table
 from stator_node import machine
@@ -132,7 +132,9 @@ class RegionsContext:
                 yield self.tables[name], agreement
 
     def agreement(self, table: Table) -> Agreement:
-        """A new one for a plain table."""
+        """A new one for a plain table. Raises ServiceUnavailable if it may have forgotten one."""
+        if table.awaits_regions:
+            raise unconfirmed(table.name)
         return Agreement.of(table) or membership.founded(
             table, new_key(), self.region, self.endpoints.get(self.region, ""), self.clock.now()
         )

@@ -2,6 +2,7 @@
 
 A table that is still a replica learns what it has missed by the usual exchange. One that has missed
 its own joining knows no peer to ask, so it rejoins when a peer addresses it by its TableId.
+`unconfirmed.py` keeps it from taking writes meanwhile.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from stator_core.features.global_tables.membership import (
 from stator_core.json_types import Members
 from stator_core.model.replicas import memberships, time_to_live
 from stator_core.model.replicas.agreement import Agreement, State
+from stator_core.model.replicas.marks import as_unconfirmed
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.membership import advice
 from stator_node.features.global_tables.membership.context import RegionsContext
@@ -35,6 +37,8 @@ def reconcile(context: RegionsContext, rewind: Rewind) -> None:
     """Record what a quorum recovery means for each replica. Raises StorageFailed."""
     if rewind.includes_records:
         rewind.note(SYSTEM_NAME, MAY_HAVE_JOINED)
+    for name in sorted(rewind.unconfirmed & context.tables.keys()):
+        context.life.save(as_unconfirmed(context.tables[name], context.region, context.clock.now()))
     for table, agreement in context.replicas():
         name, now = table.name, context.clock.now()
         if not rewind.concerns(name) or table.status == "DELETING":
@@ -94,11 +98,12 @@ def _rejoin(context: RegionsContext, region: str, table: Table, agreement: Agree
         agreement.move(agreement.own, State.GONE)
         context.save(table.changed(parted=membership.TOO_OLD), agreement, membership.TOO_OLD)
         return
+    may_have_served = not table.awaits_regions
     table = table.changed(replication=None)
     if table.stream_view != (view := agreement.get("form")["stream views"]):
         table = membership.with_stream(table.changed(stream=None), now, view)
     rewinding.note_lost_items(agreement, now)
     context.save(membership.announced(table), agreement)
     logger.error("table %s had forgotten its replica in %s, and has rejoined", table.name, region)
-    if not agreement.is_strong:  # That one reports LogLost.
+    if may_have_served and not agreement.is_strong:  # A strong one reports LogLost.
         context.note_dropped(table, advice.rejoined(region))

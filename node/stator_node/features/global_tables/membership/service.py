@@ -34,6 +34,7 @@ from stator_node.features.global_tables.membership.replica_changes import Replic
 from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
 from stator_node.features.global_tables.membership.stator_operations import StatorOperations
 from stator_node.features.global_tables.membership.strong_changes import StrongChanges
+from stator_node.features.global_tables.membership.unconfirmed import UnconfirmedTables
 from stator_node.interfaces import ApiOperation, Caller, RegionListener
 from stator_node.pending import Pending, Tasks, rest
 
@@ -51,7 +52,10 @@ class GlobalTables:
         self._controller = Controller(context, self._tasks)
         self._strong = StrongChanges(context, self._tasks)
         self._changes = ReplicaChanges(context, self._strong)
-        own = StatorOperations(context, self._specs, self._changes, self._strong, self._controller)
+        self._unconfirmed = UnconfirmedTables(context, self._tasks)
+        own = StatorOperations(
+            context, self._specs, self._changes, self._strong, self._controller, self._unconfirmed
+        )
         self._operations = own.operations() | LegacyOperations(context, self._changes).operations()
         self.want = own.want
         self.listeners: dict[str, RegionListener] = {}  # of other features, by a message's member
@@ -107,6 +111,7 @@ class GlobalTables:
         while True:
             with suppress(DynamoDBError), answering():
                 self._keep_contacts()
+                self._unconfirmed.look()
                 self._strong.look()
                 await self._controller.look()
             is_lively = context.clock.monotonic() - context.changed_at < LOOK_SECONDS

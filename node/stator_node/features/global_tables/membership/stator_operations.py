@@ -51,6 +51,7 @@ from stator_node.features.global_tables.membership.controller import Controller
 from stator_node.features.global_tables.membership.replica_changes import ReplicaChanges
 from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
 from stator_node.features.global_tables.membership.strong_changes import StrongChanges
+from stator_node.features.global_tables.membership.unconfirmed import UnconfirmedTables
 from stator_node.features.global_tables.replication.progress import EXPIRY_WAITS
 
 SHAPE = Structure(
@@ -83,7 +84,9 @@ class StatorOperations:
         replicas: ReplicaChanges,
         changes: StrongChanges,
         controller: Controller,
+        unconfirmed: UnconfirmedTables,
     ) -> None:
+        self._unconfirmed = unconfirmed
         self._replicas = replicas
         self._strong = changes
         self._context = context
@@ -121,6 +124,8 @@ class StatorOperations:
         if stays and agreement and _needs_acceptance(agreement, given_up, accepted):
             refusal = advice.loss(name, context.region, "set acceptLoss next to each givenUp")
             given_up = ()
+        for region in given_up:
+            self._unconfirmed.give_up(region, name)
         others = [each for each in desired if joins and each != context.region]
         self._specs.put(table, others, body.get("MergeTableIds", ()), refusal)
         if agreement:
@@ -192,6 +197,8 @@ class StatorOperations:
             else:
                 continue
             changed.append(context.save(table, agreement).name)
+        if action == "GIVE_UP":
+            changed = [*{*changed, *self._unconfirmed.give_up(region, named)}]
         if not changed:
             subject = f"Table {named} has no" if named else "No table has a"
             raise ValidationException(f"{subject} replica in {region or 'another Region'}")
@@ -241,6 +248,7 @@ class StatorOperations:
             name
             for name, table in self._context.tables.items()
             if table.replication
+            or table.awaits_regions
             or advice.of_table(table, self._context.region)
             or self._specs.regions(name)
             or name in self._strong.specs
@@ -268,6 +276,8 @@ class StatorOperations:
         problem = problem or self._strong.trouble(name, context.region)
         if not self._specs.missing(name):  # Each of those has its own reason.
             problem = problem or context.dropped.get(table.table_id)
+        if waiting := self._unconfirmed.problem(table):
+            problem = _together(problem, waiting)
         others = dict.fromkeys(each.region for each in agreement.others()) if agreement else {}
         regions = [
             self._region(table, each, agreement.in_region(each) if agreement else None)
@@ -365,6 +375,10 @@ def _problem(member: Member, contact: Contact, link: Link) -> Problem | None:
             "of two concurrent writes can win",
         )
     return None
+
+
+def _together(first: Problem | None, second: Problem) -> Problem:
+    return Problem(first.reason, f"{first.message}. {second.message}") if first else second
 
 
 def _shown(problem: Problem | None) -> Members:

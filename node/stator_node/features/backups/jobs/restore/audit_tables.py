@@ -8,16 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from stator_core.model.replicas.marks import AUDIT_KEY_NAMES
 from stator_core.model.tables.table import Table
 from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.facts import PoolRestoreFacts
 
-KEY_NAMES = ("tableName", "moment")
-
 
 def is_replaced(source: Table, present: Mapping[str, Table]) -> bool:
     own = present.get(source.name)
-    return own is not None and own.key_names == source.key_names == KEY_NAMES
+    return own is not None and own.key_names == source.key_names == AUDIT_KEY_NAMES
 
 
 def leave_out(facts: PoolRestoreFacts, source: Table) -> None:

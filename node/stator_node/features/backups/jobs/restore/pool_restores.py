@@ -25,6 +25,7 @@ from stator_core.json_types import Members
 from stator_core.limits import TABLES_MAX
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.policies.moved_tables import lapses, with_new_streams
+from stator_core.model.replicas.marks import as_unconfirmed
 from stator_core.model.tables.arn import region_of, stream_arn, table_arn
 from stator_core.model.tables.table import Table, from_json
 from stator_node import machine
@@ -297,6 +298,8 @@ class PoolRestores:
         while self._activating() >= ACTIVATING_MAX:  # noqa: ASYNC110  # Other jobs do it.
             await asyncio.sleep(LOOK_SECONDS)
         seconds = seconds_of(plan.stamp or job.facts["instant"])
+        region = self._records.region  # Another one may count on a replica of this name here.
+        table = as_unconfirmed(table, region, seconds)
         source = Source(table, Moment(plan.timeline, plan.stamp), seconds, plan.backup_arn)
         name, maker = _child_name(job, plan), self._maker_of(table)
         self._tables.start_with_settings(source, maker, name, job.facts["try"])
