@@ -102,6 +102,7 @@ class Controller:
             if state.is_filled and link.digest == digest:
                 completed.append(peer.round)
                 is_due = awaits_expiries or link.occasion not in (None, occasion)
+                is_due &= agreement.me.state > State.ACTIVE  # A joining table begins no round.
                 if not (is_due or (is_deleting and state.pending)):
                     delivered.append(member.key)
             peers.append(following := self._next_round(agreement, member, peer, state))

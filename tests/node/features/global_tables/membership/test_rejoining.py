@@ -11,6 +11,7 @@ from support.global_tables.virtual_regions import (
     in_regions,
     linked,
     make_strong,
+    merge,
     refusal,
     strongly_linked,
     together,
@@ -185,3 +186,20 @@ async def test_a_recovered_witness_votes_no_more(west, east, south):
     await asyncio.sleep(5)
     await west.put("b")
     assert (await south.problems())["south"] == "LogLost"
+
+
+@in_regions
+async def test_a_table_finishes_joining_although_its_source_was_recovered(west, east):
+    await linked(west)
+    await east.create()
+    await east.put("b")
+    east.takes_items = False
+    await merge(west, east)
+    await asyncio.sleep(3)
+
+    recover(west)
+    await asyncio.sleep(3)
+    east.takes_items = True
+
+    await together(west, east)
+    assert await west.held() == await east.held() == "ab"
