@@ -45,6 +45,23 @@ def test_a_scaling_policy_an_alarm_and_a_session_work_through_a_crash():
     assert all(outcome.counts[f"step {each}"] for each in kinds)
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "regions, first, second",
+    [
+        ((1, 1, 1), "lose_region", "give_up_too_early"),
+        ((1, 1), "give_up_too_early", "lose_region"),
+        ((3, 1), "lose_two_copies", "give_up_too_early"),
+    ],
+)
+def test_every_promise_holds_while_two_disasters_overlap(regions, first, second):
+    steps = Step("add_replica", 1, pause=2), Step(first, 1, pause=2), Step(second, 5, pause=0.2)
+    outcome = simulate(Plan(1, regions, ("replica", "get", "delete"), {}, steps))
+
+    assert outcome.failure == ""
+    assert outcome.counts["overlapping disasters"]
+
+
 def test_every_promise_holds_for_the_whole_product(product_seed):
     assert simulate(draw(product_seed)).failure == ""
 

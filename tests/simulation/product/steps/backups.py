@@ -214,10 +214,17 @@ async def back_up_and_restore(scene):
 
 async def exported(scene, copy, **members):
     """Export a table, and return the rows of the files that the manifest lists."""
+    return await _rows(scene, copy.region, await _begin_export(scene, copy, **members))
+
+
+async def _begin_export(scene, copy, **members):
     region, token = copy.region, f"export{next(scene.run.numbers)}"
     members |= {"TableArn": copy.arn, "S3Bucket": BUCKET, "ClientToken": token}
     made = await scene.client.call(region, "ExportTableToPointInTime", **members)
-    arn = made["ExportDescription"]["ExportArn"]
+    return made["ExportDescription"]["ExportArn"]
+
+
+async def _rows(scene, region, arn):
     shown = await _finished(scene, region, "DescribeExport", "ExportStatus", ExportArn=arn)
     if "slice_bytes" in scene.run.plan.limits:
         scene.run.allow_time()  # Tiny objects take half a minute to read, and other exports wait.
@@ -235,9 +242,11 @@ async def export_table(scene):
     with must_succeed("an export", copy):
         async with with_recovery(scene, copy):
             at = await _restorable_time(scene, copy)
-            found = [each["Item"] for each in await exported(scene, copy, ExportTime=at)]
-            copy.export = at, found
+            arn = await _begin_export(scene, copy, ExportTime=at)
+    found = [each["Item"] for each in await _rows(scene, copy.region, arn)]
     saw_state("an export", copy, found, at - EPOCH_SECONDS, at - EPOCH_SECONDS)
+    if (window := await window_of(copy)) and window[0] <= at:  # Recovery has stayed on.
+        copy.export = at, found
 
 
 def _upload(scene, region, table, keys):

@@ -75,11 +75,10 @@ async def delete_table(scene):
     await active_indexes.read_all(scene.run, await tables.without_replicas(scene))
     run, copy = scene.run, await tables.without_replicas(scene)
     table, copy.serves = copy.table, False
-    async with table.changing["recovery"]:
-        await delete(copy)
-        had_recovery = copy.has_recovery
+    had_recovery = copy.has_recovery
+    await delete(copy)
     table.deleted.append(copy)
-    if had_recovery and scene.maybe():
+    if had_recovery and copy.has_recovery and scene.maybe():
         await restore_last_state(scene, copy)
     is_alone = len(run.under_way) == 1 and run.is_calm_since(run.now - 10)
     if is_alone and all(it.ended < inf for writes in table.writes.values() for it in writes):
