@@ -13,9 +13,10 @@ from collections import defaultdict
 from functools import partial
 from math import inf
 
+from simulation.machines.clocks import EPOCH_SECONDS
 from simulation.product.client import Refused
 from simulation.product.judge import rewound
-from simulation.product.ledger import Copy
+from simulation.product.ledger import CLOCK_SECONDS, Copy
 from simulation.product.steps import lost_regions, strong_tables, tables
 from simulation.product.steps.regions import is_deleted, replication_of
 from simulation.promise import PromiseBroken
@@ -298,11 +299,7 @@ class Disasters:
         return (
             re.search(WHY_APART, str([found[each] for each in regions]))
             or all(each in self.unreachable for each in regions)
-            or any(
-                _was_given_up(table, it) and shown["Regions"]
-                for it, (_, shown) in found.items()
-                if it in self.unreachable
-            )
+            or any(_is_made_from_given_up(it, found) for it in table.copies if it.region in found)
         )
 
     def _excuse_losses(self, table, members):
@@ -328,9 +325,11 @@ class Disasters:
                         await lost_regions.join_again(scene, table, region)
 
 
-def _was_given_up(table, region):
-    said = rf" {region}-\w+: table {table.name} is a plain table again \(GivenUp\)"
-    return any(re.search(said, line) for line in region.run.journal)
+def _is_made_from_given_up(copy, found):
+    created_at = found[copy.region][0].described["CreationDateTime"] - EPOCH_SECONDS
+    said = rf" {copy.source}-\w+: table {copy.table.name} is a plain table again \(GivenUp\)"
+    lines = [each for each in copy.region.run.journal if re.search(said, each)]
+    return any(float(each.split()[0]) < created_at + CLOCK_SECONDS for each in lines)
 
 
 def _is_there(copy, found):
