@@ -312,10 +312,10 @@ class StatorOperations:
             why = region_log.problems.get(region) if region_log and not shown["Paused"] else None
             stalled = Problem("Stalled", why) if why else None
             return shown | _shown(contact.trouble or link.trouble or stalled)
-        problem = contact.trouble or link.trouble or _stalled(link)
-        if problem and peer and table.expires_by and EXPIRY_WAITS not in problem.message:
+        problem = contact.trouble or link.trouble
+        if problem and peer and table.expires_by:
             problem = Problem(problem.reason, f"{problem.message.rstrip('.')}. {EXPIRY_WAITS}")
-        return shown | _shown(problem or _problem(member, contact, link))
+        return shown | _shown(problem or _stalled(link) or _problem(member, contact, link))
 
 
 def _is_strong(spec: Members, regions: Collection[str], own: str) -> bool:

@@ -1,6 +1,6 @@
 """Tracks when one peer last confirmed a partition's setting of time to live.
 
-The answer to every batch confirms it. A sender that has no writes sends an empty batch, but only
+The answer to every batch confirms it. A sender that delivers none sends an empty batch, but only
 while the sweep has due items. `replicas/time_to_live.py` in the core has the rule.
 """
 
@@ -38,7 +38,7 @@ class Confirmation:
         self._asked_at, self._obstacle = self._clock.monotonic(), ""
 
     def note_obstacle(self, obstacle: str) -> None:
-        self._asked_at, self._obstacle = self._clock.monotonic(), obstacle
+        self._asked_at, self._obstacle = self._clock.monotonic(), obstacle.rstrip(".")
 
     def problem(self) -> str | None:
         is_late = self._clock.monotonic() - self._wanted_since > PATIENCE_SECONDS

@@ -84,7 +84,7 @@ class Sender(BatchConsumer):
     def progress(self) -> Progress:
         """While it `is_current`."""
         start, end = self.source.held()
-        problem = self.problem or self._confirmation.problem()
+        problem = self._confirmation.problem() or self.problem
         status = self.position.fill_at is None, self._lag_seconds(), self._pending, problem
         return Progress(self.source.table().identifier, self.name, start, end - 1, *status)
 
@@ -148,8 +148,8 @@ class Sender(BatchConsumer):
         self.problem = problem
 
     async def _ask_for_setting(self) -> None:
-        """While batches fail, their retries ask."""
-        if self.problem is None and not self._confirmation.seconds_to_ask():
+        """Also while batches fail, or a peer's full disk would let this Region's fill up too."""
+        if not self._confirmation.seconds_to_ask():
             try:
                 await self._send([], is_offer=True)
             except DynamoDBError as error:
@@ -235,6 +235,8 @@ class Sender(BatchConsumer):
         """Releases up to 0.4 name no setting. They undo a wrong expiry once they have its item."""
         if there is None and self.position.fill_at is not None:
             self._confirmation.note_obstacle("It runs an earlier release, and is being compared")
+        elif there is None and self.problem:
+            self._confirmation.note_obstacle(self.problem)
         elif there is not None and there > here:
             self._confirmation.note_obstacle("It knows a later setting than this Region")
         else:
