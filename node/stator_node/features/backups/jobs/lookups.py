@@ -16,7 +16,10 @@ NOT_YET = "The archive is still being read: ask again."
 
 
 class Lookups:
-    def __init__(self) -> None:
+    def __init__(self, *, keeps_slow: bool = False) -> None:
+        """With `keeps_slow`, a result that needed a retry also answers the following retries."""
+        self._keeps_slow = keeps_slow
+        self._kept: set[asyncio.Task[Any]] = set()
         self._tasks: dict[Hashable, asyncio.Task[Any]] = {}
 
     async def result(self, look: Callable[..., Coroutine[Any, Any, T]], *arguments: Hashable) -> T:
@@ -32,11 +35,15 @@ class Lookups:
         task: asyncio.Task[T] = self._tasks[key]
         await asyncio.wait([task], timeout=WAIT_SECONDS)
         if not task.done():
+            if self._keeps_slow:
+                self._kept.add(task)
             raise ServiceUnavailable(NOT_YET)
-        self._forget(key, task)
+        if task not in self._kept or task.exception():
+            self._forget(key, task)
         return task.result()
 
     def _forget(self, key: Hashable, task: asyncio.Task[Any]) -> None:
+        self._kept.discard(task)
         if self._tasks.get(key) is task:
             del self._tasks[key]
         if not task.cancelled():

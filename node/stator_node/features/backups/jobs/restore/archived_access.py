@@ -28,7 +28,8 @@ class ArchivedAccess:
         self._context = context
         self._manager = context.archive_manager
         self._pools = PoolSources(context)
-        self._lookups = Lookups()
+        # A request is authorized again with each retry, while it waits for its source to be read.
+        self._lookups = Lookups(keeps_slow=True)
 
     async def resources(self, source: str) -> list[Resource]:
         """Answer the lookup `ARCHIVED_TABLE`. Raises DynamoDBError."""

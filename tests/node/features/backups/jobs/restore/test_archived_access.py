@@ -2,12 +2,13 @@
 
 import asyncio
 import json
-from contextlib import closing
+from contextlib import closing, suppress
 
 import pytest
 from botocore.exceptions import ClientError
 
 from stator_core.errors import ServiceUnavailable, ValidationException
+from stator_core.features.backups.archive.objects import RETAINED_POINTS
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.object_store.keyring import make_keys
 from support import blackbox
@@ -223,3 +224,19 @@ async def test_a_restored_pool_names_the_policies_that_now_withhold_the_new_stre
 
     assert "of groups/all, policies/shared withheld" in warning
     assert str(pool.account.archived()).count(f"{table.arn}/stream/*") == 2
+
+
+@in_virtual_time
+async def test_a_restore_begins_however_long_its_policies_take_to_read():
+    old = await ArchivedPool().make("Music")
+    moment, pool = old.now() + 1, await old.lose(after=20)
+    body = {"SourceTableName": "Music", "RestoreDateTime": moment, "TargetTableName": "Copy"}
+    for number in range(150):  # Reading them takes longer than a source that was found is kept.
+        pool.archive.objects[f"{RETAINED_POINTS}another/{number}"] = b""
+    pool.archive.before = lambda *_: asyncio.sleep(1)
+
+    async with asyncio.timeout(1_000):
+        while "Copy" not in pool.tables:
+            with suppress(ServiceUnavailable):
+                await judged(pool, moment)
+                await pool.call("StatorRestore", **body)
