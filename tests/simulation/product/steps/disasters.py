@@ -25,7 +25,8 @@ OF_REPLICAS = {"add_replica", "remove_replica", "compare_regions", "pause_replic
 OF_REPLICAS |= {"switch_time_to_live_apart"}
 EXCHANGE_SECONDS = 5.0  # for the few messages by which a table rejoins
 PATIENCE_SECONDS = 10.0  # with a Region that has a disaster of its own
-WHY_APART = "GivenUp|NotDeleted|Incomplete|OnlyFullCopy|RegionSeparated"
+WHY_APART = "GivenUp|NotDeleted|Incomplete"
+AFTER_GIVING_UP = "OnlyFullCopy|has given up all Regions"
 
 
 @contextlib.asynccontextmanager
@@ -296,8 +297,10 @@ class Disasters:
 
         Nor has a table that was given up, once a person has added a replica to it.
         """
+        if len(self._regions) == 1 and not self.unreachable:
+            return re.search(WHY_APART, str(found[regions[-1]]))
         return (
-            re.search(WHY_APART, str([found[each] for each in regions]))
+            re.search(f"{WHY_APART}|{AFTER_GIVING_UP}", str([found[each] for each in regions]))
             or all(each in self.unreachable for each in regions)
             or any(_is_made_from_given_up(it, found) for it in table.copies if it.region in found)
         )
@@ -333,8 +336,12 @@ def _is_made_from_given_up(copy, found):
 
 
 def _is_there(copy, found):
-    there = found.get(copy.region)
-    return there and copy.table_id in ("", there[0].described["TableId"])
+    """A replica that was only asked for is not another table that has its name."""
+    if copy.region not in found:
+        return False
+    table_id = found[copy.region][0].described["TableId"]
+    known = [it.table_id for table in copy.region.run.tables for it in table.copies]
+    return table_id == copy.table_id if copy.table_id else table_id not in known
 
 
 def _is_being_deleted(copy):
