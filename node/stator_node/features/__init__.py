@@ -23,6 +23,7 @@ FEATURES: Final = {
     "triggers": "Triggers",
     "vectors": "Vectors",
     "checks": "Checks",
+    "deleted_tables": "DeletedTables",
     "upgrade": "Upgrade",
     "quorum_recovery": "QuorumRecovery",
     "access": "Access",

@@ -125,7 +125,7 @@ class PartitionState:
 
     def check_table(self, table_id: str) -> None:
         """Raises ValueError unless this is a partition of that table, or of an index of it."""
-        if table_id != self.table.table_id:
+        if table_id != self.table.first_table_id:
             raise ValueError(f"{self._name} is of the table with the id {self.table.table_id}")
 
     def check_beside(self, other: PartitionState) -> None:
@@ -134,7 +134,9 @@ class PartitionState:
         Stored keys begin with the identifier, so the two would show and delete each other's items.
         """
         mine, its = self.descriptor, other.descriptor
-        is_same = (self.table.table_id, mine.table_name) == (other.table.table_id, its.table_name)
+        is_same = self.table.first_table_id == other.table.first_table_id and (
+            mine.table_name == its.table_name or self.table.undeletions != other.table.undeletions
+        )
         if mine.table_identifier == its.table_identifier:
             if not is_same:
                 raise ValueError(f"identifier {mine.table_identifier} belongs to {self._name}")
@@ -155,19 +157,24 @@ class PartitionState:
 
     @property
     def is_of_deleted(self) -> bool:
-        """Whether the table is gone, and only its feed is kept for the readers of its stream."""
+        """Whether its table is deleted, so that clients reach only its stream."""
         return self.table.status == DELETED
+
+    @property
+    def is_purged(self) -> bool:
+        """Whether its table is deleted and not kept, so that it holds only its feed."""
+        return self.is_of_deleted and not self.table.is_kept
 
     def content_ranges(self) -> list[OwnedRange]:
         """Return the owned ranges without what is trimmed or deleted, which a crash may leave."""
         ranges = self._ranges(self.trimmed)
-        return [each for each in ranges if each[0] == "changes"] if self.is_of_deleted else ranges
+        return [each for each in ranges if each[0] == "changes"] if self.is_purged else ranges
 
     def forgotten_ranges(self) -> list[OwnedRange]:
         """Return the owned ranges that the log has trimmed or deleted, and that may be removed."""
         gone = change_format.feed_bounds(self.descriptor.partition_id, until=self.trimmed)
         forgotten: list[OwnedRange] = [("changes", *gone)]
-        if self.is_of_deleted:
+        if self.is_purged:
             forgotten += [each for each in self._ranges(0) if each[0] != "changes"]
         return forgotten
 

@@ -16,7 +16,8 @@ from typing import Final, NamedTuple
 
 from stator_core.engine.quorum_recovery.rewind import Notes
 from stator_core.model.replicas.memberships import with_newer_replicas
-from stator_core.model.tables.status import DELETED, table_active, table_deleted
+from stator_core.model.tables.deleted import table_deleted
+from stator_core.model.tables.status import DELETED, table_active
 from stator_core.model.tables.table import Index, Table
 
 # The members of `Table` by what people call them.

@@ -13,6 +13,7 @@ from stator_core.model.policies import context as keys
 
 _OWN: Final = """
     StatorCheckTable StatorDescribeChecks
+    StatorListDeletedTables StatorUndeleteTable StatorPurgeTable
     StatorCancelExport StatorCancelImport StatorCancelRehearsal
     StatorCancelRestore StatorCreateBackup StatorDescribeArchive StatorDescribeReplication
     StatorDescribeQuorumLoss StatorRecoverQuorum

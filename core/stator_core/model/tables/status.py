@@ -163,17 +163,6 @@ def table_deleting(table: Table) -> Table:
     return table.changed(status=TABLE_TRANSITIONS[table.status, "deletion begun"])
 
 
-def table_deleted(table: Table) -> Table:
-    """Return what a cluster keeps of a deleted table for its stream: no items, and no name.
-
-    Only partitions and their feeds know it; `DELETED` is no status that a client sees.
-    """
-    assert table.status == "DELETING"
-    return table.with_stream_only().changed(
-        status=DELETED, global_indexes=(), stream=None, time_to_live=None, change_under_way=None
-    )
-
-
 def awaits_table_active(table: Table) -> bool:
     """True while `table_active` has something to finish."""
     return (

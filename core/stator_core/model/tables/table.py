@@ -14,6 +14,7 @@ from typing import Any, Literal
 
 import orjson
 
+from stator_core.model.tables.deletion import Deletion, FormerTable, Undeletion
 from stator_core.model.tables.replication import UNCONFIRMED, Replication, Strong, replication_of
 
 KeyType = Literal["S", "N", "B"]
@@ -34,6 +35,8 @@ INSIGHTS_TAG = "aws:insights"  # likewise
 POLICIES_TAG = "aws:policies"  # likewise
 KEY_TAG = "aws:key"  # likewise
 TRIGGERS_TAG = "aws:triggers"  # likewise
+DELETION_TAG = "aws:deletion"  # likewise
+UNDELETION_TAG = "aws:undeletion"  # likewise
 VECTORS_TAG = "aws:vectors"  # likewise: by the names of the indexes
 # Likewise: the stream's label, because a release that restores the table would keep the tag.
 DATED_SHARDS_TAG = "aws:dated-shards"
@@ -262,6 +265,8 @@ class Table:
     history: tuple[tuple[str, float], ...] = ()
     insights: tuple[Insight, ...] = ()  # may name an index that is gone
     triggers: tuple[TableTrigger, ...] = ()
+    deletion: Deletion | None = None
+    undeletion: Undeletion | None = None
 
     # Derived values, filled once: the hot path asks for them on every request.
     indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
@@ -307,9 +312,9 @@ class Table:
         set_derived(self, "key_attributes", self.key_schema.attributes)
         set_derived(self, "key_names", self.key_schema.names)
         set_derived(self, "hash_key", self.key_schema.hash[0])
-        stream = self.stream
+        # A kept table remembers these settings, but they are not in force.
+        stream, ttl = (None, None) if self.status == "DELETED" else (self.stream, self.time_to_live)
         set_derived(self, "stream_view", stream.view_type if stream and stream.enabled else None)
-        ttl = self.time_to_live
         in_force = ttl is not None and ttl.status in ("ENABLING", "ENABLED")
         set_derived(self, "expires_by", ttl.attribute_name if ttl and in_force else None)
         has_entries = self.indexes and not self.defers_indexes
@@ -338,6 +343,20 @@ class Table:
         if self.replication is None or self.status == "DELETING":
             return self.status
         return self.replication.status or self.status
+
+    @property
+    def is_kept(self) -> bool:
+        """Whether it is deleted, or being deleted, and its items stay for an undeletion."""
+        return self.deletion is not None and self.deletion.kept_until is not None
+
+    @property
+    def undeletions(self) -> int:
+        return 0 if self.undeletion is None else self.undeletion.count
+
+    @property
+    def first_table_id(self) -> str:
+        """The TableId with which its partitions were created."""
+        return self.table_id if self.undeletion is None else self.undeletion.first_table_id
 
     @property
     def is_being_filled(self) -> bool:
@@ -440,6 +459,10 @@ def to_json(table: Table) -> dict[str, Any]:
         stored["resource_policy"] = f"aws:access {access_revision}{rest}"
     if triggers := stored.pop("triggers"):
         stored["tags"].append([TRIGGERS_TAG, orjson.dumps(triggers).decode()])
+    if deletion := stored.pop("deletion"):
+        stored["tags"].append([DELETION_TAG, orjson.dumps(deletion).decode()])
+    if undeletion := stored.pop("undeletion"):
+        stored["tags"].append([UNDELETION_TAG, orjson.dumps(undeletion).decode()])
     indexes = stored["local_indexes"] + stored["global_indexes"]
     if vectors := {each["name"]: found for each in indexes if (found := each.pop("vector"))}:
         stored["tags"].append([VECTORS_TAG, orjson.dumps(vectors).decode()])
@@ -490,6 +513,10 @@ def from_json(stored: dict[str, Any]) -> Table:
         members["policies"] = tuple(ResourcePolicy(**each) for each in orjson.loads(policies))
     if triggers := by_key.pop(TRIGGERS_TAG, None):
         members["triggers"] = tuple(TableTrigger(**each) for each in orjson.loads(triggers))
+    if deletion := by_key.pop(DELETION_TAG, None):
+        members["deletion"] = Deletion(**orjson.loads(deletion))
+    if undeletion := by_key.pop(UNDELETION_TAG, None):
+        members["undeletion"] = _undeletion(orjson.loads(undeletion))
     if revised := _WITH_REVISION.fullmatch(stored.get("resource_policy") or ""):
         members["access_revision"], members["resource_policy"] = int(revised[1]), revised[2]
     tags = [each for each in stored["tags"] if each[0] in by_key]  # those that clients set
@@ -498,6 +525,11 @@ def from_json(stored: dict[str, Any]) -> Table:
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)
     )
     return Table(**members)
+
+
+def _undeletion(stored: dict[str, Any]) -> Undeletion:
+    former = tuple(FormerTable(**each) for each in stored["former"])
+    return Undeletion(stored["count"], stored["first_table_id"], former)
 
 
 def _attributes(stored: list[dict[str, Any]]) -> tuple[KeyAttribute, ...]:

@@ -568,8 +568,11 @@ class ClusterView:
         # An index's partitions describe the table too, but the table's own are more current.
         own = [each for each in replicas if each.table.identifier == identifier]
         feeds = self._feeds[identifier] = {}
+        undeletions = max((each.table.undeletions for each in own), default=0)
+        if identifier in self.deleted and self.deleted[identifier].undeletions < undeletions:
+            del self.deleted[identifier]
         for each in own:
-            if each.table.status == DELETED:
+            if each.table.status == DELETED and each.table.undeletions == undeletions:
                 self.deleted[identifier] = each.table
             applied, other = each.said.get("applied", 0), feeds.get(each.descriptor.partition_id)
             if other is None or applied > other.applied:

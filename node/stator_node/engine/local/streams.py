@@ -135,7 +135,7 @@ class LocalStreams:
         self._watchers: list[Callable[[int], None]] = []
         catalog.feeds = self
         for identifier in self.feeds.keys() - {it.identifier for it in catalog.tables.values()}:
-            catalog.note_deleted(self.feeds[identifier].table)
+            catalog.note_deleted(catalog.deleted.get(identifier) or self.feeds[identifier].table)
 
     # What feed consumers ask: `feeds.sources.LedPartitions`.
 
@@ -207,6 +207,9 @@ class LocalStreams:
             self._wake(descriptor.identifier)
 
         return self._stored(after), stored
+
+    def has_feed(self, descriptor: Table) -> bool:
+        return descriptor.identifier in self.feeds
 
     def _keep(self, feed: Feed) -> None:
         self.feeds[feed.table.identifier] = feed
@@ -354,7 +357,10 @@ class LocalStreams:
         if is_over:
             self._store.write([("meta", _key(trimmed), None)], sync=True)
             del self.feeds[trimmed.table.identifier], self._deleted_below[trimmed.table.identifier]
-            self._catalog.forget_deleted(trimmed.table)
+            if (
+                deleted := self._catalog.deleted.get(feed.table.identifier)
+            ) and not deleted.is_kept:
+                self._catalog.remove_deleted(deleted)
 
     def _delete_trimmed(self, feed: Feed) -> None:
         """Delete from where the last deletion ended, because nested ranges slow RocksDB down."""

@@ -23,6 +23,7 @@ from stator_core.model.formats.transaction_format import REGION_LOG, TOMBSTONE
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES
 from stator_core.model.tables import status as table_status
+from stator_core.model.tables.deleted import table_deleted
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, Table
 from stator_node import machine
@@ -64,15 +65,24 @@ class LocalTableWork:
         self._catalog.save(table_status.table_active(table))
 
     async def delete(self, table: Table) -> None:
-        """Delete the items of a table and of its indexes, then the table."""
         self._catalog.withdraw(table.name)
         await self._executor.commit.drain()
+        if table.is_kept:
+            self._catalog.save_deleted(table_deleted(table))
+        else:
+            self._delete_items(table)
+            self._catalog.remove(table.name)
+
+    def purge(self, table: Table) -> None:
+        self._delete_items(table)
+        if self._catalog.feeds is None or not self._catalog.feeds.has_feed(table):
+            self._catalog.remove_deleted(table)
+
+    def _delete_items(self, table: Table) -> None:
         for identifier in (table.identifier, *(index.identifier for index in table.global_indexes)):
             self._delete_identifier(identifier)
-        store = self._executor.store
-        store.delete_range("expiries", *expiry.partition_bounds(table.identifier))
+        self._executor.store.delete_range("expiries", *expiry.partition_bounds(table.identifier))
         self._counter.forget(table)
-        self._catalog.remove(table.name)
 
     async def remove_index(self, table: Table, index: Index) -> None:
         await self._executor.commit.drain()

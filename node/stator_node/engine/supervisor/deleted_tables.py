@@ -47,6 +47,8 @@ def stalled_deletions(catalog: Catalog, view: ClusterView) -> Iterator[Reason]:
 def remove_ended(catalog: Catalog, view: ClusterView, gone: Container[int], now: float) -> None:
     """`gone` has the tables of which no partition is left. Raises StorageFailed."""
     for table in tuple(catalog.deleted.values()):
+        if table.is_kept or any(each.identifier not in gone for each in table.global_indexes):
+            continue
         if table.status == DELETED and (why := _why_ended(table, catalog, view, now)):
             catalog.save_deleted(table.changed(status="DELETING"))
             logger.info("the streams of the deleted table %s are removed: %s", table.name, why)

@@ -314,7 +314,7 @@ def _last_epoch(entries: Sequence[Entry]) -> int:
 
 def _table_ids(tables: Iterable[Table]) -> dict[int, str]:
     return {
-        identifier: table.table_id
+        identifier: table.first_table_id
         for table in tables
         for identifier in (table.identifier, *(index.identifier for index in table.indexes))
     }

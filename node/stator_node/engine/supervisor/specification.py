@@ -68,7 +68,9 @@ def specified_tables(
 def _wanted(catalog: Catalog, leaving: Container[int]) -> Iterator[tuple[str, int, str, int]]:
     """Name, identifier, status and first partitions of tables and of global indexes."""
     for table in catalog.tables.values():
-        if table.status == "DELETING" and table.identifier not in leaving:
+        is_whole = table.status == "DELETING" and (table.is_kept or table.identifier not in leaving)
+        # An undeleted table has its partitions, and must never get empty ones.
+        if is_whole or (table.status == "CREATING" and table.undeletions):
             table = table.changed(status="ACTIVE")
         # The partitions of a table that had a stream stay for its readers.
         stays = table.status == "DELETING" and table.latest_stream_label is not None
@@ -80,6 +82,9 @@ def _wanted(catalog: Catalog, leaving: Container[int]) -> Iterator[tuple[str, in
     for table in catalog.deleted.values():
         status = "ACTIVE" if table.status == DELETED else table.status
         yield f"{table.name}/{table.identifier}", table.identifier, status, 1
+        for index in table.global_indexes:
+            name = f"{table.name}/{table.identifier}/{index.name}"
+            yield name, index.identifier, _status_of(table, index), 1
 
 
 def _status_of(table: Table, index: Index) -> str:
@@ -95,8 +100,8 @@ def made_before(catalog: Catalog) -> set[int]:
     The planner reports readiness only for what is CREATING, so these must count as ready at once.
     """
     made = set()
-    for table in catalog.tables.values():
-        if table.status != "CREATING":
+    for table in (*catalog.tables.values(), *catalog.kept()):
+        if table.status != "CREATING" or table.undeletions:
             made.add(table.identifier)
             made.update(i.identifier for i in table.global_indexes if i.status != "CREATING")
     return made

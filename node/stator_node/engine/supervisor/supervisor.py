@@ -343,7 +343,7 @@ class Supervisor:
                 f"the partitions of table {table.name} are not told of its deletion",
             )
         living = {each.identifier for each in self._catalog.tables.values()}
-        leaving = (record.leaving & living) | {table.identifier}
+        leaving = (record.leaving & living) | (set() if table.is_kept else {table.identifier})
         # Write first: rounds destroy what is `leaving`, and a successor must know why it is gone.
         replace(record, leaving=leaving).write(self._store)
         record.leaving = leaving
@@ -445,7 +445,7 @@ class Supervisor:
         taken = False
         if isinstance(action, CreatePartition):
             table = self._table(action.table_identifier)
-            if table is not None and table.status != "DELETING":
+            if table is not None and table.status not in ("DELETING", table_status.DELETED):
                 # Gateways serve whatever partitions describe as ACTIVE.
                 described = table if table.fill else table_status.table_active(table)
                 taken = await self.actions.create(action, described)
@@ -461,7 +461,7 @@ class Supervisor:
 
     def _table(self, identifier: int) -> Table | None:
         """Return the table that has this identifier, or has a global index with it."""
-        for table in self._catalog.tables.values():
+        for table in (*self._catalog.tables.values(), *self._catalog.deleted.values()):
             indexes = table.global_indexes
             if table.identifier == identifier or any(i.identifier == identifier for i in indexes):
                 return table
@@ -469,8 +469,8 @@ class Supervisor:
 
     def _table_id(self, identifier: int) -> str | None:
         """Return the TableId of a table or index, also of one that is deleted."""
-        table = self._table(identifier) or self._catalog.deleted.get(identifier)
-        return self._record.deleted.get(identifier) if table is None else table.table_id
+        table = self._table(identifier)
+        return self._record.deleted.get(identifier) if table is None else table.first_table_id
 
     def _left_over(self) -> dict[int, str]:
         """Return those of the record's `deleted` that some node has last reported a replica of."""

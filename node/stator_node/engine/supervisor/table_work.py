@@ -13,6 +13,7 @@ from collections.abc import Callable
 from functools import partial
 
 from stator_core.model.tables import status as table_status
+from stator_core.model.tables.deleted import table_deleted
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, Table
 from stator_node.engine.cluster_client.reports import identifiers_of
@@ -70,6 +71,9 @@ class ClusterTableWork:
             await leadership.confirm()
         await asyncio.sleep(LOOK_SECONDS)
         await self._supervisor.let_go(table)
+        if table.is_kept:
+            await self._keep(table)
+            return
         indexes = {index.identifier for index in table.global_indexes}
         if table.latest_stream_label is not None:
             await self._until_gone(table, indexes)
@@ -78,9 +82,22 @@ class ClusterTableWork:
         await self._until_gone(table, indexes | {table.identifier})
         self._catalog.remove(table.name)
 
+    async def _keep(self, table: Table) -> None:
+        deleted = table_deleted(table)
+        await unless_locked(
+            self._tell_leaders(deleted),
+            partial(self._catalog.missing_keys.is_locked, table),
+            f"the partitions of table {table.name} hear of its deletion later",
+        )
+        self._catalog.save_deleted(deleted)
+        self._supervisor.descriptions.saved(deleted)
+
+    def purge(self, table: Table) -> None:
+        """Do nothing, because the supervisor's rounds follow the catalog."""
+
     async def _keep_streams(self, table: Table) -> bool:
         """Close the streams, and free the name. False: they go too, for lack of the table's key."""
-        deleted = table_status.table_deleted(table)
+        deleted = table_deleted(table)
         are_closed = await unless_locked(
             self._tell_leaders(deleted),
             partial(self._catalog.missing_keys.is_locked, table),

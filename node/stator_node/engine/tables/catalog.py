@@ -1,7 +1,7 @@
 """The catalog: the descriptors of all tables, kept in the family "meta" of the item store.
 
     table/NAME           the descriptor as JSON (`table.to_json`), in the item format
-    deleted/IDENTIFIER   the same of a deleted table whose stream can still be read (in a cluster)
+    deleted/IDENTIFIER   the same of a deleted table of which anything is left (`tables/deleted.py`)
     identifiers          the next table or index identifier, 8 bytes
 
 `lifecycle.py` writes descriptors, and every request reads them from memory. Invariants: what is in
@@ -62,6 +62,8 @@ class Feeds(Protocol):
         self, descriptor: Table, *, gone: bool
     ) -> tuple[list[Operation], Callable[[], None]]:
         """Return what to store with a descriptor or its removal, and what to call afterwards."""
+
+    def has_feed(self, descriptor: Table) -> bool: ...
 
 
 class Catalog:
@@ -135,6 +137,10 @@ class Catalog:
             raise not_found(name)
         return [found]
 
+    def kept(self) -> list[Table]:
+        """Return the deleted tables that can be undeleted."""
+        return [each for each in self.deleted.values() if each.is_kept]
+
     def identifiers(self) -> Iterator[int]:
         """Fresh identifiers, durable once the `save` that uses them returns."""
         while True:
@@ -152,7 +158,11 @@ class Catalog:
             _stored(TABLE_PREFIX + descriptor.name.encode(), descriptor),
             ("meta", IDENTIFIERS_KEY, self._next.to_bytes(8, "big")),
         ]
+        if descriptor.identifier in self.deleted:  # It is undeleted.
+            operations.append(("meta", _deleted_key(descriptor), None))
         self._write(operations, descriptor, gone=False)
+        if (kept := self.deleted.get(descriptor.identifier)) is not None:
+            self.forget_deleted(kept)
         self.next_identifier = self._next
         self._remember(descriptor)
 
@@ -172,7 +182,7 @@ class Catalog:
         is_named = named is not None and named.identifier == descriptor.identifier
         if is_named:
             operations.append(("meta", TABLE_PREFIX + descriptor.name.encode(), None))
-        self._store.write(operations, sync=True)
+        self._write(operations, descriptor, gone=True)
         self.note_deleted(descriptor)
         if is_named:
             self._forget(descriptor.name)

@@ -28,6 +28,8 @@ from stator_core.format_level import NEWEST
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX, TABLES_MAX
 from stator_core.model.feeds.stream_shards import with_form_of_ids
 from stator_core.model.tables import status as table_status
+from stator_core.model.tables.deleted import table_purged
+from stator_core.model.tables.deletion import KEPT_TABLES_FORMAT_LEVEL, Cause, Deletion
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, Table
 from stator_core.requests.tables import (
@@ -88,7 +90,10 @@ class TableWork(Protocol):
         """Make a table in CREATING or UPDATING ready, then save its next state."""
 
     async def delete(self, table: Table) -> None:
-        """Delete the items of a table and of its indexes, then the table."""
+        """Free a table's name. Unless it is kept, delete its items and indexes first."""
+
+    def purge(self, table: Table) -> None:
+        """Begin to delete the items and indexes of a table whose purge is recorded."""
 
     async def remove_index(self, table: Table, index: Index) -> None:
         """Delete the entries of a global index, then the index."""
@@ -164,6 +169,7 @@ class TableLifecycle:
         # Raises DynamoDBError while the cluster cannot hold a vector index.
         self.check_vectors: Callable[[], None] = lambda: None
         self.format_level: Callable[[], int] = lambda: NEWEST
+        self.kept_seconds: Callable[[Cause], int] = lambda _: 0
         self.statistics = work.statistics
         self.storage_failed = work.storage_failed
 
@@ -225,6 +231,14 @@ class TableLifecycle:
         """Resume the work that the stored states ask for, after a start."""
         for name in list(self._catalog.tables):
             self._work_on(name)
+        for table in list(self._catalog.deleted.values()):
+            if table.status == table_status.DELETED and not table.is_kept:
+                self._work.purge(table)
+
+    def purge(self, kept: Table) -> None:
+        """Delete a kept table's items and indexes for good. Raises StorageFailed."""
+        self._catalog.save_deleted(purged := table_purged(kept))
+        self._work.purge(purged)
 
     async def stop(self) -> None:
         """Cancel the work under way. The stored states say where to resume."""
@@ -335,9 +349,16 @@ class TableLifecycle:
         request = delete_table.parse(body)
         table = self._reading.table(request.table_name)
         self._check_operations()
-        deleting = request.apply(table)
+        deleting = self._with_deletion(request.apply(table), "REQUESTED", "DeleteTable")
         answer = request.answer(deleting, self.shown(table))
         return Change(table, deleting, orjson.dumps(answer))
+
+    def _with_deletion(self, table: Table, cause: Cause, reason: str) -> Table:
+        if self.format_level() < KEPT_TABLES_FORMAT_LEVEL or table.replication is not None:
+            return table
+        now, seconds = self._clock.now(), self.kept_seconds(cause)
+        kept_until = now + seconds if seconds else None
+        return table.changed(deletion=Deletion(now, cause, reason, kept_until))
 
     def _tagging(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
         request = tags.parse_tag_resource(body)

@@ -20,6 +20,7 @@ from stator_core.engine.partitions.catalog_rebuilding import (
 from stator_core.engine.partitions.descriptor import HashRange, new_partition
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables import status as table_status
+from stator_core.model.tables.deleted import table_deleted
 from stator_core.model.tables.table import Table
 from stator_core.requests.tables import create_table
 from support.table_bodies import attributes, create_body, index
@@ -134,7 +135,7 @@ def test_a_table_on_its_way_out_goes_on_going() -> None:
 
 
 def test_a_deleted_table_whose_stream_is_read_is_known_by_its_identifier() -> None:
-    deleted = table_status.table_deleted(STREAMED.changed(status="DELETING"))
+    deleted = table_deleted(STREAMED.changed(status="DELETING"))
     again = a_table("Log", first=20)
     catalog = found(*witnesses(1, deleted), *witnesses(2, again))
 
@@ -144,7 +145,7 @@ def test_a_deleted_table_whose_stream_is_read_is_known_by_its_identifier() -> No
 
 def test_a_table_that_not_all_partitions_know_to_be_deleted_is_being_deleted() -> None:
     leaving = STREAMED.changed(status="DELETING")
-    deleted = table_status.table_deleted(leaving)
+    deleted = table_deleted(leaving)
     told, untold = witnesses(1, deleted, LEFT), witnesses(2, STREAMED, RIGHT)
     assert found(*told, *untold).tables == (leaving,)
 

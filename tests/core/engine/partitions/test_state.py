@@ -21,7 +21,7 @@ from stator_core.engine.partitions.state import PartitionState, from_json, place
 from stator_core.model.formats.change_format import feed_bounds
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_core.model.tables.status import table_deleted
+from stator_core.model.tables.deleted import table_deleted
 from support.engine.partition_states import INDEXED, MUSIC, STAMP, described, split, table_of
 
 PLACES = st.integers(1, HASH_SPACE - 1)

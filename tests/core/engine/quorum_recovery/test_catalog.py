@@ -6,7 +6,8 @@ import pytest
 
 from stator_core.engine.quorum_recovery.catalog import Corrections, Description, corrections
 from stator_core.model.replicas.agreement import State
-from stator_core.model.tables.status import table_active, table_deleted
+from stator_core.model.tables.deleted import table_deleted
+from stator_core.model.tables.status import table_active
 from stator_core.model.tables.table import Fill, ResourcePolicy, TimeToLive
 from support.engine.partition_states import INDEXED, MUSIC, streaming, table_of
 from support.global_tables.agreements import agreement_at, replica

@@ -8,6 +8,7 @@ from typing import Any
 import orjson
 import pytest
 
+from stator_core.model.tables.deletion import Deletion, Undeletion
 from stator_core.model.tables.replication import Peer, Replication
 from stator_core.model.tables.table import (
     Fill,
@@ -102,6 +103,8 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         history=(("class", 1.5),),
         insights=(Insight(1, "THROTTLED_KEYS", 5),),
         triggers=(TableTrigger("uuid", "label", 5),),
+        deletion=Deletion(NOW, "REQUESTED", "DeleteTable"),
+        undeletion=Undeletion(1, "id"),
     )
     plain = active(create_body(AttributeDefinitions=attributes(pk="S")))
     same = {

@@ -237,6 +237,7 @@ ROWS = [
             *("DescribeTableReplicaAutoScaling", "UpdateTableReplicaAutoScaling"),
             *("DescribeContributorInsights", "StatorListHotKeys", "StatorEstimateCost"),
             *("StatorCheckTable", "StatorDescribeChecks"),
+            *("StatorListDeletedTables", "StatorUndeleteTable", "StatorPurgeTable"),
             *("StatorDescribeReplication", "StatorListConflicts", "StatorUpdateReplication"),
             *("StatorRehearse", "StatorListArchive", "StatorListTriggers", "StatorDescribeOwners"),
         )

@@ -1,0 +1,68 @@
+"""The states of a deleted table, and the way back.
+
+    DELETING -> DELETED, kept -> DELETED, with only its streams -> gone
+                     `-> CREATING -> ACTIVE
+
+A DELETED table has given up its name, and no client sees it. While it is *kept* it has its items,
+indexes, policies and key, but nothing acts on its settings. Undeleting makes a new table, with a
+new TableId, of the same identifiers, so no item moves.
+
+Invariant: a purge is recorded before any item goes, and a purged table is never undeleted.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from stator_core.limits import STREAM_RETENTION_SECONDS
+from stator_core.model.tables.deletion import FormerTable, Undeletion
+from stator_core.model.tables.description import stream_label
+from stator_core.model.tables.status import DELETED
+from stator_core.model.tables.table import Table
+
+
+def table_deleted(table: Table) -> Table:
+    """Return a table once it has given up its name. Its streams end, and nothing expires."""
+    assert table.status == "DELETING"
+    deleted = table.with_stream_only().changed(status=DELETED, change_under_way=None)
+    if table.is_kept:
+        return deleted.changed(replication=None, recovery_days=table.recovery_days)
+    return deleted.changed(global_indexes=(), stream=None, time_to_live=None)
+
+
+def table_purged(table: Table) -> Table:
+    """Return a kept table whose items and indexes are to go. Its streams last as before."""
+    assert table.status == DELETED
+    assert table.deletion is not None
+    return table.changed(
+        deletion=replace(table.deletion, kept_until=None),
+        global_indexes=tuple(replace(each, status="DELETING") for each in table.global_indexes),
+    )
+
+
+def table_undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
+    """Return the CREATING table that a kept one becomes. A stream that was on begins anew."""
+    assert kept.status == DELETED
+    assert kept.is_kept
+    return kept.changed(
+        name=name,
+        table_id=table_id,
+        arn=kept.arn.removesuffix(kept.name) + name,
+        status="CREATING",
+        created=now,
+        latest_stream_label=stream_label(now) if kept.stream else kept.latest_stream_label,
+        time_to_live=None,
+        recovery_days=0,
+        parted=None,
+        access_revision=kept.access_revision + 1,
+        deletion=None,
+        undeletion=Undeletion(kept.undeletions + 1, kept.first_table_id, _former(kept, now)),
+    )
+
+
+def _former(kept: Table, now: float) -> tuple[FormerTable, ...]:
+    earlier = kept.undeletion.former if kept.undeletion else ()
+    lasting = tuple(it for it in earlier if now - it.undeleted < 2 * STREAM_RETENTION_SECONDS)
+    if kept.latest_stream_label is None:
+        return lasting
+    return (*lasting, FormerTable(kept.name, kept.table_id, kept.latest_stream_label, now))

@@ -1,0 +1,40 @@
+"""What a descriptor records of its table's deletion and undeletions. See `deleted.py`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final, Literal
+
+KEPT_TABLES_FORMAT_LEVEL: Final = 3  # Below it, no descriptor has either record.
+
+Cause = Literal["REQUESTED", "JOB_ENDED", "REPLICA_LEFT", "SCRATCH"]
+
+
+@dataclass(frozen=True, slots=True)
+class Deletion:
+    """When and why a table was deleted. `reason` is a sentence for people."""
+
+    time: float
+    cause: Cause
+    reason: str
+    kept_until: float | None = None  # None: its items are not kept, or their purge has begun
+    is_unfinished: bool = False  # A restore, import or copy had not given it all its items.
+
+
+@dataclass(frozen=True, slots=True)
+class FormerTable:
+    """What an undeleted table was before. Its streams, up to this label, keep the old ARN."""
+
+    name: str
+    table_id: str
+    latest_stream_label: str
+    undeleted: float
+
+
+@dataclass(frozen=True, slots=True)
+class Undeletion:
+    """`count` orders a table's descriptions. Partitions know the table by `first_table_id`."""
+
+    count: int
+    first_table_id: str
+    former: tuple[FormerTable, ...] = ()  # the oldest first, while their streams may last

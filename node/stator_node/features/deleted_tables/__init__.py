@@ -1,0 +1,1 @@
+"""Keeps deleted tables for a while, and lists, undeletes and purges them."""

@@ -1,0 +1,37 @@
+"""The flag for how long deleted tables are kept."""
+
+from __future__ import annotations
+
+import argparse
+from dataclasses import dataclass
+from typing import Final
+
+from stator_node.features import Flags
+from stator_node.roles import topics
+
+KEPT_SECONDS_MAX: Final = 35 * 86_400
+
+
+@dataclass(frozen=True, slots=True)
+class KeptPeriod:
+    seconds: int
+
+
+def add(parser: argparse.ArgumentParser) -> None:
+    topics.group(parser, topics.DATA).add_argument(
+        "--keep-deleted-seconds",
+        type=_period,
+        metavar="SECONDS",
+        help="how long a deleted table can be brought back; 0 keeps none (0)",
+    )
+
+
+def _period(text: str) -> KeptPeriod:
+    if not (text.isdecimal() and int(text) <= KEPT_SECONDS_MAX):
+        raise argparse.ArgumentTypeError(f"{text!r} is no number from 0 to {KEPT_SECONDS_MAX}")
+    return KeptPeriod(int(text))
+
+
+BY_COMMAND: Final = dict.fromkeys(
+    ("local", "supervisor"), Flags(add, lambda _, parsed: parsed.keep_deleted_seconds)
+)
