@@ -12,7 +12,9 @@ repaired one partition at a time.
 
 from __future__ import annotations
 
+import math
 from collections import Counter
+from collections.abc import Iterable
 
 from stator_core.engine.partitions.descriptor import Replica, Role
 from stator_core.engine.placement.types import (
@@ -29,6 +31,7 @@ from stator_core.engine.placement.types import (
     RemoveNode,
     RemoveReplica,
     TransferLeader,
+    Unplaced,
     partitions_of,
 )
 from stator_core.engine.placement.view import ClusterView, Partition, used_fraction
@@ -43,6 +46,7 @@ class Ledger:
         self.view = view
         self.actions: list[Action] = []
         self.reasons: list[Reason] = []
+        self.unplaced: set[Unplaced] = set()
         self.touched: set[int] = set()  # partitions with an action in flight or planned
         self.disrupted: set[int] = set()  # tables with a disruptive action in flight or planned
         self.marked: set[int] = set()  # tables about to be marked ACTIVE or deleted
@@ -69,7 +73,8 @@ class Ledger:
                 f"{count} wait for others to end; a node sends {most} and receives {most} at a time"
             )
             self.skip("moves", text)
-        return Decision(tuple(self.actions), tuple(sorted(set(self.reasons))), lacks_copies)
+        reasons, unplaced = tuple(sorted(set(self.reasons))), tuple(sorted(self.unplaced))
+        return Decision(tuple(self.actions), reasons, lacks_copies, unplaced=unplaced)
 
     def decide(self, action: Action) -> None:
         assert not self.touched & set(partitions_of(action)), "one action per partition"
@@ -130,8 +135,24 @@ class Ledger:
 
     def has_space_for(self, node: Node, size_bytes: int, fraction: float) -> bool:
         """Return whether `size_bytes` more keeps the node within `fraction` of its capacity."""
-        free = node.free_bytes - self.reserved_bytes[node.node_id] - size_bytes
-        return free >= (1.0 - fraction) * node.capacity_bytes
+        return node.free_bytes >= self._needed_free(node, size_bytes, fraction)
+
+    def without_space(
+        self, nodes: Iterable[Node], size_bytes: int, fraction: float
+    ) -> tuple[tuple[str, int], ...]:
+        """Return the live nodes that lack this space, each with what it would need to have free."""
+        return tuple(
+            sorted(
+                (node.node_id, self._needed_free(node, size_bytes, fraction))
+                for node in nodes
+                if node.state is NodeState.ALIVE and not node.has_hanging_disk
+                if not self.has_space_for(node, size_bytes, fraction)
+            )
+        )
+
+    def _needed_free(self, node: Node, size_bytes: int, fraction: float) -> int:
+        margin = math.ceil((1.0 - fraction) * node.capacity_bytes)
+        return self.reserved_bytes[node.node_id] + size_bytes + margin
 
     # ------------------------------------------------------------------------------------- counting
 

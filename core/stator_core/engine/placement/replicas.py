@@ -32,6 +32,7 @@ from stator_core.engine.placement.types import (
     NodeState,
     PromoteLearner,
     RemoveReplica,
+    Unplaced,
 )
 from stator_core.engine.placement.view import ClusterView, Group, Partition, majority, used_fraction
 
@@ -242,7 +243,24 @@ class ReplicaRules:
         elif purpose not in EVENING_OUT:
             text = f"no node that {purpose.value} has room in a free zone"
             self.ledger.skip(partition.subject, text)
+            if purpose in (*REPAIRS, Purpose.DRAIN):
+                self._note_unplaced(partition, purpose, taken)
         return None
+
+    def _note_unplaced(
+        self, partition: Partition, purpose: Purpose, taken: set[str | None]
+    ) -> None:
+        descriptor, full = partition.descriptor, self.view.configuration.full_fraction
+        others = (
+            node
+            for node in self.view.nodes.values()
+            if node.zone not in taken and descriptor.replica_on(node.node_id) is None
+        )
+        if nodes := self.ledger.without_space(others, partition.size_bytes, full):
+            identifier, is_repair = descriptor.table_identifier, purpose in REPAIRS
+            self.ledger.unplaced.add(
+                Unplaced(identifier, "repair" if is_repair else "drain", nodes)
+            )
 
     def _taken(self, partition: Partition, victims: list[Replica | None]) -> set[str | None]:
         """Return the zones that the new replica cannot go to, whichever voter it replaces."""

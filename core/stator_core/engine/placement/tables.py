@@ -34,6 +34,7 @@ from stator_core.engine.placement.types import (
     RemoveNode,
     ReplicaReport,
     TableSpecification,
+    Unplaced,
 )
 from stator_core.engine.placement.view import ClusterView, majority
 from stator_core.model.keys.key_format import HASH_SPACE
@@ -127,6 +128,7 @@ class TableRules:
         if serving < majority(table.replication):
             text = f"waits for nodes: {serving} of {table.replication} replicas are placed"
             self.ledger.skip(f"table {table.name}", text)
+            self._note_unplaced(table, chosen)
             return
         self._new_replicas.update((table.identifier, node.node_id) for node in chosen)
         self._new_leaders[table.identifier, chosen[0].node_id] += 1
@@ -140,6 +142,13 @@ class TableRules:
         self.next_partition_id += 1
         self.creations += 1
         self.ledger.decide(CreatePartition(descriptor))
+
+    def _note_unplaced(self, table: TableSpecification, chosen: list[Node]) -> None:
+        view = self.view
+        taken = {node.zone for node in chosen if view.is_zone_strict(table.replication)}
+        others = (node for node in view.nodes.values() if node.zone not in taken)
+        if nodes := self.ledger.without_space(others, 0, view.configuration.filled_fraction_max):
+            self.ledger.unplaced.add(Unplaced(table.identifier, "creation", nodes))
 
     def _nodes_for(self, table: TableSpecification) -> list[Node]:
         """Choose the emptiest node of each zone. The first has the fewest leaders, as it may lead.

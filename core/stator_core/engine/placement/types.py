@@ -373,6 +373,15 @@ class Unsplittable:
     heat: float  # the key's traffic, as a fraction of the rate that splits a partition
 
 
+@dataclass(frozen=True, slots=True, order=True)
+class Unplaced:
+    """A replica that waits only for room. Any of the nodes would take it with so much free."""
+
+    table_identifier: int
+    purpose: Literal["creation", "repair", "drain"]
+    free_bytes_by_node: tuple[tuple[str, int], ...]
+
+
 @dataclass(frozen=True, slots=True)
 class Decision:
     """A plan. `lacks_copies`: some partition has too few good copies, or no leader."""
@@ -381,3 +390,4 @@ class Decision:
     reasons: tuple[Reason, ...]
     lacks_copies: bool = False
     unsplittable: tuple[Unsplittable, ...] = ()
+    unplaced: tuple[Unplaced, ...] = ()

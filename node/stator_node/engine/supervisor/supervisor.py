@@ -39,6 +39,7 @@ from stator_core.engine.placement.types import (
     Specification,
     SplitPartition,
     TransferLeader,
+    Unplaced,
 )
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.format_level import FIRST
@@ -126,6 +127,7 @@ class Supervisor:
         self._logged: deque[Action] = deque(maxlen=LOGGED_ACTIONS)
         self._tasks: dict[asyncio.Task[object], None] = {}  # in the order of their starts
         self.reasons: tuple[Reason, ...] = ()
+        self.unplaced: tuple[Unplaced, ...] = ()  # by the last plan
         self._plan_seconds = 0.0  # how long the last plan took
         self._plan_at = 0.0  # the earliest time of the next plan
         self._idle_until = 0.0  # no plan until then, while `_facts()` equals `_idle_with`
@@ -303,6 +305,7 @@ class Supervisor:
 
     def _follow(self, decision: Decision, began: float, *, may_idle: bool = True) -> None:
         self.reasons = (*decision.reasons, *stalled_deletions(self._catalog, self._view))
+        self.unplaced = decision.unplaced
         self.unsplittable_keys.note(decision.unsplittable, self.level.number)
         self.lacking_copies.note(is_lacking=decision.lacks_copies)
         self._take_on([each for each in decision.actions if type(each) not in self._done_at_once])

@@ -75,6 +75,7 @@ class Catalog:
         self.feeds: Feeds | None = None
         self.tables: dict[str, Table] = {}
         self.deleted: dict[int, Table] = {}  # by identifier
+        self.on_deleted: Callable[[Table], None] = lambda _: None  # at each new state of one
         self.missing_keys = MissingKeys()
         self.keys_away: set[str] = set()  # by name; `encryption/table_keys.py` keeps it
         self._serving: dict[str, Table] = {}
@@ -196,6 +197,7 @@ class Catalog:
         """Remember a deleted table that is stored already. One process stores it with its feed."""
         self.deleted[descriptor.identifier] = descriptor
         self.with_policies |= names_with_policies((), [descriptor])
+        self.on_deleted(descriptor)
 
     def forget_deleted(self, descriptor: Table) -> None:
         self.deleted.pop(descriptor.identifier, None)
