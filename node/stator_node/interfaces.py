@@ -94,6 +94,12 @@ class Caller:
 ApiOperation = Callable[[dict[str, Any], Caller], bytes | Pending[bytes]]
 
 
+class ObjectCaller(Caller):
+    """A Table object, whose spec is carried out as a client would. No server makes one."""
+
+    __slots__ = ()
+
+
 class ScalingCaller(Caller):
     """Auto scaling, which changes units as a client would. No server makes one."""
 

@@ -203,9 +203,9 @@ FIXES = {
         (*REGIONS, "remove_replica>lose_region@leaving"),
         [
             (
-                "membership/membership.py",
-                "if deletion.may_delete(",
-                "if True or deletion.may_delete(",
+                "membership/deletion.py",
+                "or not may_delete(",
+                "or False and not may_delete(",
             )
         ],
     ),

@@ -282,14 +282,18 @@ def check_index_free(table: Table, index: Index, *, delete: bool) -> None:
         raise _in_use(f"Index is being created but is not backfilling yet. {tail}")
 
 
-def check_deletable(table: Table) -> None:
-    """DeleteTable: the state, the protection, then the indexes (their order is UNCONFIRMED)."""
-    check_changeable(table)
+def check_unprotected(table: Table) -> None:
     if table.deletion_protection:
         raise ValidationException(
             "Resource cannot be deleted as it is currently protected against deletion. "
             "Disable deletion protection first."
         )
+
+
+def check_deletable(table: Table) -> None:
+    """DeleteTable: the state, the protection, then the indexes (their order is UNCONFIRMED)."""
+    check_changeable(table)
+    check_unprotected(table)
     if any(index.status != "ACTIVE" for index in table.global_indexes):
         raise _in_use("Cannot delete table while indexes are being created, updated, or deleted.")
     if table.change_under_way == "STREAM":

@@ -3,7 +3,7 @@
 An operation stores its change in the catalog and answers; `describing.py` has those that change
 nothing. A task for each table then has `TableWork` do what its state asks for: activate it, fill or
 remove an index, or delete it. After a crash, `resume` finds unfinished work by the stored states.
-Invariant: a state is shown only after it is durable.
+Invariants: a state is shown only after it is durable; only `drop` takes a table into DELETING.
 
 The waiters of AWS's SDKs sleep for 20 seconds when their first DescribeTable finds a transitional
 state. So a DescribeTable waits for a state that is about to end.
@@ -26,10 +26,19 @@ from stator_core.features.capacity.strict import change_limits, quotas
 from stator_core.features.capacity.strict.rules import EASY, Rules
 from stator_core.format_level import NEWEST
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX, TABLES_MAX
+from stator_core.model.evidence.base import NoEvidence
+from stator_core.model.evidence.purges import PurgeEvidence
+from stator_core.model.evidence.tables import (
+    DropEvidence,
+    Requester,
+    deletion_of,
+    deletion_requested,
+    table_dropped,
+)
 from stator_core.model.feeds.stream_shards import with_form_of_ids
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.deleted import table_purged
-from stator_core.model.tables.deletion import KEPT_TABLES_FORMAT_LEVEL, Cause, Deletion
+from stator_core.model.tables.deletion import KEPT_TABLES_FORMAT_LEVEL, Cause
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, Table
 from stator_core.requests.tables import (
@@ -46,7 +55,7 @@ from stator_node.engine.tables import no_regions
 from stator_node.engine.tables.catalog import FIRST_IDENTIFIER, Catalog
 from stator_node.engine.tables.describing import READS, TableReading
 from stator_node.engine.tables.stale_counts import StaleCounts
-from stator_node.interfaces import ApiOperation, Caller, Clock, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, Clock, ObjectCaller, StorageFailed
 from stator_node.pending import Pending, Tasks, as_pending
 
 logger = logging.getLogger(__name__)
@@ -78,6 +87,7 @@ class Change:
     before: Table | None
     after: Table
     answer: bytes
+    evidence: DropEvidence | None = None  # of a DeleteTable
 
 
 Preparing = Callable[[dict[str, Any], Caller, Iterator[int]], Change]
@@ -224,7 +234,10 @@ class TableLifecycle:
     def carry_out(self, operation: str, body: dict[str, Any], caller: Caller) -> bytes:
         """Execute one of `CHANGES`, and return its answer. Raises DynamoDBError, StorageFailed."""
         change = self._change(operation, body, caller, self._catalog.identifiers())
-        self.save(change.after)
+        if change.evidence is not None and change.after.status == "DELETING":
+            self.drop(change.after, change.evidence)
+        else:
+            self.save(change.after)
         return change.answer
 
     def resume(self) -> None:
@@ -235,9 +248,25 @@ class TableLifecycle:
             if table.status == table_status.DELETED and not table.is_kept:
                 self._work.purge(table)
 
-    def purge(self, kept: Table) -> None:
+    def drop(self, table: Table, evidence: DropEvidence) -> None:
+        """Begin to delete a table. Raises ValidationException if it is protected, StorageFailed."""
+        present = self._catalog.tables[table.name]
+        if present.status == "DELETING":
+            return
+        dropped = table_dropped(present, table, evidence)
+        if self.format_level() >= KEPT_TABLES_FORMAT_LEVEL:
+            now, seconds = self._clock.now(), self.kept_seconds(evidence.cause)
+            dropped = dropped.changed(deletion=deletion_of(present, evidence, now, seconds))
+        self._store(dropped)
+        logger.info("table %s is deleted: %s", table.name, evidence.reason)
+
+    def purge(self, kept: Table, evidence: PurgeEvidence) -> None:
         """Delete a kept table's items and indexes for good. Raises StorageFailed."""
-        self._catalog.save_deleted(purged := table_purged(kept))
+        present = evidence.checked(self._catalog.deleted.get(kept.identifier))
+        if not present.is_kept:
+            return
+        self._catalog.save_deleted(purged := table_purged(present))
+        logger.info("table %s is purged: %s", kept.name, evidence.reason)
         self._work.purge(purged)
 
     async def stop(self) -> None:
@@ -345,20 +374,18 @@ class TableLifecycle:
         answer = request.answer(before, updated, self.shown(updated))
         return Change(before, updated, orjson.dumps(answer))
 
-    def _deletion(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
+    def _deletion(self, body: dict[str, Any], caller: Caller, _ids: Iterator[int]) -> Change:
         request = delete_table.parse(body)
         table = self._reading.table(request.table_name)
         self._check_operations()
-        deleting = self._with_deletion(request.apply(table), "REQUESTED", "DeleteTable")
-        answer = request.answer(deleting, self.shown(table))
-        return Change(table, deleting, orjson.dumps(answer))
+        deleting = request.apply(table)
+        answer = orjson.dumps(request.answer(deleting, self.shown(table)))
+        return Change(table, deleting, answer, deletion_requested(table, self._requester(caller)))
 
-    def _with_deletion(self, table: Table, cause: Cause, reason: str) -> Table:
-        if self.format_level() < KEPT_TABLES_FORMAT_LEVEL or table.replication is not None:
-            return table
-        now, seconds = self._clock.now(), self.kept_seconds(cause)
-        kept_until = now + seconds if seconds else None
-        return table.changed(deletion=Deletion(now, cause, reason, kept_until))
+    def _requester(self, caller: Caller) -> Requester:
+        if caller is self.follower:
+            return "another Region"
+        return "its Table object" if isinstance(caller, ObjectCaller) else "a client"
 
     def _tagging(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
         request = tags.parse_tag_resource(body)
@@ -400,6 +427,12 @@ class TableLifecycle:
 
     def save(self, table: Table) -> None:
         """Make a change durable and have its work done. Raises StorageFailed."""
+        present = self._catalog.tables.get(table.name)
+        if table.status == "DELETING" and (present is None or present.status != "DELETING"):
+            raise NoEvidence(f"only `drop` deletes table {table.name}")
+        self._store(table)
+
+    def _store(self, table: Table) -> None:
         table = with_form_of_ids(table, self._catalog.tables.get(table.name), self.format_level())
         try:
             self._catalog.save(table)

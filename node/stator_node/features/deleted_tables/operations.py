@@ -9,6 +9,7 @@ import orjson
 from stator_core.errors import ResourceInUseException
 from stator_core.features.deleted_tables import requests
 from stator_core.json_types import Members
+from stator_core.model.evidence.purges import purge_requested
 from stator_core.model.tables.deleted import table_undeleted
 from stator_core.model.tables.description import description
 from stator_node import machine
@@ -44,5 +45,5 @@ class KeptTableOperations:
     def purge(self, body: Members, _caller: Caller) -> bytes:
         kept = requests.parse_purge(body).among(self._catalog.deleted.values())
         shown = requests.summary(kept, self._life.statistics(kept))
-        self._life.purge(kept)
+        self._life.purge(kept, purge_requested(kept))
         return orjson.dumps({"DeletedTable": shown})

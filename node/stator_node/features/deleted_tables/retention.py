@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from stator_core.model.evidence.purges import period_over
 from stator_core.model.tables.deletion import Cause
 from stator_node import maintenance
 from stator_node.features.deleted_tables.flags import KeptPeriod
@@ -26,6 +27,5 @@ class Retention:
         while True:
             await maintenance.sleep(LOOK_SECONDS)
             for table in self._role.catalog.kept():
-                until = table.deletion.kept_until if table.deletion else None
-                if until is not None and until <= self._role.clock.now():
-                    self._role.life.purge(table)
+                if evidence := period_over(table, self._role.clock.now()):
+                    self._role.life.purge(table, evidence)

@@ -46,7 +46,14 @@ from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.capacity.scaling.objects import ObjectScaling
 from stator_node.features.operator_api.change_requests import ChangeRequests
 from stator_node.features.operator_api.http_messages import Refused, malformed
-from stator_node.interfaces import ApiOperation, Caller, Clock, ItemStore, StorageFailed
+from stator_node.interfaces import (
+    ApiOperation,
+    Caller,
+    Clock,
+    ItemStore,
+    ObjectCaller,
+    StorageFailed,
+)
 from stator_node.pending import Pending, as_pending
 
 logger = logging.getLogger(__name__)
@@ -106,7 +113,7 @@ class TableSpecs:
         self._operations: dict[str, ApiOperation] = {**tables.operations(), **(backups or {})}
         self._unanswered: dict[str, tuple[Step, Pending[bytes]]] = {}
         self._clock = clock
-        self._caller = caller
+        self._caller = ObjectCaller(caller.access_key, caller.account, caller.region)
         self._asks = asks
         self._scaling: ObjectScaling | None = None
         self._wanted: dict[str, TableSpec] = {}

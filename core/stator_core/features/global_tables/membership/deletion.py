@@ -9,8 +9,10 @@ a full replica that stays, or if every replica was asked to go. Otherwise it bec
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import dataclass
 
 from stator_core.features.global_tables.membership.incomplete import full_others
+from stator_core.model.evidence.tables import DropEvidence
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.replicas.marks import NOT_DELETED, Mark, marked
 from stator_core.model.tables.table import Table
@@ -36,6 +38,40 @@ def may_delete(agreement: Agreement, *, has_delivered: bool) -> bool:
     if any(each.state < State.DELETING for each in full_others(agreement)):
         return True
     return not _missed(agreement) and all(it.state is State.DELETING for it in agreement.partners())
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicaDelivered(DropEvidence):
+    cause = "REPLICA_LEFT"
+    regions: tuple[str, ...]  # whose full replicas stay
+
+    @property
+    def reason(self) -> str:
+        if not self.regions:
+            return "the deletion of every replica was asked for"
+        return f"its deletion was asked for, and its items are in {' and '.join(self.regions)}"
+
+
+@dataclass(frozen=True, slots=True)
+class StrongTableEnded(DropEvidence):
+    cause = "REPLICA_LEFT"
+
+    @property
+    def reason(self) -> str:
+        return "its strong global table has ended, or never began"
+
+
+def replica_left(table: Table, agreement: Agreement, *, has_delivered: bool) -> DropEvidence | None:
+    """Return the evidence for dropping this Region's replica or witness, if there is any."""
+    states = {each.me.state for each in (Agreement.of(table), agreement) if each}
+    if State.DELETING not in states:
+        return None
+    if agreement.is_strong:
+        return StrongTableEnded(table.table_id)
+    if table.deletion_protection or not may_delete(agreement, has_delivered=has_delivered):
+        return None
+    staying = (each.region for each in full_others(agreement) if each.state < State.DELETING)
+    return ReplicaDelivered(table.table_id, tuple(staying))
 
 
 def cancelled(table: Table, agreement: Agreement, now: float) -> Table:

@@ -142,7 +142,7 @@ def described(
 def _parted(table: Table, before: Agreement, after: Agreement, now: float, why: str) -> Table:
     """Return the table of a member that has left, was given up, or has lost its last peer."""
     if State.DELETING in (before.me.state, after.me.state):
-        if deletion.may_delete(after, has_delivered=why == LEFT):
+        if deletion.replica_left(table, after, has_delivered=why == LEFT):
             return table.changed(replication=None, status="DELETING", fill=None)
         table = deletion.cancelled(table, after, now)
     if after.me.state is State.GONE and why == ALONE:

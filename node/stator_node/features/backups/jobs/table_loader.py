@@ -21,6 +21,7 @@ from stator_core.engine.placement.first_partitions import partitions_for
 from stator_core.engine.placement.readiness import power_of_two
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import DynamoDBError
+from stator_core.model.evidence.tables import DropEvidence, is_unserved, job_cancelled, never_served
 from stator_core.model.tables.table import Fill, Table
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
@@ -36,6 +37,7 @@ logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.05
 FOR_DELETION = "its table is being deleted"
 FOR_DESCRIPTION = "not all partitions of its table have a leader that knows of the recovery"
+FOR_EVIDENCE = "its table is deleted once all its partitions say that it has never served"
 KEPT = "its table is kept, because it may have served before a quorum recovery, but may lack items"
 
 
@@ -135,16 +137,26 @@ class TableLoader:
     async def abandon(self, job: FillJob) -> None:
         """Delete the job's table and wait until it is gone, unless it may have served."""
         while (table := self.table_of(job)) is not None:
-            if table.status != "DELETING":
-                if not table.is_being_filled or self._workers.has_served(table):
-                    return
-                if table.deletion_protection and job.failure != CANCELLED:
-                    logger.error("%s %r has failed: %s", job.kind, job.name, KEPT)
-                    job.failure = job.failure and f"{job.failure}; {KEPT}"
-                    return  # `clear_orphans` makes it ACTIVE.
-                self.delete(table)
             job.waits_for = FOR_DELETION
+            if table.status != "DELETING":
+                if not is_unserved(table, self._workers.reported(table)):
+                    return
+                if table.deletion_protection:
+                    logger.error("%s %r has failed: %s", job.kind, job.name, KEPT)
+                    if job.failure not in (None, CANCELLED):
+                        job.failure = f"{job.failure}; {KEPT}"
+                    return  # `clear_orphans` makes it ACTIVE.
+                if evidence := self._evidence(table, job):
+                    self._lifecycle.drop(table, evidence)
+                else:
+                    job.waits_for = FOR_EVIDENCE
             await asyncio.sleep(LOOK_SECONDS)
+
+    def _evidence(self, table: Table, job: FillJob | None) -> DropEvidence | None:
+        reported, all_answer = self._workers.reported(table), self._workers.all_answer(table)
+        if job is not None and job.failure == CANCELLED:
+            return job_cancelled(table, job.kind, reported)
+        return never_served(table, job.kind if job else None, reported, all_answer=all_answer)
 
     async def clear_orphans(self, jobs: Jobs) -> None:
         """Delete the unfinished tables whose job has ended or is lost. Serve protected ones."""
@@ -164,9 +176,10 @@ class TableLoader:
             return
         # A rebuilt record may come from a stale replica. A leader that serves refuses this.
         is_idle = not table.partitions_on_creation or await self._sink.is_indexed(table)
-        if (is_idle or table.defers_indexes) and not self._workers.has_served(table):
-            logger.error("table %s is deleted: the job to fill it is gone", table.name)
-            self.delete(table)
+        is_unchanged = self._catalog.tables.get(table.name) == table
+        if (is_idle or table.defers_indexes) and is_unchanged:
+            if evidence := self._evidence(table, None):
+                self._lifecycle.drop(table, evidence)
 
     async def _end_filling(self, table: Table, amend: Callable[[Table], Table]) -> None:
         """Take the next step of a table that gets no more items. Raises DynamoDBError."""
@@ -175,6 +188,3 @@ class TableLoader:
             self._lifecycle.save(table.changed(fill=replace(table.fill, defers_indexes=False)))
         elif table.is_being_filled and await self._sink.is_indexed(table):
             self._lifecycle.save(amend(table).changed(fill=replace(table.fill, is_done=True)))
-
-    def delete(self, table: Table) -> None:
-        self._lifecycle.save(table.changed(status="DELETING", fill=None))

@@ -93,9 +93,13 @@ class Workers:
         """Return whether all partitions of a table have this description."""
         return True
 
-    def has_served(self, table: Table) -> bool:
-        """Return whether some replica says that the filling of this table has ended."""
-        return False
+    def reported(self, table: Table) -> list[Table]:
+        """Return how a table's replicas have last described it."""
+        return []
+
+    def all_answer(self, table: Table) -> bool:
+        """Return whether `reported` has the present word of every partition of the table."""
+        return True
 
     def is_gone(self, table: Table) -> bool:
         """Return whether all nodes answer, and none has a replica of this table."""
@@ -157,8 +161,13 @@ class NodeWorkers(Workers):
         leaders = self.view.leaders_of(table.identifier)
         return cover_all_hashes(each.descriptor.range for each in leaders if each.describes(table))
 
-    def has_served(self, table: Table) -> bool:
-        return any(each.table.is_served for each in self.view.replicas_of(table.identifier))
+    def reported(self, table: Table) -> list[Table]:
+        return [each.table for each in self.view.replicas_of(table.identifier)]
+
+    def all_answer(self, table: Table) -> bool:
+        view = self.view
+        led = (each.descriptor.range for each in view.leaders_of(table.identifier))
+        return cover_all_hashes(led) or 0 < len(view.fresh()) == len(view.nodes)
 
     def is_gone(self, table: Table) -> bool:
         view = self.view

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.features.global_tables.membership import membership, strong
+from stator_core.features.global_tables.membership.deletion import replica_left
 from stator_core.json_types import Members
 from stator_core.model.replicas import memberships
 from stator_core.model.replicas.agreement import Agreement, State
@@ -148,7 +149,11 @@ class RegionsContext:
         """Only a change is written. Nothing may be awaited since `table` was read."""
         after = self.described(table, agreement, why)
         if after != (before := self.tables.get(table.name)):
-            self.life.save(after)
+            evidence = replica_left(table, agreement, has_delivered=why == membership.LEFT)
+            if after.status == "DELETING" and evidence:
+                self.life.drop(after, evidence)
+            else:
+                self.life.save(after)
             for member in agreement.partners():
                 if before and _round_of(before, member.region) != _round_of(after, member.region):
                     self.links[member.key].state = None  # A new round is not complete yet.

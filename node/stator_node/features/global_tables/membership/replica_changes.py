@@ -13,6 +13,7 @@ from dataclasses import replace
 
 from stator_core.errors import InternalServerError, ValidationException
 from stator_core.features.global_tables.membership import membership
+from stator_core.features.global_tables.membership.deletion import replica_left
 from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, State
@@ -191,8 +192,9 @@ class ReplicaChanges:
         if before is None or agreement is None:
             return change
         if after.status == "DELETING" and before.strong:
-            if agreement.me.state is not State.DELETING:
+            if (ended := replica_left(before, agreement, has_delivered=False)) is None:
                 raise ValidationException(ONLY_ONE)
+            change = replace(change, evidence=ended)
         elif after.status == "DELETING":
             membership.check_no_source(agreement, agreement.own, now)
             if before.shown_status != "ACTIVE":

@@ -23,8 +23,9 @@ from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import overrides, recovery, restore
 from stator_core.features.backups.requests.members import source_table
 from stator_core.json_types import Members
+from stator_core.model.evidence.tables import scratch_table
 from stator_core.model.formats.object_format import NotRestorable
-from stator_core.model.tables.status import SCRATCH, is_of_rehearsal
+from stator_core.model.tables.status import SCRATCH
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.shapes import check
 from stator_core.requests.tables.members import read_table_name
@@ -65,9 +66,9 @@ class Rehearsals:
             if REHEARSAL.name in point.note and point.note[REHEARSAL.name] != self._table_id:
                 self._archive_manager.release(name)
         for table in list(self._context.catalog.tables.values()):
-            if is_of_rehearsal(table) and table.table_id != self._table_id:
+            if (evidence := scratch_table(table)) and table.table_id != self._table_id:
                 if table.is_being_filled or table.status == "ACTIVE":
-                    self._context.loader.delete(table)
+                    self._context.life.drop(table, evidence)
 
     async def _answer(self, body: Members, caller: Caller) -> Members:
         token, name, jobs = token_of(body), read_table_name(body), self._context.jobs
