@@ -25,6 +25,7 @@ from stator_node.roles.role import CannotStart
 REGIONS = {"eu-west-1": "127.0.1.1", "us-east-1": "127.0.2.1", "ap-south-1": "127.0.3.1"}
 HTTP_PORT, CACHE_PORT = 8000, 8112
 RESTART_SECONDS = 0.5
+DAY = 86_400
 SERVE = {
     "local": local._serve,
     "node": partial(storage._serve, on_damage=lambda _: None),
@@ -87,6 +88,7 @@ class Process:
         words = [f"--{name}" if it is True else f"--{name}={it}" for name, it in flags if it]
         if self.command in ("local", "supervisor"):
             words += [f"--function={name}=http://functions.invalid/{name}" for name in FUNCTIONS]
+            words.append(f"--keep-deleted-seconds={self.region.kept_seconds}")
             words.append("--kinesis-endpoint=https://kinesis.invalid")
             words.append(f"--kinesis-credentials={self.region.outside.key_file.parent}")
         return commands.parse([self.command, *words])
@@ -172,6 +174,7 @@ class Region:
         self.generation = generation
         self.label = name[:2] + (str(generation + 1) if generation else "")
         self.is_lost = False
+        self.kept_seconds = run.plan.limits.get("kept_seconds", DAY)
         self.earlier_owners = set()  # of the pools that had its archive before
         self.has_lost_a_copy = False  # A second loss is more than three copies promise to survive.
         self.recovering = asyncio.Lock()  # One person takes one recovery to its end.
@@ -206,6 +209,11 @@ class Region:
     @property
     def gateways(self):
         return self.processes("gateway", "local")
+
+    async def kept_tables(self):
+        """Return the summaries of the deleted tables that can be undeleted, by TableId."""
+        answer = await self.run.client.call(self, "StatorListDeletedTables")
+        return {each["TableId"]: each for each in answer["DeletedTables"]}
 
     def publish(self):
         services = self.run.world.network.services

@@ -44,6 +44,7 @@ LIMITS = (
     {"large_pool_replicas": (0,), "reports_per_second": (1, 4)},
     {"pod_log_bytes_max": (2_000, 50_000), "pod_tail_bytes_max": (0, 5_000)},
     {"format_level": tuple(range(FIRST, NEWEST))},
+    {"kept_seconds": (0, 0, 6, 30)},  # for which deleted tables are kept, instead of a day
 )
 ALWAYS = {"key_wait_seconds": 0}  # A start would wait in real time, so it fails and is repeated.
 ENGINE, FEATURES = "stator_node.engine", "stator_node.features"

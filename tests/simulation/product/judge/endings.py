@@ -71,10 +71,11 @@ async def replicas_are_the_members(run, region):
     if region.size == 1:
         return
     status = await run.client.command(region, "status")
+    tables = (await run.client.call(region, "ListTables"))["TableNames"]
+    kept = await region.kept_tables()
     zones = {each["zone"] for each in status["nodes"] if each["state"] == "ALIVE"}
     nodes = [each for each in region.processes("node") if each.engine]
     alive = {each.engine.host.node_id for each in nodes}
-    tables = (await run.client.call(region, "ListTables"))["TableNames"]
     for partition_id, replicas in _replicas(region).items():
         holders = {it.engine.host.node_id: it for it, _ in replicas}
         where = f"partition {partition_id} on {list(holders.values())}"
@@ -83,11 +84,17 @@ async def replicas_are_the_members(run, region):
         members = {each.node_id for each in leader.state.descriptor.replicas} & alive
         if members != holders.keys() or not len(zones) <= len(members) <= 3:
             raise NotYet(f"a replica is missing or left over: {where}: {leader.state.descriptor}")
-        is_needed = leader.state.table.name in tables or leader.state.table.strong
-        # A deleted table's partitions keep its streams for a day.
-        has_stream = leader.state.table.latest_stream_label and not leader.state.is_of_index
-        if not (is_needed or has_stream or partition_id == SYSTEM_PARTITION):
+        if not (partition_id == SYSTEM_PARTITION or _is_needed(leader.state, tables, kept)):
             raise NotYet(f"a deleted table has replicas: {where}: {leader.state.table.name}")
+
+
+def _is_needed(state, names, kept_ids):
+    table = state.table
+    if state.is_purged:  # Its own partitions keep its streams for a day.
+        return table.latest_stream_label and not state.is_of_index
+    if state.is_of_deleted:
+        return table.table_id in kept_ids
+    return table.name in names or table.strong
 
 
 async def replicas_are_equal(run, region):
@@ -112,8 +119,9 @@ async def nothing_is_left_over(run, region):
 async def nothing_is_left_in_one_process(run, region):
     """Every key names its table or index. Streams and memos stay until their time is up."""
     for process in region.processes("local"):
-        catalog = Catalog(process.store)
-        live = {it.identifier for each in catalog.tables.values() for it in (each, *each.indexes)}
+        kept, catalog = await region.kept_tables(), Catalog(process.store)
+        tables = [*catalog.tables.values(), *(it for it in catalog.kept() if it.table_id in kept)]
+        live = {it.identifier for each in tables for it in (each, *each.indexes)}
         records = process.store.cursor("meta", STREAM_PREFIX, STREAM_END)
         feeds = {int(key.removeprefix(STREAM_PREFIX)) for key, _ in records}
         for family in OWNED:

@@ -1,4 +1,4 @@
-"""Deletes tables and backups at the end of a run. Their data must leave disks and archive."""
+"""Deletes and purges everything at the end of a run. The data must leave disks and archive."""
 
 import contextlib
 from functools import partial
@@ -33,7 +33,11 @@ async def _delete_all(run, region):
     for each in backups:
         with contextlib.suppress(Refused):
             await call("DeleteBackup", BackupArn=each["BackupArn"])
-    return backups + [name for name in names if name not in strong]
+    kept = list((await region.kept_tables()).values())
+    for each in kept:
+        with contextlib.suppress(Refused):
+            await call("StatorPurgeTable", TableName=each["TableName"], TableId=each["TableId"])
+    return backups + kept + [name for name in names if name not in strong]
 
 
 async def the_archive_is_emptied(run, region):
