@@ -14,7 +14,7 @@ from stator_node.roles.settings import LocalSettings
 # record of such a part, so one that is missing here only makes a start slower.
 OF_EVERY_START: Final = (
     *(b"table/", b"identifiers", b"figures/", b"stream/", b"expiries/", b"stamps", b"probe"),
-    *(b"memo/", b"account/", b"past/", b"check/"),
+    *(b"memo/", b"account/", b"past/", b"check/", b"deleted/"),
 )
 
 
@@ -24,7 +24,8 @@ def must_preload(
     """Raises StorageFailed."""
     # Metrics have the families of all parts from the first scrape on.
     shows_metrics = settings.metrics_port is not None or settings.telemetry.metrics is not None
-    is_needed = any(each.must_preload(settings, catalog.tables.values()) for each in features.all)
+    tables = *catalog.tables.values(), *catalog.kept()
+    is_needed = any(each.must_preload(settings, tables) for each in features.all)
     return settings.preload or shows_metrics or is_needed or _has_other_records(store)
 
 

@@ -32,13 +32,14 @@ from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, successor
+from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
 from stator_node.engine.local.expiries import mark_key, setting_of
 from stator_node.engine.local.streams import read_feeds
 from stator_node.engine.storage import log_files, log_holes, table_files
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.rocksdb import COLUMNS, RocksItemStore
-from stator_node.engine.tables.catalog import TABLE_PREFIX, read_descriptors
+from stator_node.engine.tables.catalog import DELETED_PREFIX, TABLE_PREFIX, read_descriptors
 from stator_node.features.backups.archive.management.record import ArchiveRecord
 from stator_node.features.encryption.encrypted_folder import open_key_sets
 from stator_node.features.encryption.key_files import FolderKeyFiles
@@ -46,6 +47,7 @@ from stator_node.features.encryption.key_sources.key_source import KeySource
 from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import Family, ItemStore, StorageFailed, StorageLocked
 from stator_node.processes import verify_copies, verify_replicas
+from stator_node.processes.verify_collections import Collections
 
 FINDINGS_MAX = 100  # enough to see what is wrong; a broken disk finds thousands
 READ_AHEAD_BYTES = 512 << 10
@@ -265,19 +267,29 @@ def _name_of_file(text: str) -> str | None:
 
 def _check_catalog(store: ItemStore, findings: Findings) -> list[Table]:
     tables: list[Table] = []
-    try:
-        for name, descriptor in read_descriptors(store):
-            if isinstance(descriptor, Table):
-                tables.append(descriptor)
-            else:
-                findings.add(f"the description of table {name}: {descriptor}")
-    except StorageFailed:
-        findings.add(f"the catalog (keys beginning {TABLE_PREFIX.decode()}) cannot be read whole")
+    for prefix in (TABLE_PREFIX, DELETED_PREFIX):
+        try:
+            for name, descriptor in read_descriptors(store, prefix):
+                if not isinstance(descriptor, Table):
+                    findings.add(f"the description of table {name}: {descriptor}")
+                elif _has_readable_items(store, descriptor, findings):
+                    tables.append(descriptor)
+        except StorageFailed:
+            findings.add(f"the catalog (keys beginning {prefix.decode()}) cannot be read whole")
     try:
         ArchiveRecord(store)
     except (Damaged, ValueError, StorageFailed) as error:
         findings.add(f"the record of backups: {error}")
     return tables
+
+
+def _has_readable_items(store: ItemStore, table: Table, findings: Findings) -> bool:
+    if table.is_kept and verify_copies.is_locked(store, table):
+        note = f"the deleted table {table.name} is not checked, because its key is unavailable"
+        if note not in findings.notes:
+            findings.notes.append(note)
+        return False
+    return table.is_kept or table.status != DELETED
 
 
 def _check_streams(store: ItemStore, findings: Findings) -> None:
@@ -343,7 +355,7 @@ def _check_replicas(store: ItemStore, findings: Findings) -> None:
     """What a node of a cluster holds."""
     verify_replicas.check_records(store, findings.add, findings.notes.append)
     states = verify_replicas.checked_replicas(store, findings.add, findings.notes.append)
-    living = [state for state in states if not state.is_of_deleted]
+    living = [state for state in states if _has_readable_items(store, state.table, findings)]
     findings.has_replicas = bool(living)
     findings.tables += len({state.table.identifier for state in living})
     for state in living:
@@ -390,7 +402,7 @@ def _check_table(
     """
     indexes = table.indexes if replica is None else table.local_indexes
     expected = dict.fromkeys((index.name for index in indexes), 0)
-    collections = Collections(store, table, findings)
+    collections = Collections(store, table, findings.add)
     ends = Ends(store, table, findings, replica)
     for key, stored in _entries(store, table, None, findings, replica):
         item = _decode(table, None, key, stored, findings)
@@ -484,53 +496,6 @@ class Ends:
                 f"table {self._table.name}, time to live: {entries} entries, {self._found} follow "
                 "from the items"
             )
-
-
-class Collections:
-    """Compares each item collection's size with the one that is kept (`partition.py`).
-
-    Items come in the order of their keys, so one collection after the other.
-    """
-
-    def __init__(self, store: ItemStore, table: Table, findings: Findings) -> None:
-        self._store = store
-        self._table = table
-        self._findings = findings
-        self._key = b""  # the counter of the collection under way
-        self._name = ""
-        self._bytes = 0
-        # Nothing is kept of a table without local indexes, nor right of one that comes or goes.
-        is_settled = table.status != "DELETING" and not table.is_being_filled
-        self._counted = bool(table.local_indexes) and is_settled
-
-    def add(self, item: dict[str, dict[str, object]], size: int) -> None:
-        """One more item, of that many bytes with its local entries."""
-        if not self._counted:
-            return
-        key = keys.collection_counter_key(self._table, item)
-        if key != self._key:
-            self.end()
-            self._key, self._bytes = key, 0
-            self._name = orjson.dumps(item[self._table.hash_key.name]).decode()
-        self._bytes += size
-
-    def end(self) -> None:
-        """No more items of the collection under way."""
-        if not self._counted or not self._key:
-            return
-        try:
-            kept = self._store.get_from("indexes", self._key) or b""
-        except StorageFailed:
-            return  # Its file has been named.
-        if int.from_bytes(kept, "big") != self._bytes:
-            self._findings.add(
-                f"table {self._table.name}: the item collection of {self._name} has "
-                f"{self._bytes} bytes, {int.from_bytes(kept, 'big')} are kept of it"
-            )
-
-    def give_up(self) -> None:
-        """An item cannot be read, so no sum would be right."""
-        self._counted = False
 
 
 def _entries(

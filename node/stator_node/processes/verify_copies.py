@@ -18,8 +18,10 @@ from stator_core.engine.partitions.received import Replay, replay_of
 from stator_core.engine.partitions.state import OwnedRange, PartitionState
 from stator_core.model.formats.entry_format import decode_writes, read_header
 from stator_core.model.keys import keys
+from stator_core.model.tables.table import Table
 from stator_core.raft.messages import NORMAL
 from stator_node.engine.storage.log_store import LogStore, read_replica, stored_partitions
+from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import ItemStore
 from stator_node.processes.verify_replicas import SLICE_BYTES, Say
 
@@ -56,6 +58,12 @@ def compare(stores: Mapping[str, ItemStore], damage: Say, note: Say) -> tuple[in
     return compared, pairs
 
 
+def is_locked(store: ItemStore, table: Table) -> bool:
+    """Return whether a table's key is missing. A directory is checked without a deleted table's."""
+    refused = store.key_sets.refused if isinstance(store, EncryptedStore) else {}
+    return table.identifier in refused or any(it.identifier in refused for it in table.indexes)
+
+
 def _by_partition(stores: Mapping[str, ItemStore]) -> list[list[_Replica]]:
     found = defaultdict(list)
     for folder, store in stores.items():
@@ -63,9 +71,10 @@ def _by_partition(stores: Mapping[str, ItemStore]) -> list[list[_Replica]]:
             record = read_replica(store, partition_id)
             if record is None or record.destroyed or record.needs_snapshot is not None:
                 continue
-            if (state := record.state) is not None and not state.is_of_deleted:
+            state = record.state
+            if state and not state.is_purged and not is_locked(store, state.table):
                 replica = _Replica(folder, store, state, LogStore(store, partition_id))
-                found[partition_id, state.table.table_id].append(replica)
+                found[partition_id, state.table.first_table_id].append(replica)
     return [found[each] for each in sorted(found)]
 
 

@@ -26,6 +26,7 @@ from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.tables.catalog import TABLE_PREFIX, Catalog
 from stator_node.interfaces import Operation
 from stator_node.processes.verify import run, verify
+from support.engine.kept_tables import kept
 from support.one_node import item, table_body
 from support.storage.damaged_files import copy_of, flip
 from support.table_bodies import index
@@ -363,3 +364,13 @@ def test_a_damaged_token_is_named(folder: Path) -> None:
     (damage,) = verify(folder / "rocksdb").damage
 
     assert damage.startswith("the records of transactions: ")
+
+
+def test_the_items_of_a_kept_table_are_checked(store):
+    table = music(store)
+    Catalog(store).save_deleted(kept(table))
+    store.write([("items", keys.item_key(table, item("0", "000")), b"rubbish" * 9)], sync=True)
+
+    (found,) = findings(store)
+
+    assert "Music" in found

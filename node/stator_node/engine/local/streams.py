@@ -45,6 +45,7 @@ from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES, identifier_of
 from stator_core.model.tables import table
+from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
 from stator_node import maintenance
@@ -134,8 +135,10 @@ class LocalStreams:
         self.feeds = {feed.table.identifier: feed for feed in read_feeds(self._store)}
         self._watchers: list[Callable[[int], None]] = []
         catalog.feeds = self
-        for identifier in self.feeds.keys() - {it.identifier for it in catalog.tables.values()}:
-            catalog.note_deleted(catalog.deleted.get(identifier) or self.feeds[identifier].table)
+        # Releases up to 0.4 record a deleted table only with its feed.
+        recorded = {*catalog.deleted, *(each.identifier for each in catalog.tables.values())}
+        for identifier in self.feeds.keys() - recorded:
+            catalog.note_deleted(self.feeds[identifier].table.changed(status=DELETED))
 
     # What feed consumers ask: `feeds.sources.LedPartitions`.
 
@@ -148,7 +151,7 @@ class LocalStreams:
     def watch(
         self, is_wanted: TableFilter, wake: Callable[[Source], None], *, outlasts_table: bool
     ) -> Callable[[], None]:
-        """Every feed here outlasts its table, but loses its Regions with it (`described`)."""
+        """Every feed here outlasts its table, but loses its Regions with it."""
 
         def watcher(identifier: int) -> None:
             if is_wanted(self.feeds[identifier].table):
@@ -176,19 +179,11 @@ class LocalStreams:
 
     # What follows from a descriptor: `catalog.Feeds`.
 
-    def described(
-        self, descriptor: Table, *, gone: bool
-    ) -> tuple[list[Operation], Callable[[], None]]:
-        """Return what to store with a descriptor or its removal, and what to call afterwards."""
+    def described(self, descriptor: Table) -> tuple[list[Operation], Callable[[], None]]:
+        """Return what to store with a descriptor, and what to call afterwards."""
         before = self.feeds.get(descriptor.identifier, Feed(descriptor))
         stamp = self._next_stamp()
-        shards = (
-            stream_shards.closed(before.shards, stamp)
-            if gone
-            else stream_shards.described(before.shards, descriptor.identifier, descriptor, stamp)
-        )
-        if gone:
-            descriptor = descriptor.with_stream_only().changed(replication=None)
+        shards = stream_shards.described(before.shards, descriptor.identifier, descriptor, stamp)
         timeline = descriptor.archive_timeline
         is_fed = shards or descriptor.records_all or descriptor.strong
         if not is_fed and descriptor.identifier not in self.feeds:
@@ -202,8 +197,6 @@ class LocalStreams:
 
         def stored() -> None:
             self._keep(after)
-            if gone:
-                self._catalog.note_deleted(descriptor)
             self._wake(descriptor.identifier)
 
         return self._stored(after), stored
@@ -357,9 +350,8 @@ class LocalStreams:
         if is_over:
             self._store.write([("meta", _key(trimmed), None)], sync=True)
             del self.feeds[trimmed.table.identifier], self._deleted_below[trimmed.table.identifier]
-            if (
-                deleted := self._catalog.deleted.get(feed.table.identifier)
-            ) and not deleted.is_kept:
+            deleted = self._catalog.deleted.get(feed.table.identifier)
+            if deleted is not None and not deleted.is_kept:
                 self._catalog.remove_deleted(deleted)
 
     def _delete_trimmed(self, feed: Feed) -> None:

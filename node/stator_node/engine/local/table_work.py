@@ -32,8 +32,9 @@ from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
 from stator_node.engine.commit.storage_errors import name_of
 from stator_node.engine.commit.sync_pace import STALL_SECONDS_MAX
 from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import RETRY_SECONDS
 from stator_node.engine.tables.statistics import TableCounter
-from stator_node.interfaces import StorageFailed, StorageLocked
+from stator_node.interfaces import Family, StorageDamaged, StorageFailed, StorageLocked
 from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
@@ -67,21 +68,36 @@ class LocalTableWork:
     async def delete(self, table: Table) -> None:
         self._catalog.withdraw(table.name)
         await self._executor.commit.drain()
-        if table.is_kept:
-            self._catalog.save_deleted(table_deleted(table))
-        else:
+        # Even a kept table needs no index by expiry, because it comes back without time to live.
+        self._executor.store.delete_range("expiries", *expiry.partition_bounds(table.identifier))
+        if not table.is_kept:
             self._delete_items(table)
+        if table.is_kept or self._has_feed(table):
+            self._catalog.save_deleted(table_deleted(table).changed(replication=None))
+        else:
             self._catalog.remove(table.name)
 
     def purge(self, table: Table) -> None:
-        self._delete_items(table)
-        if self._catalog.feeds is None or not self._catalog.feeds.has_feed(table):
-            self._catalog.remove_deleted(table)
+        """Each start repeats this while the streams last, so nothing is deleted twice."""
+        try:
+            if any(self._has_entries(*each) for it in _identifiers(table) for each in _ranges(it)):
+                self._delete_items(table)
+                self._executor.store.sync()
+            else:
+                self._counter.forget(table)
+            if not self._has_feed(table):
+                self._catalog.remove_deleted(table)
+        except StorageFailed as error:
+            logger.error("the purge of table %s waits for storage: %s", table.name, error)
+            self.storage_failed(error)
+            asyncio.get_running_loop().call_later(RETRY_SECONDS, self.purge, table)
+
+    def _has_feed(self, table: Table) -> bool:
+        return self._catalog.feeds is not None and self._catalog.feeds.has_feed(table)
 
     def _delete_items(self, table: Table) -> None:
-        for identifier in (table.identifier, *(index.identifier for index in table.global_indexes)):
+        for identifier in _identifiers(table):
             self._delete_identifier(identifier)
-        self._executor.store.delete_range("expiries", *expiry.partition_bounds(table.identifier))
         self._counter.forget(table)
 
     async def remove_index(self, table: Table, index: Index) -> None:
@@ -90,18 +106,14 @@ class LocalTableWork:
         self._catalog.save(table_status.index_removed(self._catalog.tables[table.name], index.name))
 
     def _delete_identifier(self, identifier: int) -> None:
-        start = identifier.to_bytes(IDENTIFIER_BYTES, "big")
-        end = (identifier + 1).to_bytes(IDENTIFIER_BYTES, "big")
-        self._executor.store.delete_range("items", start, end)
-        self._executor.store.delete_range("indexes", start, end)
-        for kind in (TOMBSTONE, REGION_LOG):
-            if self._has_records(kind + start, kind + end):
-                self._executor.store.delete_range("transactions", kind + start, kind + end)
+        for family, start, end in _ranges(identifier):
+            if family != "transactions" or self._has_entries(family, start, end):
+                self._executor.store.delete_range(family, start, end)
 
-    def _has_records(self, start: bytes, end: bytes) -> bool:
+    def _has_entries(self, family: Family, start: bytes, end: bytes) -> bool:
         try:
-            return bool(self._executor.store.cursor("transactions", start, end).take(1))
-        except StorageLocked:
+            return bool(self._executor.store.cursor(family, start, end).take(1))
+        except (StorageLocked, StorageDamaged):
             return True
 
     async def fill_index(self, table: Table, index: Index) -> None:
@@ -161,3 +173,18 @@ class LocalTableWork:
                 if not store.offer(entry, sync=False):
                     return False
         return True
+
+
+def _identifiers(table: Table) -> list[int]:
+    return [table.identifier, *(index.identifier for index in table.global_indexes)]
+
+
+def _ranges(identifier: int) -> list[tuple[Family, bytes, bytes]]:
+    """Return where the entries of a table or global index are, apart from its feed."""
+    start, end = (each.to_bytes(IDENTIFIER_BYTES, "big") for each in (identifier, identifier + 1))
+    return [
+        ("items", start, end),
+        ("indexes", start, end),
+        ("transactions", TOMBSTONE + start, TOMBSTONE + end),
+        ("transactions", REGION_LOG + start, REGION_LOG + end),
+    ]

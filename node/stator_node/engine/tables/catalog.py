@@ -58,10 +58,8 @@ def read_descriptors(
 class Feeds(Protocol):
     """Stores more in a descriptor's batch. In one process this is `LocalStreams`."""
 
-    def described(
-        self, descriptor: Table, *, gone: bool
-    ) -> tuple[list[Operation], Callable[[], None]]:
-        """Return what to store with a descriptor or its removal, and what to call afterwards."""
+    def described(self, descriptor: Table) -> tuple[list[Operation], Callable[[], None]]:
+        """Return what to store with a descriptor, and what to call afterwards."""
 
     def has_feed(self, descriptor: Table) -> bool: ...
 
@@ -161,7 +159,7 @@ class Catalog:
         ]
         if descriptor.identifier in self.deleted:  # It is undeleted.
             operations.append(("meta", _deleted_key(descriptor), None))
-        self._write(operations, descriptor, gone=False)
+        self._write(operations, descriptor)
         if (kept := self.deleted.get(descriptor.identifier)) is not None:
             self.forget_deleted(kept)
         self.next_identifier = self._next
@@ -172,8 +170,8 @@ class Catalog:
         self._serving.pop(name, None)
 
     def remove(self, name: str) -> None:
-        """Forget a table durably. Its items must be gone already. Raises StorageFailed."""
-        self._write([("meta", TABLE_PREFIX + name.encode(), None)], self.tables[name], gone=True)
+        """Forget a table of which nothing is left, not even a feed. Raises StorageFailed."""
+        self._store.write([("meta", TABLE_PREFIX + name.encode(), None)], sync=True)
         self._forget(name)
 
     def save_deleted(self, descriptor: Table) -> None:
@@ -183,7 +181,7 @@ class Catalog:
         is_named = named is not None and named.identifier == descriptor.identifier
         if is_named:
             operations.append(("meta", TABLE_PREFIX + descriptor.name.encode(), None))
-        self._write(operations, descriptor, gone=True)
+        self._write(operations, descriptor)
         self.note_deleted(descriptor)
         if is_named:
             self._forget(descriptor.name)
@@ -194,7 +192,7 @@ class Catalog:
         self.forget_deleted(descriptor)
 
     def note_deleted(self, descriptor: Table) -> None:
-        """Remember a deleted table that is stored already. One process stores it with its feed."""
+        """Remember a deleted table that is stored already."""
         self.deleted[descriptor.identifier] = descriptor
         self.with_policies |= names_with_policies((), [descriptor])
         self.on_deleted(descriptor)
@@ -219,11 +217,11 @@ class Catalog:
         """Return whether there is a catalog in a store, or was once."""
         return store.get_from("meta", IDENTIFIERS_KEY) is not None
 
-    def _write(self, operations: list[Operation], descriptor: Table, *, gone: bool) -> None:
+    def _write(self, operations: list[Operation], descriptor: Table) -> None:
         if self.feeds is None:
             self._store.write(operations, sync=True)
         else:
-            beside, stored = self.feeds.described(descriptor, gone=gone)
+            beside, stored = self.feeds.described(descriptor)
             self._store.write([*operations, *beside], sync=True)
             stored()
 

@@ -25,15 +25,16 @@ class StaleCounts:
         self._statistics = statistics
         self._clock = clock
         self._period_seconds = period_seconds
-        self._shown: dict[int, tuple[float, TableStatistics]] = {}  # with its period, by identifier
+        self._shown: dict[int, tuple[float, TableStatistics]] = {}  # by identifier, and since when
 
     def of(self, table: Table) -> TableStatistics:
         period = (self._clock.now() - table.created) // self._period_seconds
         if period < 1:
             return NOTHING_COUNTED
         shown = self._shown.get(table.identifier)
-        if shown is None or shown[0] != period:
+        began = table.created + period * self._period_seconds
+        if shown is None or shown[0] != began:
             living = {each.identifier for each in self._tables.values()}
             self._shown = {key: each for key, each in self._shown.items() if key in living}
-            shown = self._shown[table.identifier] = period, self._statistics(table)
+            shown = self._shown[table.identifier] = began, self._statistics(table)
         return shown[1]

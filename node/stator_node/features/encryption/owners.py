@@ -12,13 +12,15 @@ from typing import Final
 import orjson
 
 from stator_core.model.formats import item_format, log_format
+from stator_core.model.keys.key_format import successor
 from stator_core.model.tables import table as tables
+from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_node.engine.storage.log_store import decode_replica
 from stator_node.features.encryption.key_sources.key_source import DEFAULT_KEY
 from stator_node.interfaces import Family, ItemStore, StorageDamaged
 
-TABLE_PREFIX, TABLE_END = b"table/", b"table0"  # as in `tables/catalog.py`
+DESCRIPTORS: Final = b"table/", b"deleted/"  # as in `tables/catalog.py`
 _UNREADABLE: Final = (item_format.Damaged, log_format.LogDamaged, ValueError, KeyError, TypeError)
 
 
@@ -41,7 +43,7 @@ class Owners:
         # The table or global index of a partition. In one process a table is its own partition.
         self.of_partition: dict[int, int] = {}
         self._said: dict[bytes, tuple[tuple[int, ...], str]] = {}  # by record: identifiers, key
-        self.deleted: set[int] = set()  # the tables whose replicas here hold only a stream
+        self.deleted: set[int] = set()  # deleted tables and their indexes, kept or not
 
     def names(self) -> dict[int, set[str]]:
         """By identifier. There are several while a new description is on its way to replicas."""
@@ -59,9 +61,10 @@ class Owners:
 
     def read(self, store: ItemStore, partitions: list[int]) -> None:
         """Learn what a store holds already. Raises StorageFailed."""
-        with suppress(StorageDamaged):
-            for key, descriptor in store.cursor("meta", TABLE_PREFIX, TABLE_END):
-                self.note("meta", key, descriptor)
+        for prefix in DESCRIPTORS:
+            with suppress(StorageDamaged):
+                for key, descriptor in store.cursor("meta", prefix, successor(prefix)):
+                    self.note("meta", key, descriptor)
         for partition_id in partitions:
             key = log_format.record_key(partition_id, b"R")
             with suppress(StorageDamaged, log_format.LogDamaged):
@@ -73,7 +76,7 @@ class Owners:
             if key[8:] == b"R" and value is not None:
                 with suppress(*_UNREADABLE):
                     self._note_replica(key, value)
-        elif key.startswith(TABLE_PREFIX):
+        elif key.startswith(DESCRIPTORS):
             if value is None:
                 self._said.pop(key, None)
             else:
@@ -83,8 +86,8 @@ class Owners:
     def _note_table(self, key: bytes, value: bytes) -> None:
         table = tables.from_json(orjson.loads(item_format.payload_of(key, value)))
         self.of_partition[table.identifier] = table.identifier
-        identifiers = table.identifier, *[index.identifier for index in table.global_indexes]
-        self._said[key] = identifiers, key_name_of(table)
+        indexes = () if table.status == DELETED and not table.is_kept else table.global_indexes
+        self._note_owner(key, table, (table.identifier, *[each.identifier for each in indexes]))
 
     def _note_replica(self, key: bytes, value: bytes) -> None:
         record, partition_id = decode_replica(key, value), log_format.partition_of(key)
@@ -93,6 +96,11 @@ class Owners:
             self.of_partition.pop(partition_id, None)
         else:
             identifier = self.of_partition[partition_id] = record.state.descriptor.table_identifier
-            self._said[key] = (identifier,), key_name_of(record.state.table)
-            if record.state.is_of_deleted:
-                self.deleted.add(identifier)
+            self._note_owner(key, record.state.table, (identifier,))
+
+    def _note_owner(self, key: bytes, table: Table, identifiers: tuple[int, ...]) -> None:
+        self._said[key] = identifiers, key_name_of(table)
+        if table.status == DELETED:
+            self.deleted.update(identifiers)
+        elif table.undeletions:
+            self.deleted.difference_update(identifiers)

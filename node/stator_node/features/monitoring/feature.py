@@ -125,7 +125,8 @@ class Monitoring(Feature):
         node, host = role.node, role.node.host
 
         def held() -> set[int]:
-            return {each.state.table.identifier for each in host.partitions.values() if each.state}
+            states = (each.state for each in host.partitions.values())
+            return {each.table.identifier for each in states if each and not each.is_of_deleted}
 
         node.sources.add_samples(lambda: host.meters.samples(held()))
         key_counters.attach(host.meters, node.sources)

@@ -101,7 +101,7 @@ class HostedIndexes:
         known = self._held.get(hosted.partition_id)
         is_away = self._is_closed or hosted.rebuilding or hosted.stopped
         index = None if is_away else _vector_index(hosted)
-        if index is None or hosted.state is None:
+        if index is None or hosted.state is None or hosted.state.is_of_deleted:
             if known is not None:
                 self._release(known)
             return
@@ -149,7 +149,7 @@ class HostedIndexes:
         self._look = None
         for held in [each for each in self._held.values() if not self._is_current(each)]:
             self._release(held)
-        # Also of a replica that waits for its key or for a snapshot: it will want its graph.
+        # Also of a replica that waits for its key, a snapshot or an undeletion.
         kept = [it for each in self._host.partitions.values() if (it := _hashes(each))]
         if kept != self._kept:
             self._kept = kept

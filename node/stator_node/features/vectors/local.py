@@ -58,7 +58,8 @@ class LocalIndexes:
             raise for_client(error, (table,)) from None
 
     async def _follow_catalog(self) -> None:
-        has_strays = self._memory.files.exist()
+        # Whose saved graphs were left at the last look. None: there may be any.
+        with_graphs: set[int] | None = None if self._memory.files.exist() else set()
         while True:
             self._mind_reopening()
             tables = self._catalog.tables.values()
@@ -70,13 +71,14 @@ class LocalIndexes:
             }
             for identifier in self._held.keys() - active.keys():
                 self._release(identifier)
-                has_strays = True
             for identifier in active.keys() - self._held.keys():
                 if self._commit.failed is None:
                     self._hold(active[identifier])
-            if has_strays:
-                has_strays = False
-                self._memory.keep_files([Hashes(each, 0, HASH_SPACE) for each in active])
+            every = *tables, *self._catalog.kept()
+            wanted = {index.identifier for table in every for index in table.vector_indexes}
+            if with_graphs is None or with_graphs - wanted:
+                self._memory.keep_files([Hashes(each, 0, HASH_SPACE) for each in wanted])
+            with_graphs = wanted
             await asyncio.sleep(LOOK_SECONDS)
 
     def _mind_reopening(self) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import random
 from typing import Any
 
@@ -12,10 +13,13 @@ import pytest
 from stator_core.errors import (
     ResourceNotFoundException,
 )
+from stator_core.model.evidence.purges import purge_requested
 from stator_core.model.feeds.indexes import index_change
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
+from stator_core.model.tables.deleted import table_undeleted
 from stator_node.engine.commit.item_executor import SLICE_ENTRIES
+from stator_node.interfaces import StorageFailed
 from support.one_node import DELAY_SECONDS, Node, item, key, table_body
 from support.storage.slow_disk import SlowDisk
 from support.table_bodies import attributes, index
@@ -267,5 +271,101 @@ def test_a_backfill_begins_again_if_a_failed_sync_has_lost_its_entries() -> None
         await node.rest()
         assert await index_status(node) == "ACTIVE"
         assert entries(node) == expected_entries(node)
+
+    run(story())
+
+
+class FailingDisk(SlowDisk):
+    """Takes only `changes_left` more changes, and makes each durable."""
+
+    changes_left = 1_000_000
+
+    def _count(self):
+        self.changes_left -= 1
+        if self.changes_left < 0:
+            raise StorageFailed("No space left on device")
+
+    def write(self, operations, *, sync):
+        self._count()
+        super().write(operations, sync=True)
+
+    def delete_range(self, family, start, end):
+        self._count()
+        super().delete_range(family, start, end)
+        self.sync()
+
+
+async def with_expiring_items(**members):
+    node = Node(FailingDisk())
+    node.life.kept_seconds = lambda _: 60
+    await node.create(table_body(**BY_A) | members)
+    expiring = {"Enabled": True, "AttributeName": "ends"}
+    await node.call("UpdateTimeToLive", TableName="Music", TimeToLiveSpecification=expiring)
+    for name in "abc":
+        await node.call("PutItem", TableName="Music", Item=item(name, a="x", ends=2_000_000_000))
+    assert stored_count(node, "expiries") == 3
+    return node
+
+
+async def restarted(node):
+    store = await node.crash()
+    store.changes_left = FailingDisk.changes_left
+    await (node := Node(store)).rest()
+    return node
+
+
+def stored_count(node, family):
+    return len([*node.store.cursor(family, b"", b"\xff")])
+
+
+@pytest.mark.parametrize("changes", range(5))
+def test_a_crash_amid_keeping_or_undeleting_loses_nothing(changes):
+    def undelete(node):
+        for each in node.catalog.kept():
+            node.life.save(table_undeleted(each, "Back", "id", node.clock.now()))
+
+    async def story():
+        node = await with_expiring_items()
+        await node.call("DeleteTable", TableName="Music")
+        node.store.changes_left = changes
+        await asyncio.sleep(2 * DELAY_SECONDS)
+        with contextlib.suppress(StorageFailed):
+            undelete(node)
+        await asyncio.sleep(2 * DELAY_SECONDS)
+
+        undelete(node := await restarted(node))
+        await node.rest()
+
+        assert ([*node.catalog.tables], node.catalog.deleted) == (["Back"], {})
+        assert (await node.call("DescribeTable", TableName="Back"))["Table"]["ItemCount"] == 3
+        assert entries(node, "Back") == expected_entries(node, "Back")
+        assert stored_count(node, "expiries") == 0
+
+    run(story())
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+@pytest.mark.parametrize("changes", range(1, 7))
+def test_an_interrupted_purge_is_finished_and_leaves_the_stream(changes, crashes):
+    async def story():
+        stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+        node = await with_expiring_items(StreamSpecification=stream)
+        await node.call("DeleteTable", TableName="Music")
+        await node.rest()
+        node.store.changes_left = changes
+        (table,) = node.catalog.kept()
+
+        node.life.purge(table, purge_requested(table))
+        if crashes:
+            node = await restarted(node)
+        else:
+            del node.store.changes_left
+            await asyncio.sleep(10)
+
+        assert node.catalog.kept() == []
+        assert (stored_count(node, "items"), stored_count(node, "changes")) == (0, 3)
+        node.clock.advance(2 * 86_400)
+        node.streams.keep()
+        assert (await restarted(node)).catalog.deleted == {}
 
     run(story())

@@ -67,7 +67,7 @@ async def test_a_deleted_tables_policies_and_tags_guard_its_triggers_after_its_s
         ResourcePolicy("own", "1"),
     )
     catalog.save(table.changed(policies=policies, tags=(("team", "a"),)))
-    catalog.remove("Music")
+    catalog.save_deleted(catalog.tables["Music"].changed(status="DELETED"))
 
     for _ in range(2):
         found = [

@@ -11,6 +11,7 @@ import pytest
 
 from stator_core.errors import LimitExceededException, ServiceUnavailable, ValidationException
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.deleted import table_undeleted
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds.consumer import NotTaken
 from stator_node.engine.feeds.index_feeder import IndexConsumer
@@ -173,9 +174,11 @@ def test_the_nearest_replica_answers_rightly_after_it_has_missed_writes(fault):
 
 
 @pytest.mark.long
-def test_a_deleted_index_leaves_nothing_in_memory():
+@pytest.mark.parametrize("kept_seconds", [0, 60])
+def test_a_deleted_index_leaves_nothing_in_memory(kept_seconds):
     async def main():
         async with Things() as cluster:
+            cluster.tables.kept_seconds = lambda _: kept_seconds
             await cluster.begin()
             await cluster.check()
             await cluster.execute("DeleteTable", TableName="Music")
@@ -183,6 +186,11 @@ def test_a_deleted_index_leaves_nothing_in_memory():
             for pod in cluster.pods:
                 figures = {each.name: list(each.samples) for each in pod.role.families()}
                 assert figures["stator_vectors_memory_bytes"][0][-1] == 0
+            if kept_seconds:
+                cluster.tables.save(table_undeleted(*cluster.catalog.kept(), "Music", "id", 1.0))
+                await asyncio.sleep(5)
+                await cluster.churn(seed=2)
+                await cluster.check()
 
     virtual_hosts.run(main())
 

@@ -35,9 +35,9 @@ class TableBackups:
         self._context = context
         self._archive_manager = context.archive_manager
         self._tables = context.catalog.tables
-        # Identifiers of the tables that are past keeping, and of those that requests are keeping.
-        self._leaving = {t.identifier for t in self._tables.values() if t.status == "DELETING"}
-        self._held: list[int] = []
+        # TableIds of the tables that are past keeping, and of those that requests are keeping.
+        self._leaving = {t.table_id for t in self._tables.values() if t.status == "DELETING"}
+        self._held: list[str] = []
         self._expired_at: dict[str, float] = {}  # by ARN: loop time
         self._waiting_since: dict[str, float] = {}  # likewise
 
@@ -75,8 +75,8 @@ class TableBackups:
 
     async def before_deletion(self, table: Table) -> None:
         """Return when the store has all that is to outlive the table. Raises StorageFailed."""
-        self._leaving &= {each.identifier for each in self._tables.values()}
-        self._leaving.add(table.identifier)
+        self._leaving &= {each.table_id for each in self._tables.values()}
+        self._leaving.add(table.table_id)
         self._context.catalog.withdraw(table.name)
         self._archive_manager.keep_access(table)
         is_locked = partial(self._context.catalog.missing_keys.is_locked, table)
@@ -100,7 +100,7 @@ class TableBackups:
     async def _archive_all(self, table: Table) -> None:
         while True:
             try:
-                if table.identifier not in self._held:
+                if table.table_id not in self._held:
                     await self._keep_last_state(table)
                     return await self._archive_manager.before_deletion(table)
             except (DynamoDBError, NotRestorable) as error:
@@ -163,13 +163,13 @@ class TableBackups:
 
     @contextmanager
     def _holding(self, table: Table) -> Iterator[None]:
-        if table.identifier in self._leaving:
+        if table.table_id in self._leaving:
             raise not_found(table.name)
-        self._held.append(table.identifier)
+        self._held.append(table.table_id)
         try:
             yield
         finally:
-            self._held.remove(table.identifier)
+            self._held.remove(table.table_id)
 
     async def _create(self, body: Members, _: Caller) -> Members:
         made = await self.make(*backup.parse_create(body))
