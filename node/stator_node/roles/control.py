@@ -159,6 +159,9 @@ class ControlRole(Role):
         # After a quorum recovery, each corrects its records before the role starts. It may be
         # called again after a crash, and raises StorageFailed.
         self.reconcilers: dict[Reconciler, Callable[[Rewind], None]] = {}
+        # Each gets a kept table and the table that it is to become, also in a dry run. It raises
+        # DynamoDBError to refuse that, and otherwise returns sentences for the answer's Notes.
+        self.before_undeletion: list[Callable[[Table, Table], Iterable[str]]] = []
         # Returns when a table's last complete check ended, and its result.
         self.last_check: Callable[[Table], tuple[float, str] | None] = lambda _: None
 

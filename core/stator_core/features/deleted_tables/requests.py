@@ -2,19 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection
 from dataclasses import dataclass
+from typing import Final
 
-from stator_core.errors import ResourceNotFoundException, ValidationException
+from stator_core.errors import (
+    ResourceInUseException,
+    ResourceNotFoundException,
+    ValidationException,
+)
 from stator_core.json_types import Members
-from stator_core.model.tables.description import TableStatistics, stream_label
+from stator_core.model.tables.deletion import KEPT_TABLES_FORMAT_LEVEL, FormerTable
+from stator_core.model.tables.description import TableStatistics
+from stator_core.model.tables.former import former_tables
+from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
-from stator_core.requests.members.shapes import STRING, Shape, Structure, check
+from stator_core.requests.members.constraints import Violations
+from stator_core.requests.members.shapes import BOOLEAN, STRING, Shape, Structure, check
 from stator_core.requests.tables.members import read_table_name
+from stator_core.times import time_text
 
 _CHOICE: dict[str, Shape] = {"TableName": STRING, "TableId": STRING}
+LIST = Structure("StatorListDeletedTables", {"TableName": STRING})
 PURGE = Structure("StatorPurgeTable", _CHOICE)
-UNDELETE = Structure("StatorUndeleteTable", {**_CHOICE, "TargetTableName": STRING})
+UNDELETE = Structure(
+    "StatorUndeleteTable", {**_CHOICE, "TargetTableName": STRING, "DryRun": BOOLEAN}
+)
+TABLE_ID_CHARACTERS_MAX: Final = 64
+_RESTORE: Final = "`stator restore` brings a table back from a backup or a point in time."
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,38 +39,92 @@ class Choice:
     table_name: str
     table_id: str | None
 
-    def among(self, deleted: Iterable[Table]) -> Table:
-        """Raises ResourceNotFoundException or ValidationException, which name the choices."""
-        named = [each for each in deleted if each.name == self.table_name and each.is_kept]
-        found = [each for each in named if self.table_id in (None, each.table_id)]
-        if len(found) == 1:
-            return found[0]
-        if not named:
-            raise ResourceNotFoundException(
-                f"No deleted table {self.table_name} is kept. `stator undelete` lists those that "
-                "are, and `stator restore` brings one back from a backup."
-            )
+    def matches(self, table: Table | FormerTable) -> bool:
+        return table.name == self.table_name and self.table_id in (None, table.table_id)
+
+    def has_become(self, living: Table) -> bool:
+        """Whether this table was undeleted from the one that is named."""
+        return living.status != "DELETING" and any(map(self.matches, former_tables(living)[-1:]))
+
+    def among(self, tables: Collection[Table], why_none: str = "") -> Table:
+        """Return the kept table, of all living and deleted ones. Each refusal names the choices.
+
+        A table counts from its DeleteTable on, or an older namesake would be taken in its place.
+        """
+        named = [each for each in tables if each.name == self.table_name and each.is_kept]
+        found = [*filter(self.matches, named)]
         choices = ", ".join(
-            f"{each.table_id} (deleted {stream_label(each.deletion.time)})"
+            f"{each.table_id} (deleted {time_text(each.deletion.time)})"
             for each in named
             if each.deletion
         )
-        raise ValidationException(
-            f"Choose a deleted table {self.table_name} by its TableId: {choices}"
+        if len(found) > 1:
+            raise ValidationException(
+                f"Several deleted tables {self.table_name} are kept. Choose one by its TableId "
+                f"(`--id`): {choices}"
+            )
+        if not found:
+            others = f"Of that name, these are kept: {choices}." if named else why_none
+            raise ResourceNotFoundException(
+                f"{self._fate(tables)} {others or '`stator undelete` lists the kept tables.'} "
+                + _RESTORE
+            )
+        if found[0].status != DELETED:
+            raise ResourceInUseException(
+                f"Table {self.table_name} is still being deleted. Try again when DescribeTable no "
+                "longer finds it; `stator cluster status` says what a deletion waits for."
+            )
+        return found[0]
+
+    def _fate(self, tables: Collection[Table]) -> str:
+        name = self.table_name + (f" with the TableId {self.table_id}" if self.table_id else "")
+        if any(self.matches(each) and each.deletion for each in tables):
+            return f"The deleted table {name} is not kept: its purge has begun, and is final."
+        if became := next(filter(self.has_become, tables), None):
+            return f"The deleted table {name} was undeleted already, as {became.name}."
+        return f"No deleted table {name} is kept."
+
+
+def why_none_is_kept(format_level: int, kept_seconds: int) -> str:
+    """Return what to change so that a client's DeleteTable keeps its table; empty if it does."""
+    if format_level < KEPT_TABLES_FORMAT_LEVEL:
+        return (
+            f"Deleted tables are kept from format level {KEPT_TABLES_FORMAT_LEVEL} on, and the "
+            f"level is {format_level}: `stator upgrade finalize` raises it."
         )
+    if not kept_seconds:
+        return (
+            "DeleteTable keeps no table here: set `--keep-deleted-seconds`, or a pool's "
+            "`spec.keepDeletedSeconds`."
+        )
+    return ""
+
+
+def parse_list(body: Members) -> str | None:
+    check(body, LIST)
+    return None if body.get("TableName") is None else read_table_name(body)
 
 
 def parse_purge(body: Members) -> Choice:
     check(body, PURGE)
-    return Choice(read_table_name(body), body.get("TableId"))
+    return _choice(body, Violations())
 
 
 def parse_undelete(body: Members) -> tuple[Choice, str]:
     """Return the kept table, and the name that it is to get."""
     check(body, UNDELETE)
-    name = read_table_name(body)
-    target = read_table_name({"TableName": body.get("TargetTableName", name)})
-    return Choice(name, body.get("TableId")), target
+    violations = Violations()
+    if (target := body.get("TargetTableName")) is not None:
+        violations.name("targetTableName", target, both=True)
+    choice = _choice(body, violations)
+    return choice, target or choice.table_name
+
+
+def _choice(body: Members, violations: Violations) -> Choice:
+    choice = Choice(read_table_name(body), body.get("TableId"))
+    violations.length("tableId", choice.table_id, 1, TABLE_ID_CHARACTERS_MAX)
+    violations.raise_any()
+    return choice
 
 
 def summary(kept: Table, statistics: TableStatistics) -> Members:

@@ -7,8 +7,9 @@ from collections.abc import Collection, Mapping
 from itertools import compress
 from typing import Any
 
-from stator_core.model.policies import wildcards
+from stator_core.model.policies import documents, wildcards
 from stator_core.model.policies.normal_form import normalized
+from stator_core.model.policies.policy import Kind, PolicyRefused
 
 
 def lapses(text: str, old_regions: Collection[str], new_region: str) -> bool:
@@ -40,6 +41,16 @@ def with_new_streams(text: str, successors: Mapping[str, str]) -> str:
         if missing := sorted(arn for arn in wanted if not any(each(arn) for each in covers)):
             statement[member], is_changed = [*patterns, *missing], True
     return normalized(json.dumps(document)) if is_changed else text
+
+
+def for_new_stream(text: str, old_arn: str, old_label: str, arn: str, label: str) -> str:
+    """Return a stream's policy for its successor. The ARNs are those of their tables."""
+    text = text.replace(old_label, label)
+    try:
+        documents.parse(text, Kind.RESOURCE, stored=True)
+    except PolicyRefused:  # An early release has stored texts that are no policies.
+        return text
+    return with_new_streams(text, {f"{old_arn}/stream/{old_label}": arn})  # for parts of the label
 
 
 def _may_depend_on_label(pattern: str) -> bool:

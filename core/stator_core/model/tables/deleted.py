@@ -15,8 +15,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from stator_core.limits import STREAM_RETENTION_SECONDS
-from stator_core.model.tables.deletion import FormerTable, Undeletion
-from stator_core.model.tables.description import stream_label
+from stator_core.model.tables.deletion import FORMER_TABLES_MAX, FormerTable, Undeletion
+from stator_core.model.tables.description import next_stream_label
+from stator_core.model.tables.former import arn_with_name, former_tables
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 
@@ -47,10 +48,12 @@ def table_undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
     return kept.changed(
         name=name,
         table_id=table_id,
-        arn=kept.arn.removesuffix(kept.name) + name,
+        arn=arn_with_name(kept, name),
         status="CREATING",
         created=now,
-        latest_stream_label=stream_label(now) if kept.stream else kept.latest_stream_label,
+        latest_stream_label=next_stream_label(kept, now)
+        if kept.stream
+        else kept.latest_stream_label,
         time_to_live=None,
         recovery_days=0,
         parted=None,
@@ -60,9 +63,17 @@ def table_undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
     )
 
 
+def may_be_renamed(kept: Table, now: float) -> bool:
+    """Whether its next undeletion could then do with forgetting only streams that have expired."""
+    forgotten = _former(kept, now)[: 1 - FORMER_TABLES_MAX]
+    return all(now - each.undeleted >= 2 * STREAM_RETENTION_SECONDS for each in forgotten)
+
+
 def _former(kept: Table, now: float) -> tuple[FormerTable, ...]:
-    earlier = kept.undeletion.former if kept.undeletion else ()
-    lasting = tuple(it for it in earlier if now - it.undeleted < 2 * STREAM_RETENTION_SECONDS)
-    if kept.latest_stream_label is None:
-        return lasting
-    return (*lasting, FormerTable(kept.name, kept.table_id, kept.latest_stream_label, now))
+    """The kept table replaces the last entry if that has its name, or had no stream of its own."""
+    earlier = former_tables(kept)
+    labels = ["", *(each.latest_stream_label for each in earlier)]
+    if earlier and (earlier[-1].name == kept.name or labels[-1] == labels[-2]):
+        earlier = earlier[:-1]
+    last = FormerTable(kept.name, kept.table_id, kept.latest_stream_label or "", now)
+    return (*earlier, last)[-FORMER_TABLES_MAX:]

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Final, Literal
 
 KEPT_TABLES_FORMAT_LEVEL: Final = 3  # Below it, no descriptor has either record.
+FORMER_TABLES_MAX: Final = 16  # Every replica reports them with its table.
 
 Cause = Literal["REQUESTED", "JOB_ENDED", "REPLICA_LEFT", "SCRATCH"]
 
@@ -27,7 +28,7 @@ class FormerTable:
 
     name: str
     table_id: str
-    latest_stream_label: str
+    latest_stream_label: str  # empty if there never was a stream
     undeleted: float
 
 
@@ -37,4 +38,4 @@ class Undeletion:
 
     count: int
     first_table_id: str
-    former: tuple[FormerTable, ...] = ()  # the oldest first, while their streams may last
+    former: tuple[FormerTable, ...] = ()  # the last is the table that was undeleted

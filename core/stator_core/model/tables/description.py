@@ -15,6 +15,7 @@ from typing import Any
 
 from stator_core.model.tables.arn import index_arn, stream_arn
 from stator_core.model.tables.encryption import INACCESSIBLE, key_arn
+from stator_core.model.tables.former import table_of_stream
 from stator_core.model.tables.table import (
     Index,
     IndexProjection,
@@ -156,6 +157,12 @@ def stream_label(moment: float) -> str:
     return time_text(moment, "milliseconds").removesuffix("Z")
 
 
+def next_stream_label(table: Table, now: float) -> str:
+    """Return a label after the table's latest, even if the clock has gone back."""
+    latest = table.latest_stream_label
+    return stream_label(now if latest is None else max(now, moment_of(latest) + 0.001))
+
+
 def moment_of(label: str) -> float:
     """When the stream of this label was enabled (epoch seconds): the label says so."""
     moment = dt.datetime.fromisoformat(label).replace(tzinfo=dt.UTC)
@@ -277,7 +284,8 @@ def _add_stream(shown: dict[str, Any], table: Table) -> None:
         }
     if table.latest_stream_label is not None:
         shown["LatestStreamLabel"] = table.latest_stream_label
-        shown["LatestStreamArn"] = stream_arn(table.arn, table.latest_stream_label)
+        arn = table_of_stream(table, table.latest_stream_label).arn
+        shown["LatestStreamArn"] = stream_arn(arn, table.latest_stream_label)
 
 
 def _add_encryption_and_class(shown: dict[str, Any], table: Table, away: float | None) -> None:

@@ -15,6 +15,7 @@ from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_core.model.policies.normal_form import are_equivalent
 from stator_core.model.tables.arn import ResourceArn, parse_resource_arn, stream_arn
 from stator_core.model.tables.description import stream_label
+from stator_core.model.tables.former import former_of_stream
 from stator_core.model.tables.status import check_changeable
 from stator_core.model.tables.table import ResourcePolicy, Table
 from stator_core.model.values.rules import INVALID
@@ -59,7 +60,7 @@ class PolicyRequest:
         new = ResourcePolicy(self.document, revision, self.resource.stream_label)
         others = [each for each in table.policies if each is not present]
         if present is None and new.stream_label is not None:
-            others = _with_room(table, now)
+            others = policies_with_room(table, now)
         policies = [*others, new]
         policies.sort(key=lambda each: each.stream_label or "~")  # The table's is the last.
         return table.changed(policies=tuple(policies)), {"RevisionId": revision}
@@ -75,7 +76,8 @@ class PolicyRequest:
     def _present(self, table: Table) -> ResourcePolicy | None:
         label = self.resource.stream_label
         present = table.policy_of(label)
-        if present is None and label not in (None, table.latest_stream_label):
+        is_unknown = present is None and label not in (None, table.latest_stream_label)
+        if is_unknown or former_of_stream(table, label):
             raise resource_not_found(self.resource)
         return present
 
@@ -100,7 +102,7 @@ class PolicyRequest:
         raise PolicyNotFoundException(_NOT_FOUND + why)
 
 
-def _with_room(table: Table, now: float) -> list[ResourcePolicy]:
+def policies_with_room(table: Table, now: float) -> list[ResourcePolicy]:
     """Return the policies that stay beside a new stream's. Raises LimitExceededException.
 
     That of an expired stream goes only for lack of room, because it also guards dead letters.

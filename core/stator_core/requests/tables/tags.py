@@ -21,6 +21,7 @@ from stator_core.limits import (
     TAGS_PER_RESOURCE_MAX,
 )
 from stator_core.model.tables.arn import ResourceArn, parse_resource_arn
+from stator_core.model.tables.former import former_of_stream
 from stator_core.model.tables.status import check_changeable
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.shapes import STRING, STRING_LIST, TAG_LIST, Structure, check
@@ -135,7 +136,9 @@ def _resource(body: dict[str, Any]) -> ResourceArn:
 
 def _tags(table: Table, resource: ResourceArn) -> Tags:
     """Those of the table, or of its latest stream: neither has the other's."""
-    if table.status == "CREATING" or resource.stream_label not in (None, table.latest_stream_label):
+    label = resource.stream_label
+    is_own = label in (None, table.latest_stream_label) and not former_of_stream(table, label)
+    if table.status == "CREATING" or not is_own:
         raise resource_not_found(resource)
     return table.tags if resource.stream_label is None else table.stream_tags
 

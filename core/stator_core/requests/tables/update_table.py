@@ -23,8 +23,8 @@ from stator_core.model.tables.description import (
     TableStatistics,
     description,
     effective_warm_throughput,
+    next_stream_label,
     on_demand_members,
-    stream_label,
 )
 from stator_core.model.tables.status import (
     TABLE_TRANSITIONS,
@@ -287,7 +287,9 @@ class UpdateTable:
             enabled = self.stream.enabled
             table = table.changed(
                 stream=self.stream if enabled else None,
-                latest_stream_label=stream_label(now) if enabled else table.latest_stream_label,
+                latest_stream_label=(
+                    next_stream_label(table, now) if enabled else table.latest_stream_label
+                ),
                 stream_tags=() if enabled else table.stream_tags,
                 change_under_way=holding_change(table) or "STREAM",
             )

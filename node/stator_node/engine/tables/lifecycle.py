@@ -224,6 +224,11 @@ class TableLifecycle:
         """Return the table of a CreateTable, for the caller to `save`. Raises DynamoDBError."""
         return self._possible(self._creation(body, caller, self._catalog.identifiers())).after
 
+    def check_new(self, table: Table, caller: Caller) -> None:
+        """Raise what a CreateTable of this table would for the limits and quotas."""
+        self._check_room()
+        self._within_quotas(self._possible(Change(None, table, b"")), caller)
+
     def prepare(self, operation: str, body: dict[str, Any], caller: Caller) -> Change:
         """Return what one of `CHANGES` would do now, without storing it or using identifiers.
 
@@ -346,13 +351,8 @@ class TableLifecycle:
 
     def _creation(self, body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
         request = create_table.parse(body)
-        tables = self._catalog.tables
-        table_status.check_absent(tables.get(request.table_name))
-        if len(tables) >= TABLES_MAX:
-            raise LimitExceededException(
-                f"Subscriber limit exceeded: There is a limit of {TABLES_MAX} tables per subscriber"
-            )
-        self._check_operations()
+        table_status.check_absent(self._catalog.tables.get(request.table_name))
+        self._check_room()
         table = request.table(
             identifiers, str(machine.new_uuid()), self._clock.now(), caller.region, self.account
         )
@@ -416,6 +416,13 @@ class TableLifecycle:
         pause = self._rules_for(caller).time_to_live_pause_seconds
         after = request.apply(before, self._clock.now(), cooldown_seconds=pause)
         return Change(before, after, orjson.dumps(request.answer()))
+
+    def _check_room(self) -> None:
+        if len(self._catalog.tables) >= TABLES_MAX:
+            raise LimitExceededException(
+                f"Subscriber limit exceeded: There is a limit of {TABLES_MAX} tables per subscriber"
+            )
+        self._check_operations()
 
     def _check_operations(self) -> None:
         """Raise LimitExceededException, as AWS does, if too many tables are being changed."""

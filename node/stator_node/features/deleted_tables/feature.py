@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
-from stator_node.features.deleted_tables.operations import KeptTableOperations
 from stator_node.features.deleted_tables.retention import Retention
 from stator_node.roles.feature import Feature
 
@@ -16,9 +16,13 @@ class DeletedTables(Feature):
     operations = ("StatorListDeletedTables", "StatorUndeleteTable", "StatorPurgeTable")
 
     def control(self, role: ControlRole) -> None:
-        retention, operations = Retention(role), KeptTableOperations(role)
+        retention = Retention(role)
         role.life.kept_seconds = retention.kept_seconds
         role.run(retention.run)
-        role.operations["StatorListDeletedTables"] = operations.list_tables
-        role.operations["StatorUndeleteTable"] = operations.undelete
-        role.operations["StatorPurgeTable"] = operations.purge
+        role.deferred.add(partial(_add_operations, role), self.operations)
+
+
+def _add_operations(role: ControlRole) -> None:
+    from stator_node.features.deleted_tables.operations import KeptTableOperations
+
+    KeptTableOperations(role)

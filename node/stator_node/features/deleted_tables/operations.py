@@ -2,48 +2,87 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import logging
+from operator import itemgetter
+from typing import TYPE_CHECKING, Final
 
 import orjson
 
-from stator_core.errors import ResourceInUseException
-from stator_core.features.deleted_tables import requests
+from stator_core.features.deleted_tables import requests, undeletion
 from stator_core.json_types import Members
 from stator_core.model.evidence.purges import purge_requested
-from stator_core.model.tables.deleted import table_undeleted
 from stator_core.model.tables.description import description
+from stator_core.model.tables.table import Table
+from stator_core.times import time_text
 from stator_node import machine
 from stator_node.interfaces import Caller
 
 if TYPE_CHECKING:
     from stator_node.roles.control import ControlRole
 
-STAY_OFF = "Time to live, triggers and replicas stay off until you switch them on again."
+logger = logging.getLogger(__name__)
+
+REPEATED: Final = (
+    "It was undeleted already, at {}, with time to live, triggers and replicas off. Nothing was "
+    "changed now."
+)
 
 
 class KeptTableOperations:
+    """It adds itself to the role."""
+
     def __init__(self, role: ControlRole) -> None:
         self._catalog, self._life, self._clock = role.catalog, role.life, role.clock
+        self._before_undeletion = role.before_undeletion
+        role.operations["StatorListDeletedTables"] = self.list_tables
+        role.operations["StatorUndeleteTable"] = self.undelete
+        role.operations["StatorPurgeTable"] = self.purge
 
-    def list_tables(self, _body: Members, _caller: Caller) -> bytes:
-        kept = [requests.summary(it, self._life.statistics(it)) for it in self._catalog.kept()]
-        return orjson.dumps({"DeletedTables": kept})
+    def list_tables(self, body: Members, _caller: Caller) -> bytes:
+        name = requests.parse_list(body)
+        kept = [self._summary(each) for each in self._catalog.kept() if name in (None, each.name)]
+        kept.sort(key=itemgetter("TableName", "DeletionDateTime"))
+        why_none = self._why_none_is_kept()
+        return orjson.dumps({"DeletedTables": kept, "Notes": [why_none] if why_none else []})
 
-    def undelete(self, body: Members, _caller: Caller) -> bytes:
+    def undelete(self, body: Members, caller: Caller) -> bytes:
         choice, name = requests.parse_undelete(body)
-        kept = choice.among(self._catalog.deleted.values())
-        if name in self._catalog.tables:
-            raise ResourceInUseException(
-                f"A table {name} exists. Undelete under another name, or delete that table first."
-            )
+        holder, now = self._catalog.tables.get(name), self._clock.now()
+        is_any_kept = any(each.is_kept and choice.matches(each) for each in self._tables())
+        if holder is not None and choice.has_become(holder) and not is_any_kept:
+            return self._answer(holder, [REPEATED.format(time_text(holder.created))])
+        kept = self._chosen(choice)
+        undeletion.check_name(kept, name, holder, now)
         self._catalog.check_key(kept)
-        table = table_undeleted(kept, name, str(machine.new_uuid()), self._clock.now())
-        self._life.save(table)
-        shown = description(table, self._life.statistics(table))
-        return orjson.dumps({"TableDescription": shown, "Notes": [STAY_OFF]})
+        table = undeletion.undeleted(kept, name, str(machine.new_uuid()), now)
+        self._life.check_new(table, caller)
+        notes = [*undeletion.notes(kept, table)]
+        for check in self._before_undeletion:
+            notes += check(kept, table)
+        if not body.get("DryRun"):
+            self._life.save(table)
+            logger.info("table %s (%s) is undeleted as %s", kept.name, kept.table_id, name)
+        return self._answer(table, notes)
 
     def purge(self, body: Members, _caller: Caller) -> bytes:
-        kept = requests.parse_purge(body).among(self._catalog.deleted.values())
-        shown = requests.summary(kept, self._life.statistics(kept))
+        kept = self._chosen(requests.parse_purge(body))
+        shown = self._summary(kept)
         self._life.purge(kept, purge_requested(kept))
         return orjson.dumps({"DeletedTable": shown})
+
+    def _tables(self) -> list[Table]:
+        return [*self._catalog.deleted.values(), *self._catalog.tables.values()]
+
+    def _chosen(self, choice: requests.Choice) -> Table:
+        return choice.among(self._tables(), self._why_none_is_kept())
+
+    def _why_none_is_kept(self) -> str:
+        life = self._life
+        return requests.why_none_is_kept(life.format_level(), life.kept_seconds("REQUESTED"))
+
+    def _summary(self, kept: Table) -> Members:
+        return requests.summary(kept, self._life.statistics(kept))
+
+    def _answer(self, table: Table, notes: list[str]) -> bytes:
+        shown = description(table, self._life.statistics(table))
+        return orjson.dumps({"TableDescription": shown, "Notes": notes})

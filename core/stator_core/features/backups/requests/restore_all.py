@@ -3,18 +3,14 @@
 from __future__ import annotations
 
 import re
-from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from stator_core.features.backups.requests.members import invalid
 from stator_core.json_types import Members
-from stator_core.model.policies import documents
-from stator_core.model.policies.moved_tables import with_new_streams
-from stator_core.model.policies.policy import Kind, PolicyRefused
+from stator_core.model.policies.moved_tables import for_new_stream
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.replicas.marks import INCOMPLETE, mark_of, marked
 from stator_core.model.replicas.time_to_live import without_outdated
-from stator_core.model.tables.arn import stream_arn
 from stator_core.model.tables.description import stream_label
 from stator_core.model.tables.replication import UNCONFIRMED
 from stator_core.model.tables.table import ResourcePolicy, Table, TimeToLive
@@ -96,8 +92,5 @@ def _policies(source: Table, arn: str, label: str | None) -> tuple[ResourcePolic
     old = source.latest_stream_label
     if label is None or old is None or (policy := source.policy_of(old)) is None:
         return tuple(own)
-    text = policy.document.replace(old, label)
-    with suppress(PolicyRefused):  # An early release has stored texts that are no policies.
-        documents.parse(text, Kind.RESOURCE, stored=True)
-        text = with_new_streams(text, {stream_arn(source.arn, old): arn})  # for parts of the label
+    text = for_new_stream(policy.document, source.arn, old, arn, label)
     return (replace(policy, document=text, stream_label=label), *own)

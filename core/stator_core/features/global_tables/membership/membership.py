@@ -27,7 +27,7 @@ from stator_core.model.replicas.marks import (
     mark_of,
     marked,
 )
-from stator_core.model.tables.description import DAY_SECONDS, stream_label
+from stator_core.model.tables.description import DAY_SECONDS, next_stream_label
 from stator_core.model.tables.replication import NO_MORE, Peer, Replication, region_number
 from stator_core.model.tables.table import StreamSpecification, Table
 
@@ -168,7 +168,7 @@ def replica_status(agreement: Agreement, member: Member) -> str:
 def with_stream(table: Table, now: float, view: str = settings.STREAM_VIEW) -> Table:
     if table.stream is not None:
         return table
-    stream, label = StreamSpecification(True, view), stream_label(now)
+    stream, label = StreamSpecification(True, view), next_stream_label(table, now)
     return announced(table.changed(stream=stream, latest_stream_label=label, stream_tags=()))
 
 
