@@ -84,6 +84,8 @@ pool:
     # Whether requests over a table's units are throttled. Unless it is said here, a new pool does,
     # and one that is there keeps its setting. `helm template` cannot tell, and leaves it off.
     # enforceCapacity: true
+    # How long a deleted table can be undeleted. 0 keeps none.
+    # keepDeletedSeconds: 86400
     # Storage pods follow load and data, and gateways their CPU time, within these bounds.
     # autoScaling: {minPodsPerZone: 1, maxPodsPerZone: 10}
     # gateway:

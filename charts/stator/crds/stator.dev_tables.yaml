@@ -2843,6 +2843,13 @@ spec:
                     type: boolean
                     description: Whether requests over a table's units are throttled. Without it they
                       are only counted. A change restarts the pods one by one.
+                  keepDeletedSeconds:
+                    type: integer
+                    format: int64
+                    description: How long a deleted table can be undeleted, from format level 3 on. Without
+                      it, a day. 0 keeps none. A change holds for later deletions, and restarts no pod.
+                    minimum: 0
+                    maximum: 3024000
                   replaceAfterSeconds:
                     type: integer
                     format: int64

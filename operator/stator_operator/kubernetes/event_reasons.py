@@ -53,6 +53,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "ReplicasLacking": "Warning",
     "NoLeader": "Warning",
     "NoStandby": "Warning",
+    "PurgedEarly": "Warning",
     **{each.value: "Warning" for each in Cause},
     # It goes on.
     "NoProblems": "Normal",

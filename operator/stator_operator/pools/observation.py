@@ -156,6 +156,11 @@ class ObservedNode:
     operations_per_second: float = 0.0
     folder_bytes: int = 0
     disk_id: str = ""
+    kept_bytes: int = 0  # of deleted tables, which the supervisor purges if a drain needs the room
+
+    @property
+    def living_bytes(self) -> int:
+        return max(0, self.used_bytes - self.kept_bytes)
 
 
 @dataclass(frozen=True, slots=True)

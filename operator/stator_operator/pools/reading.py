@@ -99,7 +99,7 @@ def observed_pool(
         claims=tuple(_observed_claim(pool, each) for each in claims if _is_storage(pool, each)),
         lacking=None if unsettled else lacking_of(pool, facts),
         whole_seconds=whole_seconds,
-        nodes=None if own_facts is None else tuple(map(_node, own_facts["nodes"])),
+        nodes=None if own_facts is None else _nodes(own_facts),
         supervisors=replace(
             _supervisors(pool, objects, now),
             leader=None if own_facts is None else leader,
@@ -167,7 +167,12 @@ def _keys(said: dict[str, list[str]]) -> ObservedKeys:
     return ObservedKeys(tuple(said["away"]), tuple(said["left"]), tuple(said["versions"]))
 
 
-def _node(said: dict[str, Any]) -> ObservedNode:
+def _nodes(facts: dict[str, Any]) -> tuple[ObservedNode, ...]:
+    kept = facts.get("deleted_tables", {}).get("bytes_by_node", {})
+    return tuple(_node(each, kept.get(each["node_id"], 0)) for each in facts["nodes"])
+
+
+def _node(said: dict[str, Any], kept_bytes: int) -> ObservedNode:
     is_heard = said["state"] in REPORTING_STATES
     return ObservedNode(
         node_id=said["node_id"],
@@ -186,6 +191,7 @@ def _node(said: dict[str, Any]) -> ObservedNode:
         operations_per_second=said.get("operations_per_second", 0.0),
         folder_bytes=said.get("folder_bytes", 0),
         disk_id=said.get("disk_id", ""),
+        kept_bytes=kept_bytes,
     )
 
 

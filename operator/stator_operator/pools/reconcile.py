@@ -19,6 +19,7 @@ from stator_operator.kubernetes.kinds import Object, is_ending, kind_and_name
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.apply import Writer, write_refused
+from stator_operator.pools.deleted_tables import sync_deleted_tables
 from stator_operator.pools.finalizing import finalize
 from stator_operator.pools.health import HEALTHY
 from stator_operator.pools.issuer_change import certificate_objects, certificates_of
@@ -133,11 +134,12 @@ class PoolReconcile:
         if not upgrading:
             done.waiting += tuple(awaited_deployments(pool, found.children, retemplated))
         supervisors = self.observer.supervisors
+        is_told = await sync_deleted_tables(pool, found, supervisors, self.status_writer.poster)
         finalized = await finalize(pool, found, supervisors, done, is_upgrading=bool(upgrading))
         now = time_text(self.wall())
         status = pool_status(pool, observed, done, before, now, scaled, (*upgrading, *finalized))
         await self.status_writer.write(found.body, status)
-        return AGAIN_SECONDS if _is_under_way(done, status) else None
+        return AGAIN_SECONDS if _is_under_way(done, status) or not is_told else None
 
     async def _roll(
         self, pool: Pool, found: PoolObservation, observed: ObservedPool

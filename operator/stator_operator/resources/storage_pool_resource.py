@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from stator_core.features.deleted_tables.period import KEPT_SECONDS_MAX
 from stator_core.format_level import FIRST, NEWEST
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources.custom_resource import Column, Resource, Scale, condition
@@ -156,6 +157,12 @@ SPEC = Structure(
         "enforceCapacity": Boolean(
             "Whether requests over a table's units are throttled. Without it they are only"
             " counted. A change restarts the pods one by one."
+        ),
+        "keepDeletedSeconds": Integer(
+            "How long a deleted table can be undeleted, from format level 3 on. Without it, a day."
+            " 0 keeps none. A change holds for later deletions, and restarts no pod.",
+            0,
+            KEPT_SECONDS_MAX,
         ),
         "replaceAfterSeconds": Integer(
             "After how long a pod whose machine or volume is out of reach gets another volume.",

@@ -10,7 +10,9 @@ from __future__ import annotations
 from typing import Final, Literal, NamedTuple
 
 # The keys of `ControlRole.reconcilers`.
-Reconciler = Literal["archive", "checks", "jobs", "regions", "table objects", "triggers"]
+Reconciler = Literal[
+    "archive", "checks", "jobs", "regions", "retention", "table objects", "triggers"
+]
 
 
 class Reconciled(NamedTuple):
@@ -40,6 +42,7 @@ RECORD_KINDS: Final[dict[str, Reconciled | Setting | Harmless]] = {
     "job": Reconciled("jobs"),
     "job-part": Reconciled("jobs"),
     "check": Reconciled("checks"),
+    "retention": Reconciled("retention"),
     "wanted": Reconciled("table objects"),
     "trigger": Reconciled("triggers"),
     "account": Setting("users, roles, access keys, identity policies"),
@@ -55,6 +58,7 @@ RECORD_KINDS: Final[dict[str, Reconciled | Setting | Harmless]] = {
     "asked": Harmless("only a spec that the operator has confirmed uses it"),
     "attribute-list": Harmless("an id follows from its names"),
     "dead-letters": Harmless("it names its table by id, and any other is refused"),
+    "early-purge": Harmless("an Event is missed, or posted again"),
     "key-away": Harmless("the key is tried again"),
     "past": Harmless("the missed minutes are a gap in the metrics"),
     "sizes": Harmless("each storage node keeps its own, and counts again"),

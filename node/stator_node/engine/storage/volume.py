@@ -34,10 +34,12 @@ class Volume:
         self._last_reserve = full_disk.reserve_bytes(self.size_bytes(), self._stored_bytes())
         return self._last_reserve
 
+    def last_reserve_bytes(self) -> int:
+        return self.reserve_bytes() if self._last_reserve is None else self._last_reserve
+
     def room_bytes(self) -> int:
         """Return what may be added before the disk counts as full, by the reserve last measured."""
-        reserve = self.reserve_bytes() if self._last_reserve is None else self._last_reserve
-        return max(0, self.free_bytes() - reserve)
+        return max(0, self.free_bytes() - self.last_reserve_bytes())
 
     def _stored_bytes(self) -> int:
         """Return the size of the database's files, as far as it matters for the reserve."""

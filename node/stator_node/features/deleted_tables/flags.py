@@ -6,10 +6,9 @@ import argparse
 from dataclasses import dataclass
 from typing import Final
 
+from stator_core.features.deleted_tables.period import KEPT_SECONDS_MAX
 from stator_node.features import Flags
 from stator_node.roles import topics
-
-KEPT_SECONDS_MAX: Final = 35 * 86_400
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,7 +21,8 @@ def add(parser: argparse.ArgumentParser) -> None:
         "--keep-deleted-seconds",
         type=_period,
         metavar="SECONDS",
-        help="how long a deleted table can be brought back; 0 keeps none (0)",
+        help="how long a deleted table can be brought back; 0 keeps none (a day, but "
+        "`stator local` keeps no table that a client deletes)",
     )
 
 

@@ -117,6 +117,7 @@ _TYPE_WORDS: Mapping[type, str] = {
     int: "whole number",
     bool: "true or false",
     dict: "object",
+    list: "list",
 }
 
 

@@ -16,6 +16,8 @@
     DELETE  /v1/nodes/NODE      the node never comes back: what it held is rebuilt elsewhere
     PUT     /v1/format-level    {"level"}: finalize the upgrade, unless an old process may still run
                                 ?audit=SINK&object=NAME has it recorded; 0.4.0 ignores that query
+    PUT     /v1/deleted-tables  {"seconds", "prefixes", "announced"}: the pool's period, its teams,
+                                and the early purges of /v1/pool that have their Events
     POST    /v1/operations/NAME an operation of `jobs/service.py`, with its request and answer
     DELETE  /v1/backups/TABLE   {"table_id"}: the backups of that table are to go
     GET     /v1/exports/TABLE?token=T  the time, how far back it can be exported, the export of T

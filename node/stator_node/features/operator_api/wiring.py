@@ -12,11 +12,13 @@ from stator_node.features.access.feature import Access
 from stator_node.features.backups.feature import Backups
 from stator_node.features.capacity.feature import Capacity
 from stator_node.features.capacity.scaling.objects import ObjectScaling
+from stator_node.features.deleted_tables.feature import DeletedTables
 from stator_node.features.encryption.feature import EncryptionAtRest
 from stator_node.features.global_tables.feature import GlobalTables
 from stator_node.features.operator_api.audit import OperatorAudit
 from stator_node.features.operator_api.backups import OperatorBackups
 from stator_node.features.operator_api.change_requests import ChangeRequests
+from stator_node.features.operator_api.deleted_tables import OperatorDeletedTables
 from stator_node.features.operator_api.exports import OperatorExports
 from stator_node.features.operator_api.flags import OperatorSettings
 from stator_node.features.operator_api.owners import Owners
@@ -52,6 +54,9 @@ def serve(
     audit = OperatorAudit(router, role.catalog, role.caller, role.clock)
     role.at_stop(audit.stop)
     role.internal[AUDITED_FINALIZE] = partial(audit.finalize_for, role.format_level)
+    deleted = OperatorDeletedTables(role, feature.find(DeletedTables).keeping)
+    handlers["PUT", "deleted-tables", 1] = deleted.put
+    role.reconcilers["retention"] = deleted.reconcile
     requests = OperatorRequests(
         *(data.cluster_id, data.view, data.supervisor, role.clock, tables, data.connected),
         *(backups, regions.want if regions else None, feature.find(Access).account),
@@ -60,7 +65,7 @@ def serve(
         handlers,
         audit,
     )
-    requests.more_facts = feature.find(EncryptionAtRest).pool_facts
+    requests.more_facts = lambda: feature.find(EncryptionAtRest).pool_facts() | deleted.facts()
     server = OperatorServer(requests.answer, tls=for_listening(settings.tls))
 
     async def listen() -> None:

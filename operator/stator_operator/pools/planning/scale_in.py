@@ -138,7 +138,7 @@ def _obstacle(
         return Reason.SCALE_IN_WAITS, f"{what}: {_NOBODY_ANSWERS}"
     leaving = [observed.node_of(each.pod_name) for each in surplus]
     taking = [observed.node_of(each.pod_name) for each in staying]
-    held = sum(each.used_bytes for each in leaving if each is not None and each.replicas)
+    held = sum(each.living_bytes for each in leaving if each is not None and each.replicas)
     if sum(not each.is_ending for each in staying) < pool.pods_in(surplus[0].zone):
         return Reason.SCALE_IN_WAITS, f"{what}: a pod that stays gets another volume"
     if held and not all(each is not None and each.is_heard for each in taking):
@@ -162,10 +162,10 @@ def _zone_obstacle(pool: Pool, zone: str, observed: ObservedPool) -> tuple[Reaso
             if not observed.is_heard(name):
                 return Reason.SCALE_IN_WAITS, f"{what}: pod {name} does not serve yet"
             taking.setdefault(other, []).extend(observed.nodes_of(name))
-    held = sum(each.used_bytes for each in observed.nodes if each.zone == zone and each.replicas)
+    held = sum(each.living_bytes for each in observed.nodes if each.zone == zone and each.replicas)
     # A zone takes only what it has no copy of, however much room it has.
-    one_copy = sum(each.used_bytes for each in observed.nodes if each.replicas) // ZONES_MIN
-    lacked = [max(0, one_copy - sum(it.used_bytes for it in nodes)) for nodes in taking.values()]
+    one_copy = sum(each.living_bytes for each in observed.nodes if each.replicas) // ZONES_MIN
+    lacked = [max(0, one_copy - sum(it.living_bytes for it in nodes)) for nodes in taking.values()]
     room = sum(map(min, lacked, (sum(map(_room, nodes)) for nodes in taking.values())))
     return _lack_of_room(pool, what, min(held, sum(lacked)), room)
 
@@ -188,4 +188,4 @@ def _room(node: ObservedNode) -> int:
     if node.is_draining:
         return 0
     most = int(FULL_FRACTION * (node.used_bytes + node.free_bytes))
-    return max(0, most - node.used_bytes)
+    return max(0, most - node.living_bytes)

@@ -60,6 +60,6 @@ def _bytes_of_fullest_zone(observed: ObservedPool) -> int:
     by_zone: Counter[str] = Counter()
     for node in observed.nodes or ():
         if node.is_heard and node.replicas:
-            by_zone[node.zone] += max(node.used_bytes, node.folder_bytes)
+            by_zone[node.zone] += max(node.living_bytes, node.folder_bytes - node.kept_bytes)
     calm = by_zone.keys() - {each.zone for each in observed.claims if each.is_spare}
     return max((by_zone[zone] for zone in calm or by_zone), default=0)

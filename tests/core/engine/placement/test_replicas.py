@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from stator_core.engine.partitions.descriptor import with_learner
+from stator_core.engine.placement.planner import decide
 from stator_core.engine.placement.types import (
     Action,
     AddLearner,
@@ -14,6 +15,7 @@ from stator_core.engine.placement.types import (
     PromoteLearner,
     RemoveReplica,
     TransferLeader,
+    Unplaced,
 )
 from support.engine.member_changes import entering_joint
 from support.engine.placement_world import GIB, World
@@ -267,6 +269,17 @@ def test_a_full_node_gives_replicas_away_and_gets_none() -> None:
     world.machines["a2"].ballast_bytes = 800 * GIB
     assert planned(world) == ()
     assert reasons(world) == ["no node that relieves a full node has room in a free zone"]
+
+
+def test_a_repair_without_room_names_the_node_and_what_it_must_have_free() -> None:
+    world = World(SIX)
+    (group,) = world.table("a1 b1 c1")
+    group.size_bytes = GIB
+    world.machines["a2"].ballast_bytes = world.machines["c2"].ballast_bytes = 850 * GIB
+    world.fail("c1", seconds_ago=700)
+
+    decision = decide(world.specification(), world.observation(), world.now)
+    assert decision.unplaced == (Unplaced(1, "repair", (("c2", pytest.approx(151 * GIB)),)),)
 
 
 def test_room_counts_what_is_still_being_copied() -> None:

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from stator_core.engine.partitions.descriptor import HashRange, merge, split, with_learner
+from stator_core.engine.placement.planner import decide
 from stator_core.engine.placement.tables import even_ranges
 from stator_core.engine.placement.types import (
     Action,
@@ -132,6 +133,14 @@ def test_a_silent_node_gets_no_new_replica_that_another_of_its_zone_can_take() -
     world.fail("a1", seconds_ago=3)
 
     assert all("a2" in action.descriptor.node_ids for action in planned(world))
+
+
+def test_a_table_without_room_names_the_nodes_and_what_they_must_have_free() -> None:
+    world = creating(THREE)
+    world.machines["b1"].ballast_bytes = world.machines["c1"].ballast_bytes = 760 << 30
+
+    (replica,) = decide(world.specification(), world.observation(), world.now).unplaced
+    assert replica.free_bytes_by_node == (("b1", 250 << 30), ("c1", 250 << 30))
 
 
 def test_a_table_waits_while_two_zones_are_silent() -> None:

@@ -1,22 +1,58 @@
-"""Kept tables go when their time is over."""
-
-from contextlib import closing
+"""Kept tables go when their time is over, and no wrong clock hurries that."""
 
 import pytest
 
-from support import blackbox
-from support.table_bodies import create_body
+from support.engine.keeping_role import KeepingRole
+from support.virtual_time import run
+
+MINUTE, YEAR = "--keep-deleted-seconds=60", 365 * 86_400
 
 
-@pytest.mark.long
-def test_a_table_is_purged_after_the_period(start_stator):
-    server = start_stator("--keep-deleted-seconds=3")
-    with closing(blackbox.Connection(server.url)) as connection:
+@pytest.mark.parametrize("at_deletion, later", [(0, 0), (0, YEAR), (-YEAR, 0)])
+def test_a_table_stays_for_its_period_though_the_clock_jumps(tmp_path, at_deletion, later):
+    async def main():
+        async with KeepingRole(tmp_path).running(MINUTE) as it:
+            it.ahead = at_deletion
+            await it.churn("Music")
+            it.ahead = later
+            assert await it.kept_after(59) == ["Music"]
+            assert await it.kept_after(4) == []
 
-        def kept():
-            return connection.call("StatorListDeletedTables", {}).body["DeletedTables"]
+    run(main())
 
-        connection.call("CreateTable", create_body())
-        connection.call("DeleteTable", {"TableName": "Music"})
-        assert [each["TableName"] for each in kept()] == ["Music"]
-        blackbox.wait_for(lambda: not kept() or None, "the purge")
+
+def test_a_start_with_a_wrong_clock_or_without_the_flag_purges_nothing(tmp_path):
+    async def main():
+        async with KeepingRole(tmp_path).running(MINUTE) as it:
+            await it.churn("Music")
+        it.ahead = YEAR
+        async with it.running():
+            assert await it.kept_after(59) == ["Music"]
+            assert await it.kept_after(4) == []
+
+    run(main())
+
+
+def test_a_table_that_is_deleted_again_gets_a_whole_period(tmp_path):
+    async def main():
+        async with KeepingRole(tmp_path).running(MINUTE) as it:
+            await it.churn("Music")
+            await it.kept_after(50)
+            await it.call("StatorUndeleteTable", TableName="Music")
+            await it.call("DeleteTable", TableName="Music")
+            assert await it.kept_after(59) == ["Music"]
+            assert await it.kept_after(4) == []
+
+    run(main())
+
+
+def test_nothing_is_looked_at_once_the_last_table_has_gone(tmp_path):
+    async def main():
+        async with KeepingRole(tmp_path).running(MINUTE) as it:
+            await it.churn("Music")
+            await it.kept_after(65)
+            looks = it.disk_looks
+            await it.kept_after(65)
+            assert it.disk_looks == looks > 0
+
+    run(main())

@@ -241,6 +241,13 @@ def test_a_node_that_is_drained_or_full_has_no_room(stays: dict[str, object]) ->
     assert plan(ONE, seen).waiting[0].reason is Reason.NO_ROOM
 
 
+def test_kept_tables_on_either_pod_do_not_hold_it_up():
+    sizes = {"used_bytes": 9 * GIBIBYTE, "kept_bytes": 8 * GIBIBYTE, "free_bytes": GIBIBYTE}
+    seen = with_node(world(Departure.NONE, **sizes), STAYS, **sizes)
+
+    assert MarkClaim(CLAIM, CLAIM_UID, Departure.LEAVING) in doings(ONE, seen)
+
+
 def test_no_data_is_sent_to_a_volume_that_is_being_deleted() -> None:
     seen = with_claim(world(Departure.NONE), STAYS, is_ending=True)
 

@@ -40,6 +40,12 @@ def test_data_fits_up_to_three_quarters_of_all_pods_of_a_zone():
     assert reasons(replace(SMALLER, pods_per_zone=2), world) == []
 
 
+def test_kept_tables_need_not_fit():
+    sizes = {"used_bytes": 6 * GIBIBYTE, "folder_bytes": 7 * GIBIBYTE, "kept_bytes": 5 * GIBIBYTE}
+
+    assert "VolumeTooSmall" not in reasons(SMALLER, with_node(WHOLE, POD, **sizes))
+
+
 def test_copies_on_their_way_to_a_spare_pod_are_not_counted_twice():
     world = with_claim(with_node(WHOLE, POD, folder_bytes=6 * GIBIBYTE), POD, is_spare=True)
 

@@ -1,0 +1,76 @@
+"""Takes a pool's period and teams from the operator, and tells it of early purges for its Events.
+
+The period is recorded, so that it holds from a new supervisor's first deletion on. The teams are
+not, because an outdated list could evict a team's tables.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Final
+
+from stator_core.engine.quorum_recovery.rewind import Rewind
+from stator_core.features.deleted_tables.period import KEPT_SECONDS_MAX
+from stator_core.json_types import Members
+from stator_core.model.evidence.purges import PurgeEvidence
+from stator_core.model.tables.table import Table
+from stator_node.engine.storage.records import Records
+from stator_node.features.deleted_tables.keeping import Keeping
+from stator_node.features.operator_api.http_messages import (
+    OperatorRequest,
+    check_members,
+    malformed,
+)
+from stator_node.roles.control import ControlRole
+
+UNANNOUNCED_MAX: Final = 200  # The log has the others.
+PERIOD: Final = "period"
+
+
+class OperatorDeletedTables:
+    def __init__(self, role: ControlRole, keeping: Keeping) -> None:
+        self._keeping, self._retention = keeping, keeping.retention
+        self._settings = Records(role.store, "retention", role.life.storage_failed)
+        self._purges = Records(role.store, "early-purge", role.life.storage_failed)  # by TableId
+        self._retention.prefixes, self._retention.on_early_purge = None, self._record_purge
+        keeping.pool_seconds = self._settings.get(PERIOD, {}).get("seconds")
+
+    def reconcile(self, rewind: Rewind) -> None:
+        """An outdated period may be too short, so the default holds until the operator speaks."""
+        if rewind.includes_records:
+            self._set_period(None)
+
+    def facts(self) -> Members:
+        """Return a part of GET /v1/pool."""
+        by_node = Counter[str]()
+        for each in self._retention.measured:
+            by_node.update(each.bytes_by_node)
+        return {
+            "deleted_tables": {
+                "seconds": self._keeping.pool_seconds,
+                "prefixes": self._retention.prefixes,
+                "bytes_by_node": dict(by_node),
+                "early_purges": dict(self._purges),
+            }
+        }
+
+    async def put(self, request: OperatorRequest) -> Members:
+        known = {"seconds": int, "prefixes": list, "announced": list}
+        members = check_members(request.members, known, frozenset({"prefixes", "announced"}))
+        if not 0 <= members.get("seconds", 0) <= KEPT_SECONDS_MAX:
+            raise malformed(f"seconds is no number from 0 to {KEPT_SECONDS_MAX}")
+        if not all(isinstance(each, str) for each in members["prefixes"] + members["announced"]):
+            raise malformed("prefixes and announced are lists of strings")
+        self._set_period(members.get("seconds"))
+        self._purges.save({each: None for each in members["announced"] if each in self._purges})
+        self._retention.prefixes = members["prefixes"]
+        return {}
+
+    def _set_period(self, seconds: int | None) -> None:
+        if seconds != self._keeping.pool_seconds:
+            self._settings.save({PERIOD: None if seconds is None else {"seconds": seconds}})
+            self._keeping.pool_seconds = seconds
+
+    def _record_purge(self, table: Table, evidence: PurgeEvidence) -> None:
+        if len(self._purges) < UNANNOUNCED_MAX:
+            self._purges.save({table.table_id: {"table": table.name, "reason": evidence.reason}})

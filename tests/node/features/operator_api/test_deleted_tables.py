@@ -1,0 +1,48 @@
+"""The operator sets the period and names the teams, and hears of early purges."""
+
+import pytest
+
+from stator_core.engine.quorum_recovery.rewind import Rewind
+from stator_node.features.operator_api.deleted_tables import OperatorDeletedTables
+from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
+from support.engine.keeping_role import KeepingRole
+from support.virtual_time import run
+
+
+def put(api, **members):
+    usual = {"seconds": 600, "prefixes": ["red."], "announced": []}
+    return api.put(OperatorRequest("PUT", ("deleted-tables",), members=usual | members))
+
+
+def test_a_successor_has_the_period_and_the_purges_but_waits_for_the_teams(tmp_path):
+    async def main():
+        async with KeepingRole(tmp_path).running() as it:
+            await put(OperatorDeletedTables(it.role, it.keeping))
+        async with it.running():
+            api = OperatorDeletedTables(it.role, it.keeping)
+            await it.churn("red.a", "First", *["Music"] * 51)
+            assert len(await it.kept_after(20)) == 53
+            await put(api)
+            assert set(await it.kept_after(65)) == {"red.a", "Music"}
+        async with it.running():
+            api = OperatorDeletedTables(it.role, it.keeping)
+            purges = api.facts()["deleted_tables"]["early_purges"]
+            assert [each["table"] for each in purges.values()] == ["First"]
+            await put(api, announced=[*purges, "unknown"])
+            assert not api.facts()["deleted_tables"]["early_purges"]
+
+    run(main())
+
+
+def test_a_rewound_period_is_dropped_and_wrong_members_are_refused(tmp_path):
+    async def main():
+        async with KeepingRole(tmp_path).running() as it:
+            await put(api := OperatorDeletedTables(it.role, it.keeping), seconds=0)
+            for wrong in {"seconds": -1}, {"prefixes": "red."}, {"announced": [1]}:
+                with pytest.raises(Refused, match=next(iter(wrong))):
+                    await put(api, **wrong)
+            assert it.role.life.kept_seconds("JOB_ENDED") == 0
+            api.reconcile(Rewind(includes_records=True))
+            assert it.role.life.kept_seconds("JOB_ENDED") == 86_400
+
+    run(main())
