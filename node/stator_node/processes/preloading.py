@@ -24,8 +24,7 @@ def must_preload(
     """Raises StorageFailed."""
     # Metrics have the families of all parts from the first scrape on.
     shows_metrics = settings.metrics_port is not None or settings.telemetry.metrics is not None
-    tables = *catalog.tables.values(), *catalog.kept()
-    is_needed = any(each.must_preload(settings, tables) for each in features.all)
+    is_needed = any(each.must_preload(settings, catalog.tables.values()) for each in features.all)
     return settings.preload or shows_metrics or is_needed or _has_other_records(store)
 
 

@@ -162,6 +162,8 @@ class ControlRole(Role):
         # Each gets a kept table and the table that it is to become, also in a dry run. It raises
         # DynamoDBError to refuse that, and otherwise returns sentences for the answer's Notes.
         self.before_undeletion: list[Callable[[Table, Table], Iterable[str]]] = []
+        # Gives an unsaved table a new timeline, and recovery for so many days. None: no archive.
+        self.with_recovery: Callable[[Table, int], Table] | None = None
         # Returns when a table's last complete check ended, and its result.
         self.last_check: Callable[[Table], tuple[float, str] | None] = lambda _: None
 

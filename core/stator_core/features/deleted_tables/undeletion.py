@@ -60,6 +60,17 @@ def undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
 
 def notes(kept: Table, table: Table) -> Iterator[str]:
     """Yield a sentence for each setting of the kept table that does not come back as it was."""
+    assert kept.deletion is not None
+    if kept.deletion.is_unfinished:
+        yield (
+            "The restore, import or copy that filled it never finished, so it may lack items. It "
+            "is CREATING until its indexes have all that it holds."
+        )
+    if kept.deletion.was_replica:
+        yield (
+            "It was a replica of a global table, and is a plain table now. It lacks the writes "
+            "that other Regions had not sent it by its deletion."
+        )
     if (expiry := kept.time_to_live) and expiry.status in ("ENABLING", "ENABLED"):
         yield (
             f"Time to live was on, by the attribute {expiry.attribute_name}. It stays off until "
@@ -76,6 +87,24 @@ def notes(kept: Table, table: Table) -> Iterator[str]:
         )
     if table.name != kept.name and (kept.policy_text(None) != table.policy_text(None)):
         yield f"Its resource policy now names {table.name}."
+
+
+def recovery_note(days: int, *, has_archive: bool) -> str:
+    if not has_archive:
+        return "Point-in-time recovery was on. It stays off, because there is no archive now."
+    return (
+        f"Point-in-time recovery is on again, with a period of {days} days that begins now. The "
+        "SYSTEM backup of its deletion stays."
+    )
+
+
+def key_missing(kept: Table) -> ValidationException:
+    key = f"key {kept.key_name}" if kept.key_name else "default key"
+    return ValidationException(
+        f"The deleted table {kept.name} is encrypted with the {key}, which is unavailable. Bring "
+        "that key back while the table is kept, and undelete it then. Otherwise restore a backup "
+        f"with `stator archive restore`, or give it up with `stator purge {kept.name}`."
+    )
 
 
 def _taken(holder: Table) -> str:

@@ -108,7 +108,15 @@ def deletion_of(present: Table, evidence: DropEvidence, now: float, kept_seconds
     """Return the record of a table's deletion. Only a table that can hold items is kept."""
     is_kept = kept_seconds and _is_for_clients(present) and present.partitions_on_creation
     kept_until = now + kept_seconds if is_kept else None
-    return Deletion(now, evidence.cause, evidence.reason, kept_until, present.is_being_filled)
+    return Deletion(
+        now,
+        evidence.cause,
+        evidence.reason,
+        kept_until,
+        is_unfinished=present.fill is not None,
+        recovery_days=present.recovery_days,
+        was_replica=present.replication is not None,
+    )
 
 
 def _is_for_clients(table: Table) -> bool:

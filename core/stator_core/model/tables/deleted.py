@@ -18,8 +18,9 @@ from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_core.model.tables.deletion import FORMER_TABLES_MAX, FormerTable, Undeletion
 from stator_core.model.tables.description import next_stream_label
 from stator_core.model.tables.former import arn_with_name, former_tables
+from stator_core.model.tables.replication import PARTED_BY_LEAVING
 from stator_core.model.tables.status import DELETED
-from stator_core.model.tables.table import Table
+from stator_core.model.tables.table import Fill, Table
 
 
 def table_deleted(table: Table) -> Table:
@@ -27,7 +28,7 @@ def table_deleted(table: Table) -> Table:
     assert table.status == "DELETING"
     deleted = table.with_stream_only().changed(status=DELETED, change_under_way=None)
     if table.is_kept:
-        return deleted.changed(replication=None, recovery_days=table.recovery_days)
+        return deleted.changed(replication=None)
     return deleted.changed(global_indexes=(), stream=None, time_to_live=None)
 
 
@@ -45,6 +46,7 @@ def table_undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
     """Return the CREATING table that a kept one becomes. A stream that was on begins anew."""
     assert kept.status == DELETED
     assert kept.is_kept
+    assert kept.deletion is not None
     return kept.changed(
         name=name,
         table_id=table_id,
@@ -55,8 +57,9 @@ def table_undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
         if kept.stream
         else kept.latest_stream_label,
         time_to_live=None,
-        recovery_days=0,
-        parted=None,
+        # It gets no more items, but its partitions may have to fill its indexes before it serves.
+        fill=Fill(is_done=True) if kept.deletion.is_unfinished else None,
+        parted=PARTED_BY_LEAVING if kept.deletion.was_replica else kept.parted,
         access_revision=kept.access_revision + 1,
         deletion=None,
         undeletion=Undeletion(kept.undeletions + 1, kept.first_table_id, _former(kept, now)),

@@ -20,6 +20,9 @@ class Deletion:
     reason: str
     kept_until: float | None = None  # None: its items are not kept, or their purge has begun
     is_unfinished: bool = False  # A restore, import or copy had not given it all its items.
+    # The deletion ends both of these before the table is kept.
+    recovery_days: int = 0
+    was_replica: bool = False
 
 
 @dataclass(frozen=True, slots=True)

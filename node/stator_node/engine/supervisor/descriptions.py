@@ -103,6 +103,17 @@ class Descriptions:
 
         return self._every_partition(table.identifier, is_filled)
 
+    def has_indexed(self, table: Table) -> bool:
+        """Return whether the indexes of a table that takes no writes have all of its items."""
+        names = [each.name for each in table.global_indexes if each.status != "DELETING"]
+
+        def is_indexed(replica: dict[str, Any]) -> bool:
+            lags = replica.get("index_lags", {})
+            is_level = all(name in lags and not lags[name]["records"] for name in names)
+            return is_level and all(each["filled"] is None for each in replica["followers"])
+
+        return self._every_partition(table.identifier, is_indexed)
+
     def is_described_by_all(self, table: Table) -> bool:
         """Return whether every replica that can be reached holds this description."""
         fresh = {node.node_id for node in self._view.fresh()}

@@ -33,7 +33,7 @@ class KeptTableOperations:
 
     def __init__(self, role: ControlRole) -> None:
         self._catalog, self._life, self._clock = role.catalog, role.life, role.clock
-        self._before_undeletion = role.before_undeletion
+        self._role = role
         role.operations["StatorListDeletedTables"] = self.list_tables
         role.operations["StatorUndeleteTable"] = self.undelete
         role.operations["StatorPurgeTable"] = self.purge
@@ -53,14 +53,18 @@ class KeptTableOperations:
             return self._answer(holder, [REPEATED.format(time_text(holder.created))])
         kept = self._chosen(choice)
         undeletion.check_name(kept, name, holder, now)
-        self._catalog.check_key(kept)
+        self._check_key(kept)
         table = undeletion.undeleted(kept, name, str(machine.new_uuid()), now)
         self._life.check_new(table, caller)
         notes = [*undeletion.notes(kept, table)]
-        for check in self._before_undeletion:
+        for check in self._role.before_undeletion:
             notes += check(kept, table)
+        assert kept.deletion is not None
+        with_recovery = self._role.with_recovery
+        if days := kept.deletion.recovery_days:
+            notes.append(undeletion.recovery_note(days, has_archive=with_recovery is not None))
         if not body.get("DryRun"):
-            self._life.save(table)
+            self._life.save(with_recovery(table, days) if days and with_recovery else table)
             logger.info("table %s (%s) is undeleted as %s", kept.name, kept.table_id, name)
         return self._answer(table, notes)
 
@@ -69,6 +73,13 @@ class KeptTableOperations:
         shown = self._summary(kept)
         self._life.purge(kept, purge_requested(kept))
         return orjson.dumps({"DeletedTable": shown})
+
+    def _check_key(self, kept: Table) -> None:
+        """Ask the data's holders too, because the key's name may be another key's by now."""
+        is_enabled = self._life.keys.state(kept.key_name or "") == "Enabled"
+        missing = self._catalog.missing_keys
+        if not is_enabled or missing.is_keyless(kept) or missing.is_locked(kept):
+            raise undeletion.key_missing(kept)
 
     def _tables(self) -> list[Table]:
         return [*self._catalog.deleted.values(), *self._catalog.tables.values()]

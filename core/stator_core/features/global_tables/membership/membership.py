@@ -28,11 +28,17 @@ from stator_core.model.replicas.marks import (
     marked,
 )
 from stator_core.model.tables.description import DAY_SECONDS, next_stream_label
-from stator_core.model.tables.replication import NO_MORE, Peer, Replication, region_number
+from stator_core.model.tables.replication import (
+    NO_MORE,
+    PARTED_BY_LEAVING,
+    Peer,
+    Replication,
+    region_number,
+)
 from stator_core.model.tables.table import StreamSpecification, Table
 
 # Why a table is a replica no more: `Table.parted`.
-ALONE, LEFT, GIVEN_UP, TOO_OLD = "Alone", "Left", "GivenUp", "TooOld"
+ALONE, LEFT, GIVEN_UP, TOO_OLD = "Alone", PARTED_BY_LEAVING, "GivenUp", "TooOld"
 REGIONS_MAX = 16
 
 
