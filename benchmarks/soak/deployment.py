@@ -89,6 +89,7 @@ class Deployment:
             *(f"--encryption-key={self._key}", f"--archive-keys={folder}/archive-key"),
             *("--enforce-capacity", "--deduplicate-retries", f"--cache-port={cache_port}"),
             *(f"--audit={folder}/audit.log", "--audit-data=refusals"),
+            f"--keep-deleted-seconds={86_400 if is_sped_up else 600}",  # one period of the soak
             f"--function={FUNCTION}=http://127.0.0.1:{sink.server_port}",
         ]
         near, far = stator_single() if zones == 1 else stator_zones(), stator_single()

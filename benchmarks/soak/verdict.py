@@ -24,7 +24,7 @@ RETENTION_DAYS = {
     # A day of recovery, yesterday's backup, and the daily base before each of them.
     **dict.fromkeys(("archive objects", "archive, MB"), 3),
     "archived pool records": 35,  # So only a soak of 37 days or more judges them.
-    "control records": 2,  # Contributor Insights and deleted tables' streams are kept for a day.
+    "control records": 2,  # Contributor Insights and deleted tables are kept for a day.
     # CloudWatch's minutes, which scrubs read too.
     **dict.fromkeys(("disk, MB", "live, MB", "disk over live bytes", "files"), 15),
     **dict.fromkeys(("memory, MB", "restart, CPU s", f"{CPU}everything, s"), 15),

@@ -78,6 +78,7 @@ def full_pool() -> Object:
             "gateway": {"replicas": 3, "tlsSecretName": "default-tls", "deduplicateRetries": True},
             "tls": {"issuedBy": "CertManager", "issuer": {"name": "inner"}, "certificateDays": 30},
             "replaceAfterSeconds": 3_600,
+            "keepDeletedSeconds": 3_600,
             "moves": {"perPod": 8, "bytesPerSecond": "100Mi"},
             "suspend": True,
             "enforceCapacity": True,

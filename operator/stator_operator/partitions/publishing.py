@@ -12,6 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
+from stator_core.model.tables.status import DELETED_MARK
 from stator_core.times import time_text
 from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
@@ -71,7 +72,8 @@ class PartitionPublisher:
             await self._without_supervisor(unheard)
             raise
         self._unheard_since.pop((namespace, pool), None)
-        if bool(said["partitions"]) != body.get("status", {}).get("hasTables", False):
+        has_tables = not all(each["table"].endswith(DELETED_MARK) for each in said["partitions"])
+        if has_tables != body.get("status", {}).get("hasTables", False):
             self.wake_pool(namespace, pool)  # Its deletion protection must not wait for a resync.
         pods = await self._pods(namespace, pool, said["nodes"])
         view = replace(unheard, pods=pods)

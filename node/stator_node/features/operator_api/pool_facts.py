@@ -16,6 +16,7 @@ from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.engine.placement.view import majority
 from stator_core.engine.system_partition.records import SYSTEM_NAME
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.status import DELETED_MARK
 from stator_core.problems import Cause, PartProblem
 
 StatusRow = dict[str, Any]
@@ -82,6 +83,8 @@ def pool_facts(
     needed = Counter(node_id for node_id, line in members if is_needed(node_id, line, trusted))
     unmet = [_unmet(node_id) for node_id in sorted(named.keys() - known.keys())]
     of_tables = [line for line in partitions if line["table"] != SYSTEM_NAME]
+    # Deleted tables neither keep a pool from being deleted, nor its volumes from shrinking.
+    living = [line for line in partitions if not line["table"].endswith(DELETED_MARK)]
     unseen = len(_uncovered(partitions, tables))
     # A new supervisor cannot tell which of the silent nodes hold a partition that nobody reports.
     needed.update({each: unseen for each, state in known.items() if state not in SERVING_STATES})
@@ -97,11 +100,11 @@ def pool_facts(
         ],
         "moving": sum(any(e["role"] == "LEARNER" for e in line["replicas"]) for line in partitions),
         "partitions": {
-            "total": len(of_tables) + unseen,
+            "total": sum(line["table"] != SYSTEM_NAME for line in living) + unseen,
             "leaderless": count(lambda line: line["leader"] is None),
             "lacking": count(lambda line: is_lacking(line, states)),
         },
-        "largest_partition_bytes": max((line["size_bytes"] for line in partitions), default=0),
+        "largest_partition_bytes": max((line["size_bytes"] for line in living), default=0),
         "reasons": reasons,
         "problems": [each.to_json() for each in problems],
     }

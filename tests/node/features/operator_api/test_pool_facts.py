@@ -94,6 +94,7 @@ def test_hashes_that_nobody_is_seen_to_hold_are_lacking() -> None:
     half = HASH_SPACE // 2
 
     assert counts() == {"total": 1, "leaderless": 1, "lacking": 1}
+    assert counts(partition() | {"table": "Music (deleted)"}, tables=())["total"] == 0
     assert counts(tables=()) == {"total": 0, "leaderless": 0, "lacking": 0}
     assert counts(partition()) == {"total": 1, "leaderless": 0, "lacking": 0}
     assert counts(partition(end=half))["lacking"] == 1
