@@ -9,6 +9,7 @@ recorded, because any change of the product changes what a seed does.
 """
 
 import argparse
+import contextlib
 import os
 import re
 import shutil
@@ -38,7 +39,8 @@ class Fix(NamedTuple):
 
 
 def _missed(what):
-    others = (f"no missed {it}" for it in ("job", "backfill", "time to live") if it != what)
+    every = "job", "backfill", "time to live", "undeletion"
+    others = (f"no missed {it}" for it in every if it != what)
     return ">lose_two_copies", f"missed {what}", *others
 
 
@@ -296,26 +298,36 @@ def edited_files(fix):
     return texts
 
 
-def _first_failure(source, *options):
-    """Search with the packages of this directory. Returns a match of the seed and its failure."""
+@contextlib.contextmanager
+def source_without(fix):
+    with tempfile.TemporaryDirectory() as directory:
+        for package in PACKAGES:
+            shutil.copytree(ROOT / package, Path(directory, package))
+        for name, text in edited_files(fix).items():
+            Path(directory, name).write_text(text)
+        yield Path(directory)
+
+
+def run_module(source, name, *arguments):
+    """Run a module of this folder with the packages of the directory `source`."""
     path = os.pathsep.join(map(str, (source / "core", source / "node", ROOT / "tests")))
-    command = [sys.executable, "-m", "simulation.product.search", *options]
-    command += ["--workers=1", "--failures=1", "--shrink=0"]
+    command = [sys.executable, "-m", f"simulation.product.{name}", *arguments]
     environment = os.environ | {"PYTHONPATH": path}
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    return subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+
+
+def _first_failure(source, *options):
+    """Returns a match of the seed and its failure."""
+    done = run_module(source, "search", *options, "--workers=1", "--failures=1", "--shrink=0")
     assert "CPU-minutes" in done.stdout, done.stderr
     return re.search(r"^seed (\d+) fails: .*", done.stdout, re.MULTILINE | re.DOTALL)
 
 
 def find(fix, first=0, seeds=SEEDS_MAX):
     """Return the report of the seed that finds the fault, or None."""
-    with tempfile.TemporaryDirectory() as directory:
-        for package in PACKAGES:
-            shutil.copytree(ROOT / package, Path(directory, package))
-        for name, text in edited_files(fix).items():
-            Path(directory, name).write_text(text)
+    with source_without(fix) as source:
         wanted = f"--first={first}", f"--seeds={seeds}", f"--symptom={fix.symptom}"
-        found = _first_failure(Path(directory), *wanted, "--having", *fix.having)
+        found = _first_failure(source, *wanted, "--having", *fix.having)
     if found and (also := _first_failure(ROOT, f"--first={found[1]}", "--seeds=1")):
         raise AssertionError(f"also with the fix, {also[0]}")
     return found and found[0]
