@@ -20,6 +20,7 @@ from stator_core.model.formats import item_format
 from stator_core.model.formats.change_format import Change, ChangeFlag
 from stator_core.model.keys import keys
 from stator_core.model.tables.arn import region_of
+from stator_core.model.tables.former import table_of_stream
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, item_size, utf8_length, value_size
 
@@ -70,7 +71,7 @@ class StreamRecords:
     ) -> None:
         self._is_lean = is_lean
         self._shards = [each for each in reversed(shards) if each.label == label]
-        self._stream = Stream(table, label, "", "", ())
+        self._stream = Stream(table_of_stream(table, label), label, "", "", ())
         self._arn = self._stream.arn
         self._matches = filters.matcher(settings.patterns)
         self._is_filtered = bool(settings.patterns)

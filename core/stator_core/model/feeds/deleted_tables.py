@@ -9,12 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from stator_core.model.feeds.stream_shards import Shards
+from stator_core.model.tables.former import table_of_stream
 from stator_core.model.tables.table import Table
 
 
 def holder_of_policy(deleted: Iterable[Table], name: str, stream_label: str) -> Table | None:
-    """Return the deleted table of this name that has a policy for this stream."""
-    return next((it for it in deleted if it.name == name and it.policy_of(stream_label)), None)
+    """Return the table that has a policy for this stream, and was deleted under this name."""
+    guarded = (each for each in deleted if each.policy_of(stream_label))
+    return next((it for it in guarded if table_of_stream(it, stream_label).name == name), None)
 
 
 def names_with_policies(living: Iterable[Table], deleted: Iterable[Table]) -> set[str]:

@@ -41,6 +41,7 @@ from stator_core.model.formats.change_format import Change, ChangeFlag
 from stator_core.model.keys import keys
 from stator_core.model.tables import arn
 from stator_core.model.tables.description import moment_of
+from stator_core.model.tables.former import table_of_stream
 from stator_core.model.tables.table import Table
 from stator_core.model.values import number_set_order
 from stator_core.model.values.item import Item, item_size
@@ -131,7 +132,7 @@ def streams_of(
             view_types.setdefault(shard.label, shard.view_type)
     return [
         Stream(
-            table,
+            table_of_stream(table, label),
             label,
             view_types[label],
             _status(table, label, is_current=label == current),

@@ -17,8 +17,7 @@ from stator_core.model.policies.decisions import AccessRequest, Match, statement
 from stator_core.model.policies.normal_form import normalized
 from stator_core.model.policies.principal import Principal
 
-# The first five fields of an ARN's pattern, and the resource. A variable has a colon of its own.
-_FIELDS: Final = re.compile(r"((?:(?:\$\{[^{}]*+\}|[^:])*+:){5})(.*)", re.DOTALL)
+_VARIABLE: Final = re.compile(r"\$\{[^{}]*\}")
 _PARTS: Final = ("", "/index/*", "/stream/*", "/backup/*")
 
 
@@ -60,9 +59,12 @@ def _indexes_in(resources: Resources) -> Iterator[str]:
 
 
 def _moved(pattern: str, old: str, new: str) -> list[str]:
-    if (fields := _FIELDS.fullmatch(pattern)) is None:
+    # A variable has a colon of its own, which ends no field of the ARN.
+    fields = _VARIABLE.sub(lambda found: "?" * len(found[0]), pattern).split(":", 5)
+    if len(fields) < wildcards.ARN_FIELDS:
         return [pattern]
-    head, resource = fields.groups()
+    start = len(pattern) - len(fields[-1])
+    head, resource = pattern[:start], pattern[start:]
     if (rests := _rests(resource, old)) == _rests(resource, new):
         return [pattern]
     # A pattern that missed the table must go on missing it, as the old name now does.

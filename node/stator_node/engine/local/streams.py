@@ -45,6 +45,7 @@ from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES, identifier_of
 from stator_core.model.tables import table
+from stator_core.model.tables.former import has_had_arn
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
@@ -222,7 +223,7 @@ class LocalStreams:
 
     def streams(self, horizon: int, table_arn: str | None = None) -> Iterator[Stream]:
         for feed in list(self.feeds.values()):
-            if table_arn is not None and feed.table.arn != table_arn:
+            if table_arn is not None and not has_had_arn(feed.table, table_arn):
                 continue
             present = self._catalog.tables.get(feed.table.name)
             gone = present is None or present.identifier != feed.table.identifier

@@ -21,6 +21,7 @@ from stator_core.model.feeds.stream import Stream
 from stator_core.model.feeds.stream_shards import Shard
 from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.former import has_had_arn
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
@@ -63,7 +64,7 @@ class ClusterStreams:
         self._view.check_informed()
         feeds: dict[int, list[FeedView]] = {}
         for feed in self._view.feeds.values():
-            if feed.shards and table_arn in (None, feed.table.arn):
+            if feed.shards and (table_arn is None or has_had_arn(feed.table, table_arn)):
                 feeds.setdefault(feed.table.identifier, []).append(feed)
         for table in list(self._catalog.tables.values()):  # The caller may pause in between.
             if table_arn not in (None, table.arn):
@@ -71,10 +72,11 @@ class ClusterStreams:
             if table.identifier not in feeds and table.stream_view is not None:
                 yield from stream.streams_of(table, (), horizon, deleted=table.status == "DELETING")
         for identifier, of_table in feeds.items():
-            present = self._present(of_table[0].table)
+            last = max((feed.table for feed in of_table), key=lambda table: table.undeletions)
+            present = self._present(last)
             shards = [shard for feed in of_table for shard in feed.shards]
             all_feeds = self._view.feeds_of(identifier)  # also those without shards
-            described = shown(present, all_feeds) if present else of_table[0].table
+            described = shown(present, all_feeds) if present else last
             # Partitions end their shards before the catalog drops the table.
             deleted = present is None or all(feed.table.status == DELETED for feed in of_table)
             yield from stream.streams_of(described, shards, horizon, deleted=deleted)
@@ -82,11 +84,18 @@ class ClusterStreams:
     def _present(self, table: Table) -> Table | None:
         """Return the table's current description, or None if it was deleted or replaced."""
         found = self._catalog.tables.get(table.name)
-        return None if found is None or found.identifier != table.identifier else found
+        if found is None or found.identifier != table.identifier:  # It may have another name now.
+            living = () if self._is_deleted(table) else self._catalog.tables.values()
+            found = next((each for each in living if each.identifier == table.identifier), None)
+        return found if found and found.undeletions >= table.undeletions else None
+
+    def _is_deleted(self, table: Table) -> bool:
+        deleted = self._catalog.deleted.get(table.identifier)
+        return deleted is not None and deleted.undeletions >= table.undeletions
 
     def _check_known(self, table: Table) -> None:
         """Refuse a stream whose policy is unknown: its replica has missed the table's deletion."""
-        if self._present(table) is None and table.identifier not in self._catalog.deleted:
+        if self._present(table) is None and not self._is_deleted(table):
             raise ServiceUnavailable(SHARDS_UNKNOWN)
 
     def check_whole(self, stream: Stream) -> None:

@@ -55,7 +55,7 @@ class DeadLetterKeeping:
             table, record = self._catalog.tables.get(name), self._records[name]
         if table is None:
             return
-        if record is None or record["table_id"] not in (None, table.table_id):
+        if record is None or record["table_id"] not in (None, table.first_table_id):
             raise ResourceInUseException(f"Somebody else has made a table {name}: delete it")
         is_ready = table.status == "ACTIVE"
         if is_ready and table.expires_by is None:
@@ -63,7 +63,7 @@ class DeadLetterKeeping:
             await self._ask(
                 "UpdateTimeToLive", {"TableName": name, "TimeToLiveSpecification": expiry}
             )
-        if record != (made := {"table_id": table.table_id, "is_ready": is_ready}):
+        if record != (made := {"table_id": table.first_table_id, "is_ready": is_ready}):
             self._records.save({name: made})
 
     def archived(self) -> ByName:
@@ -80,4 +80,4 @@ class DeadLetterKeeping:
 
     def _own(self, name: str) -> Table | None:
         table, record = self._catalog.tables.get(name), self._records.get(name)
-        return table if table and record and record["table_id"] == table.table_id else None
+        return table if table and record and record["table_id"] == table.first_table_id else None

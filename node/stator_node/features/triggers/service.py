@@ -31,6 +31,7 @@ from stator_core.features.triggers.trigger import (
     trigger_of,
 )
 from stator_core.limits import STREAM_RETENTION_SECONDS
+from stator_core.model.tables.former import former_of_stream
 from stator_core.model.tables.table import Table, TableTrigger, from_json, to_json
 from stator_node import periodic
 from stator_node.engine.storage.records import Records
@@ -100,6 +101,7 @@ class TriggerService:
         self._changes = self._told = 0  # how many there were, and how many all nodes know
         self._making: dict[str, asyncio.Task[None]] = {}  # tables of dead letters, by source
         self._not_made: dict[str, str] = {}  # why not
+        role.before_undeletion.append(self._before_undeletion)
 
     async def save(self, trigger: Trigger) -> None:
         """A new or changed one. Returns when it is in force, or after `SETTLE_SECONDS`.
@@ -264,6 +266,11 @@ class TriggerService:
             problem=told.problem or (INCOMPLETE if is_lasting else None),
         )
 
+    def _before_undeletion(self, _kept: Table, _new: Table) -> list[str]:
+        """Store the deleted table with its triggers now, in case no round has seen it."""
+        self._note_ends()
+        return []
+
     def _note_ends(self) -> None:
         for trigger in list(self.triggers.values()):
             table, label = self.table_of(trigger), trigger.feed.stream_label
@@ -275,12 +282,21 @@ class TriggerService:
                 self._records.save({trigger.uuid: record | {"table": to_json(last)}})
 
     def _describe(self) -> None:
-        """A table names its triggers until the last records of their streams are gone."""
+        """A table names its triggers until the last records of their streams are gone.
+
+        An undeleted table has a new TableId, and goes on naming those of its former streams.
+        """
         wanted: dict[str, list[TableTrigger]] = defaultdict(list)
+        inherited = {
+            feed.uuid: table.table_id
+            for table in self._catalog.tables.values()
+            for feed in table.triggers
+            if former_of_stream(table, feed.stream_label)
+        }
         for uuid in sorted(self.triggers):
             trigger = self.triggers[uuid]
             if trigger.ended is None or self._clock.now() - trigger.ended < ENDED_SECONDS:
-                wanted[trigger.table_id].append(trigger.feed)
+                wanted[inherited.get(uuid, trigger.table_id)].append(trigger.feed)
         for table in list(self._catalog.tables.values()):
             feeds = tuple(wanted.get(table.table_id, ()))
             if feeds != table.triggers and table.status != "DELETING":

@@ -355,8 +355,12 @@ class FullEvaluation:
         found = self._table, lambda: self._known.tables
         own = TableLookup(*found, *where, place.others is not None, is_strict=place.is_strict)
         if place.others is None or region not in place.others:
-            return replace(own, deleted=self._known.deleted.values)
+            return replace(own, deleted=self._once_deleted)
         return replace(own, find=partial(self._replica, region), names=tuple, is_remote=True)
+
+    def _once_deleted(self) -> Iterator[Table]:
+        yield from self._known.deleted.values()
+        yield from (each for each in self._known.tables.values() if each.undeletion)
 
     def _table(self, name: str) -> Table | None:
         table = self._known.tables.get(name)

@@ -41,7 +41,8 @@ from stator_core.features.triggers.records import Record
 from stator_core.features.triggers.trigger import ENDLESS, Definition
 from stator_core.model.feeds.stream import STAMPS, horizon_at
 from stator_core.model.tables import arn
-from stator_core.model.tables.table import TableTrigger
+from stator_core.model.tables.former import table_of_stream
+from stator_core.model.tables.table import Table, TableTrigger
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import Consumer
 from stator_node.engine.feeds.portions import Changes
@@ -164,6 +165,9 @@ class Deliverer(Consumer):
             self.problem = None
             await self._rest(definition)
 
+    def _table(self) -> Table:
+        return table_of_stream(self.source.table(), self._trigger.stream_label)
+
     def _awaited_parent(self) -> int | None:
         source, label = self.source, self._trigger.stream_label
         if (split := split_ahead(source.shards(), label, source.partition_id, self._sent)) is None:
@@ -276,7 +280,7 @@ class Deliverer(Consumer):
         if self._window is not None and not self._window.holds(first):
             await self._end_window(definition)
         if self._window is None and (seconds := definition.settings.tumbling_window_seconds):
-            stream = arn.stream_arn(self.source.table().arn, self._trigger.stream_label or "")
+            stream = arn.stream_arn(self._table().arn, self._trigger.stream_label or "")
             self._window = Window.of(first, seconds, stream)
 
     async def _end_window(self, definition: Definition) -> None:
@@ -342,7 +346,7 @@ class Deliverer(Consumer):
         while (definition := (self._context.definitions or {}).get(self.uuid)) is not None:
             try:
                 if definition.dead_letters == "ready":
-                    await tables.put(self.source.table().name, self.uuid, given_up)
+                    await tables.put(self._table().name, self.uuid, given_up)
             except DynamoDBError as error:
                 self.complain(f"The table for dead letters takes none: {error}")
             else:

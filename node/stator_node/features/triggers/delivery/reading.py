@@ -13,6 +13,8 @@ from stator_core.features.triggers.records import KinesisRecords, StreamRecords
 from stator_core.features.triggers.trigger import Definition, Settings
 from stator_core.model.formats import change_format
 from stator_core.model.keys.key_format import hash_of
+from stator_core.model.tables.former import former_of_stream
+from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import TableTrigger
 from stator_node.engine.feeds.portions import Changes, FeedReader, Limit
 
@@ -70,6 +72,9 @@ class GroupReader:
         items = await self._reader.items(start, ITEMS)
         # In the turn of the snapshot: a later change must not be sent before the older item.
         last = self._reader.last_stamp(after)
+        table = self._reader.source.table()
+        if table.status == DELETED or former_of_stream(table, self._trigger.stream_label):
+            return None, last  # Its table is gone, though the items may be kept or undeleted.
         records = self._records(definition.settings, is_lean=definition.feeds_index)
         at = last if definition.feeds_index else None
         async for entry in items:
