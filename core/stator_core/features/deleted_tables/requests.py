@@ -29,7 +29,7 @@ UNDELETE = Structure(
     "StatorUndeleteTable", {**_CHOICE, "TargetTableName": STRING, "DryRun": BOOLEAN}
 )
 TABLE_ID_CHARACTERS_MAX: Final = 64
-_RESTORE: Final = "`stator restore` brings a table back from a backup or a point in time."
+_RESTORE: Final = "`stator archive restore` brings a table back from a backup or a point in time."
 
 
 @dataclass(frozen=True, slots=True)

@@ -47,7 +47,7 @@ def test_an_older_namesake_is_not_taken_for_a_table_that_is_still_being_deleted(
     ],
 )
 def test_a_table_that_is_not_kept_gets_its_fate_and_the_choices(second, fate):
-    with pytest.raises(ResourceNotFoundException, match=rf"{fate}.*kept: one \(.*stator restore"):
+    with pytest.raises(ResourceNotFoundException, match=rf"{fate}.*kept: one \(.*archive restore"):
         Choice("Music", "two").among([KEPT[0], second])
 
 

@@ -40,7 +40,7 @@ _OF_KINESIS: Final = "EnableKinesisStreamingConfiguration UpdateKinesisStreaming
 _OF_KMS: Final = "KeyId "
 _OF_STATOR: Final = """
 AcceptLoss Action Cancel DryRun FullSpeed Minutes Owner SourceTableId WindowSeconds
-AcceptEmpty FormatLevel PlanId
+AcceptEmpty FormatLevel PlanId TableId
 """
 _OF_ACCESS: Final = """
 AccessKeyId ActionNames AssumeRolePolicyDocument ClientID ClientIDList Description DurationSeconds
@@ -82,7 +82,7 @@ ContributorInsightsStatus ExportDescription GlobalTableDescription GlobalTableNa
 ImportTableDescription IndexName OpenIDConnectProviderArn Policy PolicyARN PolicyVersion Provider
 ReplicaSettings RevisionId Role ScalableTargetARN SourceIdentity SubjectFromWebIdentityToken
 TableAutoScalingDescription TableDescription TableName TimeToLiveSpecification User
-DestinationStatus StreamArn FormatLevel ConfirmedBy LostNodes
+DestinationStatus StreamArn FormatLevel ConfirmedBy LostNodes DeletedTable
 BulkOperationArn BulkOperationDescription BulkOperationStatus
 """
 ASKED: Final = frozenset(

@@ -30,6 +30,7 @@ from stator_core.model.policies.normal_form import are_equivalent
 from stator_core.model.policies.plans import Plan, plan
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused, Statement
 from stator_core.model.policies.principal import Principal, PrincipalType
+from stator_core.model.policies.renamed_tables import lapsing
 from stator_core.model.values.rules import INVALID
 from stator_core.text_cache import text_cache
 
@@ -48,6 +49,14 @@ _UNKNOWN: Final = Decision(
 _OF_ITEMS: Final = frozenset((keys.LEADING_KEYS, keys.ATTRIBUTES))
 _SOME_ITEMS: Final = Decision(
     False, "because its policies limit keys or attributes, and this operation can write any item"
+)
+# A deleted table's policy can be deleted only after its undeletion.
+_FREE_FOR_ADMINISTRATORS: Final = frozenset(
+    (
+        "dynamodb:DeleteResourcePolicy",
+        "dynamodb:StatorListDeletedTables",
+        "dynamodb:StatorUndeleteTable",
+    )
 )
 _NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*"}}'
 
@@ -82,12 +91,14 @@ class Evaluator:
     ) -> AccessDeniedException | None:
         """`setting` has the keys of the connection, the Region and the time."""
         is_root = principal.type is PrincipalType.ROOT and principal.session_policies is None
-        if is_root and (need.policy is None or need.action == "dynamodb:DeleteResourcePolicy"):
+        if is_root and (need.policy is None or need.action in _FREE_FOR_ADMINISTRATORS):
             return None
+        if need.new_name and (error := _lapse(principal, need)):
+            return error
         if need.is_of_any_item and self._limits_items(principal, need, setting):
             ask = AccessRequest(need.action, need.resource)
             return AccessDeniedException(_SOME_ITEMS.message(principal, ask))
-        if need.is_implied:
+        if need.is_implied or (need.implied_by and self._is_implied(principal, need, setting)):
             return self._denial(principal, need, setting)
         made = self.plan_of(principal, need)
         if made.always:
@@ -104,6 +115,13 @@ class Evaluator:
         if need.table is None and need.owner not in ("", principal.account):
             return AccessDeniedException("Access is denied")  # There is no other account here.
         return AccessDeniedException(decision.message(principal, made.ask))
+
+    def _is_implied(self, principal: Principal, need: Permission, setting: Context) -> bool:
+        """A session policy or a boundary grants nothing, so it does not count what those name."""
+        decision = self.plan_of(principal, need.of_action(need.implied_by)).decision(setting)
+        granting = (it for it in decision.matches if it.kind in (Kind.IDENTITY, Kind.RESOURCE))
+        named = {action.lower() for each in granting for action in each.statement.actions}
+        return decision.allowed and need.implied_by.lower() in named
 
     def _limits_items(self, principal: Principal, need: Permission, setting: Context) -> bool:
         """Whether some key or attribute could be denied, or lack the Allow that is needed."""
@@ -134,6 +152,18 @@ class Evaluator:
         if decision.denied or decision is IN_DOUBT:
             return AccessDeniedException(decision.message(principal, ask))
         return None
+
+
+def _lapse(principal: Principal, need: Permission) -> AccessDeniedException | None:
+    new_arn = f"{need.resource.rpartition('/')[0]}/{need.new_name}"
+    if (match := lapsing(principal, need.resource, new_arn)) is None:
+        return None
+    reason = (
+        f"with an explicit deny or a NotResource in its {match.kind} policy that would end under "
+        f"the name {need.new_name}. Keep the table's own name"
+    )
+    ask = AccessRequest(need.action, need.resource)
+    return AccessDeniedException(Decision(False, reason).message(principal, ask))
 
 
 def _asks_the_unknown(made: Plan, need: Permission) -> bool:

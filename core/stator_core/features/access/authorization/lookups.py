@@ -18,6 +18,7 @@ from stator_core.features.access.authorization.required import (
     DESTINATION,
     EVERY,
     FUNCTION_TARGET,
+    KEPT_TABLE,
     OF_TRIGGERS,
     SENDING,
     TABLE,
@@ -96,7 +97,8 @@ def completed(
             elif need.lookup.kind in (ALARM, DESTINATION):  # They are found from any Region.
                 arn = need.resource
             known = replace(need, keys=need.keys | dict(each.keys), tags=each.tags, is_known=True)
-            if need.lookup.kind in OF_TRIGGERS and need.lookup.region in ("", region):
+            is_here = need.lookup.region in ("", region)
+            if is_here and need.lookup.kind in (*OF_TRIGGERS, KEPT_TABLE):
                 yield replace(known, resource=each.arn, policy=each.policy)
                 continue
             yield replace(known, resource=arn)

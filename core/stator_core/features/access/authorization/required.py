@@ -37,13 +37,16 @@ FUNCTION_TARGET: Final = "function's target"
 # The tables that a restore may read, and that only the archive has. The name is the JSON of
 # [table, time or null, SourceTableId, ClientToken]; the last two may be empty.
 ARCHIVED_TABLE: Final = "archived table"
+# The deleted tables that a request may reach. The name is TABLE/TARGET/TABLE_ID, and the last two
+# may be empty. With TARGET they have that name, and no policy.
+KEPT_TABLE: Final = "kept table"
 # What sending needs, by the service in an ARN.
 SENDING: Final = {"sqs": "sqs:SendMessage", "sns": "sns:Publish", "s3": "s3:PutObject"}
 # Those by a trigger's UUID: itself, its table, its stream, and its table if it gets items.
 MAPPING, TRIGGER_TABLE = "mapping", "trigger's table"
 TRIGGER_STREAM, TRIGGER_ITEMS = "trigger's stream", "trigger's items"
 OF_TRIGGERS: Final = (MAPPING, TRIGGER_TABLE, TRIGGER_STREAM, TRIGGER_ITEMS)
-WITH_POLICIES: Final = (TABLE, TRIGGER_TABLE, TRIGGER_STREAM, TRIGGER_ITEMS)
+WITH_POLICIES: Final = (TABLE, KEPT_TABLE, TRIGGER_TABLE, TRIGGER_STREAM, TRIGGER_ITEMS)
 EVERY: Final = "*"  # as the name of a table
 # What amounts to reading and writing all items of a table.
 ON_ITEMS: Final = (
@@ -80,6 +83,8 @@ class Permission:
     is_of_any_item: bool = False
     lookup: Lookup | None = None
     requested_region: str = ""  # where it is not that of the resource
+    implied_by: str = ""  # It needs no Allow if one names this action, without a wildcard.
+    new_name: str = ""  # The table gets it, which must end none of the caller's restrictions.
 
     @property
     def region(self) -> str:
@@ -115,7 +120,7 @@ class TableLookup:
     has_regions: bool = False
     is_remote: bool = False
     is_strict: bool = False
-    deleted: Callable[[], Iterable[Table]] = tuple
+    deleted: Callable[[], Iterable[Table]] = tuple  # also those that were undeleted since
 
     @cached_property
     def plans(self) -> Plans:
