@@ -7,6 +7,7 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.backups.archive import bundles, objects
 from stator_core.features.backups.archive.objects import Slice
+from stator_core.features.backups.evidence import outside_windows
 from stator_core.model.formats import change_format
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
@@ -136,3 +137,8 @@ class ScriptedArchive:
 
     def stop(self):
         self.is_stopped = True
+
+
+def keeping(timeline, *times):
+    """Return the evidence for removing all of a timeline that these times do not need."""
+    return outside_windows(ArchiveRecord(MemoryItemStore()), timeline, times)

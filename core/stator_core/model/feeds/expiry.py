@@ -14,6 +14,7 @@ follows from the item alone, never from the time, so every replica has the same.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from decimal import ROUND_CEILING, Decimal
 from math import ceil
 from struct import Struct
@@ -21,8 +22,12 @@ from typing import Any, Final, NamedTuple
 
 from xxhash import xxh3_64_digest
 
+from stator_core.model.evidence.base import Evidence
 from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.formats.item_format import shown_key
+from stator_core.model.replicas.time_to_live import is_written_since
+from stator_core.model.tables.table import Table
+from stator_core.model.values.item import Item
 
 VERSION: Final = 1
 _OPENING = Struct(">QQ")
@@ -68,6 +73,25 @@ def second_of(item: dict[str, Any] | None, attribute: str) -> int | None:
 def is_due(second: int | None, now: float) -> bool:
     """Return whether an item that ends at this second may go: neither too early nor long ago."""
     return second is not None and now - PAST_SECONDS_MAX <= second <= now
+
+
+@dataclass(frozen=True, slots=True)
+class ItemExpired(Evidence):
+    item: Item
+
+    @property
+    def reason(self) -> str:
+        return "its time to live is over"
+
+
+def item_expired(
+    table: Table, item: Item, now: float, *, written: float, confirmed_at: float
+) -> ItemExpired | None:
+    """`item` is as stored now. All other Regions had the table's setting at `confirmed_at`."""
+    second = None if table.expires_by is None else second_of(item, table.expires_by)
+    if second is None or second > confirmed_at or is_written_since(written, confirmed_at, now):
+        return None
+    return ItemExpired(item) if is_due(second, now) else None
 
 
 def entry_key(partition_id: int, second: int, item_key: bytes) -> bytes:

@@ -33,7 +33,6 @@ from stator_core.model.feeds import expiry
 from stator_core.model.formats import item_format
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys import keys
-from stator_core.model.replicas.time_to_live import is_written_since
 from stator_core.model.tables.table import Table
 from stator_core.requests.items.delete_item import DeleteItem
 from stator_node import periodic
@@ -256,10 +255,17 @@ class SweepPass(Pass):
                 stale.append(("expiries", key, None))
                 continue
             written = milliseconds_of(item_format.version_of(stored)[0]) / 1000
-            if expiry.is_due(second, now) and not is_written_since(written, confirmed_at, now):
-                request = DeleteItem(table.name, keys.key_of(table, item))
-                batch.deletes.append(executor.write(table, request, by_service=True))
+            evidence = expiry.item_expired(
+                table, item, now, written=written, confirmed_at=confirmed_at
+            )
+            if evidence is not None:
+                batch.deletes.append(_expire(executor, table, evidence))
         return stale
+
+
+def _expire(executor: ItemExecutor, table: Table, evidence: expiry.ItemExpired) -> Pending[bytes]:
+    request = DeleteItem(table.name, keys.key_of(table, evidence.item))
+    return executor.write(table, request, by_service=True)
 
 
 def _within_slice(

@@ -16,6 +16,7 @@ from stator_core.engine.quorum_recovery import states
 from stator_core.engine.quorum_recovery.plan import Action, Result, Step
 from stator_core.engine.quorum_recovery.record import MARGIN
 from stator_core.engine.quorum_recovery.survey import Condition
+from stator_core.model.evidence.replicas import recovery_confirmed
 from stator_core.model.keys.bounds import bound_from_text, bound_text
 from stator_core.model.tables.table import Table
 from stator_core.raft.messages import Configuration, SnapshotMetadata
@@ -64,7 +65,9 @@ async def take(host: ReplicaHost, step: Step) -> None:
             delete_owned(host.store, state, ())  # An unfinished snapshot may have left items.
             host.lifecycle.create(state, lambda: None, takes_keys=True)
         case Action.DISCARD, _:
-            host.lifecycle.destroy(step.partition_id, step.replica_id, lambda: None)
+            host.lifecycle.destroy(
+                recovery_confirmed(step.partition_id, step.replica_id), lambda: None
+            )
     await host.sync.durable()
 
 

@@ -30,6 +30,7 @@ from functools import partial
 
 from stator_core.engine.partitions.changes import first_configuration
 from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.evidence.replicas import DestroyEvidence
 from stator_core.model.formats.log_format import REPLICA_MAX
 from stator_core.raft.messages import Configuration
 from stator_core.raft.refusals import ReplicaDamaged
@@ -178,12 +179,14 @@ class ReplicaLifecycle:
         self._host.sync.write_now([replica_operation(partition_id, record)])
         return self._host.adopt(partition_id, record)
 
-    def destroy(self, partition_id: int, replica_id: int, done: Callable[[], None]) -> None:
+    def destroy(self, evidence: DestroyEvidence, done: Callable[[], None]) -> None:
         """Destroy a replica with its data, unless the one here has a greater id."""
+        partition_id = evidence.partition_id
         hosted = self._partitions.get(partition_id)
-        if hosted is None or hosted.replica_id > replica_id:
+        if hosted is None or hosted.replica_id > evidence.replica_id:
             done()
             return
+        logger.debug("the replica of partition %d is destroyed: %s", partition_id, evidence.reason)
         # The tombstone keeps the state until the data is deleted, so that a restart can finish.
         record = ReplicaRecord(hosted.replica_id, hosted.state, Configuration(), destroyed=True)
         self._forget_replica(hosted, record)

@@ -19,6 +19,7 @@ from typing import Final, TypeVar, TypeVarTuple
 from stator_core.clock import HybridClock
 from stator_core.engine.full_disk import Space
 from stator_core.engine.partitions.changes import KINDS as OF_THE_PARTITION
+from stator_core.model.evidence.replicas import replica_replaced
 from stator_core.model.formats import raft_message_format
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
 from stator_core.model.formats.log_format import LogDamaged
@@ -393,9 +394,9 @@ class ReplicaHost(Host):
                 self._handle(hosted, fault)
             if type(decoded) is Quiesce and not self.links.is_up(node_id):
                 hosted.raft.wake(self.now())  # The link is down already, so no event will wake it.
-        elif hosted.replica_id < decoded.receiver and isinstance(decoded, FROM_LEADERS):
-            # A node holds one replica per partition, so a greater id means that ours was removed.
-            self.lifecycle.destroy(partition_id, hosted.replica_id, lambda: None)
+        elif isinstance(decoded, FROM_LEADERS):
+            if evidence := replica_replaced(partition_id, hosted.replica_id, decoded.receiver):
+                self.lifecycle.destroy(evidence, lambda: None)
 
     # Iterations of the event loop, and time.
 

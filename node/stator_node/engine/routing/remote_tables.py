@@ -85,6 +85,10 @@ class RemoteTables:
         """Return whether there is a supervisor that `leaderless_tables.py` can ask."""
         return self._format_level > 1 and self.has_supervisor()
 
+    def answers_deletions(self) -> bool:
+        """Return whether there is a supervisor that keeps its deletions for the audit."""
+        return self._format_level > 2 and self.has_supervisor()
+
     def operations(self, of_features: Iterable[str] = ()) -> dict[str, ApiOperation]:
         """Return the operations by DynamoDB's names."""
         names = (*OPERATIONS, *of_features)

@@ -27,6 +27,11 @@ from stator_core.features.capacity.strict.rules import EASY, Rules
 from stator_core.format_level import NEWEST
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX, TABLES_MAX
 from stator_core.model.evidence.base import NoEvidence
+from stator_core.model.evidence.indexes import (
+    IndexDeletionRequested,
+    dropped_indexes,
+    index_deletion_requested,
+)
 from stator_core.model.evidence.purges import PurgeEvidence
 from stator_core.model.evidence.tables import (
     DropEvidence,
@@ -50,9 +55,11 @@ from stator_core.requests.tables import (
     time_to_live,
     update_table,
 )
+from stator_core.requests.tables.index_updates import DeleteIndex
 from stator_node import machine, periodic
 from stator_node.engine.tables import no_regions
 from stator_node.engine.tables.catalog import FIRST_IDENTIFIER, Catalog
+from stator_node.engine.tables.deletion_log import DeletionLog
 from stator_node.engine.tables.describing import READS, TableReading
 from stator_node.engine.tables.stale_counts import StaleCounts
 from stator_node.interfaces import ApiOperation, Caller, Clock, ObjectCaller, StorageFailed
@@ -87,7 +94,7 @@ class Change:
     before: Table | None
     after: Table
     answer: bytes
-    evidence: DropEvidence | None = None  # of a DeleteTable
+    evidence: DropEvidence | IndexDeletionRequested | None = None  # for what it deletes
 
 
 Preparing = Callable[[dict[str, Any], Caller, Iterator[int]], Change]
@@ -164,6 +171,7 @@ class TableLifecycle:
         # The caller that repeats another Region's changes here. `rules` do not apply to it.
         self.follower: Caller | None = None
         self.keys = Keys()
+        self.deletions = DeletionLog()
         self._counts = work.statistics
         if rules.count_seconds:
             old = StaleCounts(catalog.tables, work.statistics, clock, rules.count_seconds)
@@ -239,7 +247,9 @@ class TableLifecycle:
     def carry_out(self, operation: str, body: dict[str, Any], caller: Caller) -> bytes:
         """Execute one of `CHANGES`, and return its answer. Raises DynamoDBError, StorageFailed."""
         change = self._change(operation, body, caller, self._catalog.identifiers())
-        if change.evidence is not None and change.after.status == "DELETING":
+        if isinstance(change.evidence, IndexDeletionRequested):
+            self.drop_indexes(change.after, change.evidence)
+        elif change.evidence is not None and change.after.status == "DELETING":
             self.drop(change.after, change.evidence)
         else:
             self.save(change.after)
@@ -262,16 +272,23 @@ class TableLifecycle:
         if self.format_level() >= KEPT_TABLES_FORMAT_LEVEL:
             now, seconds = self._clock.now(), self.kept_seconds(evidence.cause)
             dropped = dropped.changed(deletion=deletion_of(present, evidence, now, seconds))
+        self.deletions.of_table("TableDropped", table, evidence)
         self._store(dropped)
-        logger.info("table %s is deleted: %s", table.name, evidence.reason)
+
+    def drop_indexes(self, table: Table, evidence: IndexDeletionRequested) -> None:
+        """Save a change that begins to delete indexes. Raises StorageFailed."""
+        self._check_drops_only(table, evidence.index_names)
+        for name in sorted(evidence.index_names):
+            self.deletions.of_table("IndexDropped", table, evidence, IndexName=name)
+        self._store(table)
 
     def purge(self, kept: Table, evidence: PurgeEvidence) -> None:
         """Delete a kept table's items and indexes for good. Raises StorageFailed."""
         present = evidence.checked(self._catalog.deleted.get(kept.identifier))
         if not present.is_kept:
             return
+        self.deletions.of_table("TablePurged", present, evidence)
         self._catalog.save_deleted(purged := table_purged(present))
-        logger.info("table %s is purged: %s", kept.name, evidence.reason)
         self._work.purge(purged)
 
     async def stop(self) -> None:
@@ -372,7 +389,9 @@ class TableLifecycle:
             self._catalog.check_key(before)
             updated = self.keys.selected(updated)
         answer = request.answer(before, updated, self.shown(updated))
-        return Change(before, updated, orjson.dumps(answer))
+        named = [each.name for each in request.index_updates if isinstance(each, DeleteIndex)]
+        evidence = index_deletion_requested(named, self._requester(caller))
+        return Change(before, updated, orjson.dumps(answer), evidence)
 
     def _deletion(self, body: dict[str, Any], caller: Caller, _ids: Iterator[int]) -> Change:
         request = delete_table.parse(body)
@@ -434,10 +453,15 @@ class TableLifecycle:
 
     def save(self, table: Table) -> None:
         """Make a change durable and have its work done. Raises StorageFailed."""
+        self._check_drops_only(table, frozenset())
+        self._store(table)
+
+    def _check_drops_only(self, table: Table, index_names: frozenset[str]) -> None:
         present = self._catalog.tables.get(table.name)
         if table.status == "DELETING" and (present is None or present.status != "DELETING"):
             raise NoEvidence(f"only `drop` deletes table {table.name}")
-        self._store(table)
+        if present is not None and (others := dropped_indexes(present, table) - index_names):
+            raise NoEvidence(f"nobody has asked to delete {sorted(others)} of table {table.name}")
 
     def _store(self, table: Table) -> None:
         table = with_form_of_ids(table, self._catalog.tables.get(table.name), self.format_level())

@@ -12,6 +12,7 @@ from stator_core.features.access.authorization.lookups import LOOK_UP
 from stator_core.located import FileRefused
 from stator_node.api.access_keys import AccessKeys, AccessKeysRefused, holds_keys
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.storage.records import Records
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.access.accounts.account_store import AccountStore, archived_account
 from stator_node.features.access.authorization.authorizer import Authorizer
@@ -84,6 +85,9 @@ class Access(Feature):
         )
         role.internal[LOOK_UP] = role.deferred.before(resources.look_up)  # They add finders.
         role.listeners[MESSAGE] = resources.receive
+        # A supervisor does not know whether its gateways have an audit.
+        if not isinstance(role.settings, LocalSettings) or access_of(role.settings).audit:
+            _keep_deletions(role)
 
     def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
         self.control(role)
@@ -109,6 +113,15 @@ class Access(Feature):
             from stator_node.features.access.audit.stage import auditor
 
             role.add_stage("audit", partial(auditor, role, audit))
+
+
+def _keep_deletions(role: ControlRole) -> None:
+    from stator_node.features.access.audit import deletions
+
+    records = Records(role.store, deletions.KIND, role.life.storage_failed)
+    unaudited = deletions.UnauditedDeletions(records, role.clock)
+    role.life.deletions.audit = unaudited.add
+    role.internal[deletions.TAKE] = unaudited.take
 
 
 def _access_files(path: Path, account: str) -> AccessFiles:

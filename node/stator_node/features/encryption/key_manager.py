@@ -15,6 +15,7 @@ import logging
 from collections.abc import Awaitable, Callable
 
 from stator_core.engine.scheduling import WorkClass
+from stator_core.model.evidence.keys import keys_unused
 from stator_core.model.tables.table import Table
 from stator_node.engine.disk_reads import background
 from stator_node.features.encryption.data_keys import FOLDER_KEY_SET, SECRET_BYTES
@@ -180,9 +181,9 @@ class KeyManager:
             if rounds in REMOVAL_ROUNDS or rounds % REMOVAL_ROUNDS[-1] == 0
         }
         if due and (unused := store.unused_key_sets(due)) and await sync():
-            for number in sorted(store.unused_key_sets(unused)):
-                self._key_sets.remove(number)
-                logger.info("the data keys of table %d are deleted: nothing needs them", number)
+            for each in keys_unused(unused, store.unused_key_sets(unused)):
+                self._key_sets.remove(each)
+                logger.info("the data keys of table %d are deleted: %s", each.number, each.reason)
 
     def _desired_key(self, number: int, names: set[str]) -> str | None:
         """The key that is to wrap a key set; None: the directory's own key set is."""

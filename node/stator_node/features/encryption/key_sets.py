@@ -15,6 +15,7 @@ from contextlib import suppress
 
 from cryptography.exceptions import InvalidTag
 
+from stator_core.model.evidence.keys import KeyUnused
 from stator_node.engine.storage.folder import FolderRefused
 from stator_node.features.encryption.data_keys import (
     FOLDER_KEY_SET,
@@ -98,8 +99,9 @@ class DataKeySets:
         self._key_files.put(number, key_record)
         self.key_records[number] = key_record
 
-    def remove(self, number: int) -> None:
+    def remove(self, evidence: KeyUnused) -> None:
         """One that encrypts nothing any more. Raises StorageFailed."""
+        number = evidence.number
         self._key_files.remove(number)
         for each in (self.key_records, self.open, self.refused):
             each.pop(number, None)

@@ -14,6 +14,7 @@
     DELETE  /v1/asks/ASK        {"error", "message"}: a client is refused, with DynamoDB's error
     PUT     /v1/nodes/NODE      {"drain": true}: everything moves off it; false: it stays after all
     DELETE  /v1/nodes/NODE      the node never comes back: what it held is rebuilt elsewhere
+    POST    /v1/deletions       {"volume", "uid", "evidence", "reason"}: log and audit its deletion
     PUT     /v1/format-level    {"level"}: finalize the upgrade, unless an old process may still run
                                 ?audit=SINK&object=NAME has it recorded; 0.4.0 ignores that query
     PUT     /v1/deleted-tables  {"seconds", "prefixes", "announced"}: the pool's period, its teams,

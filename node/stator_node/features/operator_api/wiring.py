@@ -19,6 +19,7 @@ from stator_node.features.operator_api.audit import OperatorAudit
 from stator_node.features.operator_api.backups import OperatorBackups
 from stator_node.features.operator_api.change_requests import ChangeRequests
 from stator_node.features.operator_api.deleted_tables import OperatorDeletedTables
+from stator_node.features.operator_api.deletions import note_volume
 from stator_node.features.operator_api.exports import OperatorExports
 from stator_node.features.operator_api.flags import OperatorSettings
 from stator_node.features.operator_api.owners import Owners
@@ -62,7 +63,7 @@ def serve(
         *(backups, regions.want if regions else None, feature.find(Access).account),
         OperatorTriggers(feature.find(Triggers).kept, role.catalog, role.clock),
         OperatorExports(backups, jobs, role.catalog, audit, role.clock),
-        handlers,
+        {**handlers, ("POST", "deletions", 1): partial(note_volume, role.life.deletions)},
         audit,
     )
     requests.more_facts = lambda: feature.find(EncryptionAtRest).pool_facts() | deleted.facts()

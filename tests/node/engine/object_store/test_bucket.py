@@ -9,6 +9,7 @@ from dataclasses import replace
 import pytest
 
 from stator_core.features.backups.archive import objects
+from stator_core.features.backups.evidence import outside_windows
 from stator_node.engine.object_store import obstore_buckets
 from stator_node.engine.object_store.bucket import (
     AccessRefused,
@@ -20,7 +21,9 @@ from stator_node.engine.object_store.bucket import (
 from stator_node.engine.object_store.settings import beside, place_of
 from stator_node.engine.object_store.store import open_store
 from stator_node.features.backups.archive.management import removal
+from stator_node.features.backups.archive.management.record import ArchiveRecord
 from stator_node.features.backups.archive.reading.listing import SegmentsInTime
+from stator_node.memory import MemoryItemStore
 from support.backups.s3_server import BUCKET, S3Server
 
 
@@ -98,10 +101,11 @@ def test_a_line_of_several_pages_is_searched_and_removed(settings, monkeypatch):
         in_time = SegmentsInTime(archive, "o/l")
         await in_time.begin(95)
         assert await in_time.take(9, 110) == [(1, 90), (2, 90), (1, 100), (2, 100)]
-        await removal.remove_unneeded(archive, "o/l", [(100, 200)], 200)
+        record = ArchiveRecord(MemoryItemStore())
+        await removal.remove_unneeded(archive, outside_windows(record, "o/l", [(100, 200)]), 200)
         left = [each.name for each in await archive.listed("")]
         assert left == bases[1:] + segments[9:15] + segments[24:] + slices[6:]
-        await removal.remove_timeline(archive, "o/l")
+        await removal.remove_timeline(archive, outside_windows(record, "o/l", []))
         assert await archive.listed("") == []
 
     asyncio.run(story())

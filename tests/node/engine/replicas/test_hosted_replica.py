@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from stator_core.errors import InternalServerError
+from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.messages import (
     NORMAL,
@@ -281,7 +282,7 @@ def test_a_replica_that_is_destroyed_fails_its_waiting_reads_at_once() -> None:
             hosted.raft.state.lease_until = LONG_AGO
             waiting = hosted.confirm_lead()
 
-            pod.node.host.lifecycle.destroy(1, hosted.replica_id, lambda: None)
+            pod.node.host.lifecycle.destroy(SupervisorOrdered(1, hosted.replica_id), lambda: None)
 
             assert isinstance(waiting.error, NotLeading)
 

@@ -9,6 +9,7 @@ from stator_core.engine.partitions.changes import split_body
 from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_core.engine.partitions.merge import merge_body
 from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.messages import NORMAL, AppendEntries, Entry, Heartbeat, RequestVote
 from stator_core.raft.refusals import ReplicaDamaged
@@ -43,7 +44,7 @@ async def test_a_child_that_was_destroyed_here_is_not_born_and_its_items_go(pod,
     pod.put(LOW)
     pod.put(HIGH)
     pod.host.lifecycle.begin_empty(2, 1)
-    pod.host.lifecycle.destroy(2, 1, lambda: None)
+    pod.host.lifecycle.destroy(SupervisorOrdered(2, 1), lambda: None)
     await settled()
     assert pod.store.get(stored_key(HIGH)) is not None
 
@@ -61,7 +62,7 @@ async def test_a_child_that_was_destroyed_here_is_not_born_and_its_items_go(pod,
 
 @on_lone_pod
 async def test_a_tombstone_outlasts_a_restart_and_a_late_creation(pod):
-    pod.host.lifecycle.destroy(1, 1, lambda: None)
+    pod.host.lifecycle.destroy(SupervisorOrdered(1, 1), lambda: None)
     await settled()
     await pod.kill()
     await pod.start()
@@ -149,7 +150,7 @@ async def test_a_blank_replica_gets_its_first_state_durably_if_it_is_still_blank
     lifecycle.create(other_on("n1", "n2"), pod.store.lose_power)
     blank.rebuilding = meanwhile == "a snapshot begins"
     if meanwhile == "it is destroyed":
-        lifecycle.destroy(5, 1, lambda: None)
+        lifecycle.destroy(SupervisorOrdered(5, 1), lambda: None)
     await settled()
     assert bool(read_replica(pod.store, 5).state) is (meanwhile == "nothing")
 
@@ -158,7 +159,7 @@ async def test_a_blank_replica_gets_its_first_state_durably_if_it_is_still_blank
 async def test_a_later_replica_is_neither_destroyed_nor_replaced_for_an_earlier_one(pod):
     later, done = pod.host.lifecycle.begin_empty(2, 4), []
     for partition_id in (2, 9):
-        pod.host.lifecycle.destroy(partition_id, 3, lambda: done.append(True))
+        pod.host.lifecycle.destroy(SupervisorOrdered(partition_id, 3), lambda: done.append(True))
     await split_unled(pod)
     assert pod.partitions[2] is later and len(done) == 2
     assert pod.host.lifecycle.absorber_of(9) is None
@@ -175,7 +176,7 @@ async def test_a_destroyed_replicas_items_go_even_after_a_crash_and_its_tombston
     pod.host.lifecycle.on_gone = gone.append
     if is_interrupted:
         pod.host.sync.append = lambda operations, _: pod.store.write(operations, sync=True)
-    pod.host.lifecycle.destroy(1, 1, lambda: None)
+    pod.host.lifecycle.destroy(SupervisorOrdered(1, 1), lambda: None)
     assert waiting.done
     await settled()
     if is_interrupted:
@@ -245,7 +246,7 @@ async def test_a_replica_that_is_destroyed_during_a_sync_acknowledges_nothing(po
     pod.receive(AppendEntries(3, 1, term + 1, last, term, [entry], last, 0))
     await settled()
 
-    pod.host.lifecycle.destroy(1, 1, lambda: None)
+    pod.host.lifecycle.destroy(SupervisorOrdered(1, 1), lambda: None)
     pod.sent.clear()
     await pod.release_syncs()
 

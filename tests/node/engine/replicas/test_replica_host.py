@@ -11,6 +11,7 @@ import pytest
 from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.errors import InternalServerError
+from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_core.model.formats import raft_message_format
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused, encode_change
 from stator_core.raft.log import BOOTSTRAP_INDEX
@@ -118,7 +119,7 @@ def test_a_message_for_a_later_replica_waits_until_the_earlier_one_is_gone_from_
             pod = follower_of(cluster)
             host, old = host_of(pod), pod.partitions[1].replica_id
             gone: list[None] = []
-            host.lifecycle.destroy(1, old, lambda: gone.append(None))
+            host.lifecycle.destroy(SupervisorOrdered(1, old), lambda: gone.append(None))
             message = raft_message_format.encode(Heartbeat(9, old + 10, 99, 9, 9))
             host.raft_received(PEER, 1, message)
             assert 1 not in pod.partitions
@@ -187,7 +188,7 @@ def test_only_a_replica_up_to_the_named_one_is_destroyed() -> None:
             pod = follower_of(cluster)
             asked: list[None] = []
             host_of(pod).lifecycle.destroy(
-                1, pod.partitions[1].replica_id - 1, lambda: asked.append(None)
+                SupervisorOrdered(1, pod.partitions[1].replica_id - 1), lambda: asked.append(None)
             )
             assert asked == [None]
             assert 1 in pod.partitions
@@ -306,7 +307,9 @@ def test_a_stopped_replica_can_be_destroyed() -> None:
 
             host.guard(hosted, refuse)
             gone: list[None] = []
-            host.lifecycle.destroy(1, hosted.replica_id, lambda: gone.append(None))
+            host.lifecycle.destroy(
+                SupervisorOrdered(1, hosted.replica_id), lambda: gone.append(None)
+            )
             await cluster.until(lambda: gone)
             assert 1 not in pod.partitions
             assert content(pod) == []

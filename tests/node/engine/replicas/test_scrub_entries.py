@@ -7,6 +7,7 @@ import asyncio
 import pytest
 
 from stator_core.engine.system_partition import records
+from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.partition_load import FOLLOWER_SECONDS
@@ -99,7 +100,7 @@ async def test_damage_that_is_found_after_the_replica_was_destroyed_leaves_its_t
 
     pod.node.walker.still = lambda *_: asyncio.create_task(walk())
     await scrub(pod)
-    pod.host.lifecycle.destroy(1, 1, lambda: None)
+    pod.host.lifecycle.destroy(SupervisorOrdered(1, 1), lambda: None)
     await asyncio.sleep(0.5)
     await pod.kill()
 

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_node.engine.replicas.snapshot_transfer import Chunk, ChunkRefused
 from support.engine.lone_pod import HALF, HIGH, LOW, STATE, TABLE, on_lone_pod, settled
 from support.engine.scripted_links import partition
@@ -96,7 +97,7 @@ async def test_a_range_that_a_merge_has_added_is_claimed_from_the_first_chunk_on
 async def test_a_destroyed_replica_whose_range_a_snapshot_took_does_not_return_after_a_crash(pod):
     await filled(pod)
     pod.host.lifecycle.begin_empty(2, 1)
-    pod.host.lifecycle.destroy(1, 1, lambda: None)
+    pod.host.lifecycle.destroy(SupervisorOrdered(1, 1), lambda: None)
     receive(pod, 2, state=replace(STATE, descriptor=partition(TABLE, 2, HALF, 2 * HALF)))
     pod.store.fail_with = "the power is off"
     await pod.kill()

@@ -11,6 +11,7 @@ import pytest
 from stator_core.engine.partitions.state import place_key
 from stator_core.engine.transactions.messages import keys_body
 from stator_core.errors import ServiceUnavailable
+from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_core.model.formats.transaction_format import DECISION, LOCK
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -81,7 +82,9 @@ async def test_a_decision_does_not_wait_for_a_table_that_is_gone(cluster, monkey
 @on_two_tables
 async def test_a_table_that_has_lost_its_majority_is_deleted_all_the_same(cluster):
     for pod in cluster.pods[:2]:
-        pod.node.host.lifecycle.destroy(1, pod.partitions[1].replica_id, lambda: None)
+        pod.node.host.lifecycle.destroy(
+            SupervisorOrdered(1, pod.partitions[1].replica_id), lambda: None
+        )
 
     await delete(cluster, HOME)
 

@@ -11,6 +11,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from xxhash import xxh3_64_digest
 
+from stator_core.model.evidence.keys import KeyUnused
 from stator_core.model.formats.log_format import LogDamaged, entry_key
 from stator_core.model.formats.transaction_format import KINDS
 from stator_core.model.keys.key_format import Layout, successor
@@ -225,7 +226,7 @@ def test_nothing_is_kept_of_a_key_set_that_is_removed() -> None:
     ((_, old),) = below.cursor("items", b"", END)
     encrypted.write([("items", key, None)], sync=True)
 
-    encrypted.key_sets.remove(1)
+    encrypted.key_sets.remove(KeyUnused(1))
     encrypted.write([("items", key, b"new")], sync=True)
 
     assert sealing(below).get(key) == b"new"

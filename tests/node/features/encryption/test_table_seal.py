@@ -5,6 +5,7 @@ import asyncio
 import pytest
 from xxhash import xxh3_64_digest
 
+from stator_core.model.evidence.keys import KeyUnused
 from stator_core.model.formats.transaction_format import KINDS
 from stator_node.interfaces import StorageFailed
 from support.encrypted_stores import MovedKeys, files_showing
@@ -55,7 +56,7 @@ def test_a_file_is_refused_with_another_table_s_entry_or_once_its_keys_are_gone(
                 (await walker.staging.new_place(8)).table_writer("1", "items").add(entries)
             place = await walker.staging.new_place(7)
             (writer := place.table_writer("1", "items")).add(entries)
-            walker.store.key_sets.remove(7)
+            walker.store.key_sets.remove(KeyUnused(7))
             with pytest.raises(StorageFailed, match="have been deleted"):
                 await walker.staging.ingest(place, writer.finish())
 

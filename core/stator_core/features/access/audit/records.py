@@ -171,6 +171,35 @@ class Recorder:
         ]
 
 
+def of_service(event: AuditEvent) -> Record:
+    """Return the record of what Stator itself has done. Its body holds only names and reasons."""
+    who, tables = event.who, [event.body["TableName"]] if "TableName" in event.body else []
+    resource = {"accountId": who.account, "type": "AWS::DynamoDB::Table"}
+    members = {
+        "eventVersion": "1.08",
+        "userIdentity": {"accountId": who.account, "invokedBy": who.user_agent},
+        "eventTime": time_text(event.at),
+        "eventSource": "dynamodb.amazonaws.com",
+        "eventName": event.operation,
+        "awsRegion": who.region,
+        "sourceIPAddress": who.address,
+        "userAgent": who.user_agent,
+        "requestParameters": None,
+        "responseElements": None,
+        "requestID": event.request_id,
+        "eventID": event.request_id,
+        "readOnly": False,
+        "resources": [resource | {"ARN": table_arn(who.region, who.account, it)} for it in tables],
+        "eventType": "AwsServiceEvent",
+        "managementEvent": True,
+        "recipientAccountId": who.account,
+        "serviceEventDetails": {data.lowered(name): each for name, each in event.body.items()},
+        "eventCategory": "Management",
+    }
+    line = orjson.dumps(members)
+    return Record(line, event.at, event.request_id, event.operation, who.user_agent, tables, None)
+
+
 def _identity(who: Who) -> dict[str, Any]:
     principal, account = who.principal, who.account
     known = {"accountId": account, "accessKeyId": who.access_key[:_TEXT_CHARACTERS_MAX]}

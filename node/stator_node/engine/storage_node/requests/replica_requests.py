@@ -12,6 +12,7 @@ import orjson
 
 from stator_core.engine.full_disk import Space
 from stator_core.engine.partitions import state as partition_state
+from stator_core.model.evidence.replicas import supervisor_ordered
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.replica_host import ReplicaHost
@@ -65,9 +66,15 @@ def _destroy_replica(host: ReplicaHost, request: Request) -> None:
     replica_id, hosted = members["replica_id"], host.partitions.get(request.partition_id)
     if hosted is not None and hosted.state is not None and "table_id" in members:
         hosted.state.check_table(members["table_id"])
-    host.lifecycle.destroy(
-        request.partition_id, replica_id, lambda: request.answer(Status.RESULT, OK)
+    evidence = supervisor_ordered(
+        request.partition_id,
+        replica_id,
+        only_if_empty=members.get("only_if_empty", False),
+        is_empty=hosted is None or hosted.state is None,
     )
+    if evidence is None:
+        raise ValueError("the replica is no longer empty")
+    host.lifecycle.destroy(evidence, lambda: request.answer(Status.RESULT, OK))
 
 
 def _scrub(host: ReplicaHost, request: Request) -> None:

@@ -86,6 +86,13 @@ class Auditor:
         recorder = Recorder(self._tables(), self._values)
         self._trail.offer(recorder.record(act, Outcome(outcome), event_id))
 
+    async def record_deletion(
+        self, own: Caller, event_id: str, name: str, members: Body, at: float
+    ) -> None:
+        """Wait until the sink has the record of something that is dropped. Raises NotRecorded."""
+        who = Who(None, own.access_key, own.account, own.region, "", "stator")
+        await self._trail.insist(records.of_service(AuditEvent(name, members, who, at, event_id)))
+
     def _note(
         self, operation: str, body: Body, caller: Caller, at: float, end: bytes | BaseException
     ) -> None:

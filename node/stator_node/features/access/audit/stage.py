@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -10,7 +12,8 @@ from stator_core.model.tables.table import Table
 from stator_node import machine
 from stator_node.features.access.audit import json_lines, table
 from stator_node.features.access.audit.auditor import Auditor
-from stator_node.features.access.audit.record_queue import RecordQueue, Sink
+from stator_node.features.access.audit.deletions import TAKE, DeletionAuditor
+from stator_node.features.access.audit.record_queue import CLOSE_SECONDS, RecordQueue, Sink
 from stator_node.features.access.flags import STANDARD_OUTPUT, TABLE, AuditSettings
 from stator_node.interfaces import Caller, Executor
 from stator_node.roles.gateway import GatewayRole
@@ -27,7 +30,21 @@ def auditor(role: GatewayRole, settings: AuditSettings, inner: Executor) -> Exec
     parts = trail, settings, lambda: role.known.tables, role.clock
     made = Auditor(inner.operations, inner.execute, *parts)
     role.record_event = partial(made.record_event, caller)
+    _audit_deletions(role, caller, made)
     return made
+
+
+def _audit_deletions(role: GatewayRole, caller: Caller, made: Auditor) -> None:
+    write, remote = partial(made.record_deletion, caller), role.control.remote
+    deletions = DeletionAuditor(role.control.operation(TAKE), caller, write)
+    role.run(partial(deletions.run, lambda: remote is None or remote.answers_deletions()))
+
+    async def finish() -> None:
+        with suppress(TimeoutError):
+            await asyncio.wait_for(deletions.round(), CLOSE_SECONDS)
+
+    if remote is None:  # No other gateway would write them.
+        role.at_stop(finish)
 
 
 def sink_of(

@@ -13,6 +13,12 @@ from contextlib import contextmanager
 from functools import partial
 
 from stator_core.errors import BackupInUseException, DynamoDBError
+from stator_core.features.backups.evidence import (
+    PointEvidence,
+    backup_deletion_requested,
+    backup_expired,
+    backup_unfinished,
+)
 from stator_core.features.backups.requests import backup, list_backups, recovery
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import not_found, source_table
@@ -27,7 +33,6 @@ from stator_node.interfaces import Caller
 
 logger = logging.getLogger(__name__)
 AGAIN_SECONDS = 2.0
-HIDDEN_SECONDS = 86_400  # before an expired backup is removed: the wall clock may have jumped
 
 
 class TableBackups:
@@ -87,8 +92,8 @@ class TableBackups:
     def _keep_archived_state(self, table: Table) -> None:
         """Make the latest restorable time the SYSTEM backup, since the table cannot be read."""
         manager = self._archive_manager
-        if (last := self._last_backup(table)) and not last.pin.whole_at:
-            manager.release(last.pin.name)
+        if last := self._last_backup(table):
+            self._drop_unfinished(last, "its table's key is gone")
         if (window := manager.stored_window(table)) and self._last_backup(table) is None:
             statistics, now = self._context.life.statistics(table), self._context.clock.now()
             described = backup.described_at_deletion(table, statistics, now)
@@ -112,8 +117,19 @@ class TableBackups:
         expired = [each for each in self.all() if each.has_expired(self._context.clock.now())]
         self._expired_at = {each.arn: self._expired_at.get(each.arn, now) for each in expired}
         for each in expired:
-            if now - self._expired_at[each.arn] >= HIDDEN_SECONDS and not self.is_in_use(each.arn):
-                self._archive_manager.release(each.pin.name)
+            hidden_seconds = now - self._expired_at[each.arn]
+            evidence = backup_expired(each, self._context.clock.now(), hidden_seconds)
+            if evidence and not self.is_in_use(each.arn):
+                self._drop(each, evidence)
+
+    def _drop_unfinished(self, last: Backup, obstacle: str) -> None:
+        if evidence := backup_unfinished(last, obstacle):
+            self._drop(last, evidence)
+
+    def _drop(self, dropped: Backup, evidence: PointEvidence) -> None:
+        deletions = self._context.life.deletions
+        deletions.of_table("BackupDropped", dropped.pin.table, evidence, BackupArn=dropped.arn)
+        self._archive_manager.drop_point(evidence)
 
     def waiting(self) -> list[Backup]:
         unfinished = (each for each in self.all() if not each.pin.whole_at)
@@ -135,7 +151,7 @@ class TableBackups:
         if self._archive_manager.window(table) or self._last_backup(table):
             self._archive_manager.check_found()  # The store may have a whole one.
         if (last := self._last_backup(table)) and self._archive_manager.failure_of(last.pin.name):
-            self._archive_manager.release(last.pin.name)
+            self._drop_unfinished(last, "it has failed, and is taken again")
         if self._archive_manager.window(table) is not None and self._last_backup(table) is None:
             statistics, now = self._context.life.statistics(table), self._context.clock.now()
             await self._retain(table, backup.described_at_deletion(table, statistics, now))
@@ -180,10 +196,10 @@ class TableBackups:
 
     async def _delete(self, body: Members, caller: Caller) -> Members:
         found = self.find(backup.parse_arn(body), caller)
-        found.check_deletable()
+        evidence = backup_deletion_requested(found)
         if self.is_in_use(found.arn):
             raise BackupInUseException(f"Backup is being used to restore table: {found.arn}")
-        self._archive_manager.release(found.pin.name)
+        self._drop(found, evidence)
         return found.answer("DELETED")
 
     async def _list(self, body: Members, caller: Caller) -> Members:
@@ -220,6 +236,6 @@ class TableBackups:
             await self._archive_manager.set_recovery(table, 0)
             # This also frees a deletion that waits for a store which is unavailable.
             last = self._last_backup(table)
-            if last and not last.pin.whole_at and not self.is_in_use(last.arn):
-                self._archive_manager.release(last.pin.name)
+            if last and not self.is_in_use(last.arn):
+                self._drop_unfinished(last, "a client switched recovery off")
         return self._recovery_of(table, is_new=not table.recovery_days)

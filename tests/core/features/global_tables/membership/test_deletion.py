@@ -35,3 +35,14 @@ def test_afterwards_it_is_deleted_only_in_favour_of_a_full_replica_that_stays(th
     table = membership.described(table, agreement, {}, NOW, membership.LEFT)
 
     assert (table.status == "DELETING") == (State.FILLED <= third <= State.LEAVING)
+
+
+@pytest.mark.parametrize("is_protected", [False, True])
+def test_a_protected_replica_leaves_as_a_plain_table(is_protected):
+    table = replica(agreement := agreement_at("east", east=State.DELETING))
+    table = table.changed(deletion_protection=is_protected)
+
+    membership.advance(agreement, table, (), {"west"})
+    table = membership.described(table, agreement, {}, NOW, membership.LEFT)
+
+    assert (table.replication, table.is_served) == (None, is_protected)

@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_node.engine.commit.item_executor import STEP_ENTRIES, PageInSlices
 from support.small_cluster import SmallCluster
 from support.table_bodies import attributes, index
@@ -13,7 +14,7 @@ COUNT = 2 * STEP_ENTRIES
 
 
 def destroy(host, hosted):
-    host.lifecycle.destroy(hosted.partition_id, hosted.replica_id, lambda: None)
+    host.lifecycle.destroy(SupervisorOrdered(hosted.partition_id, hosted.replica_id), lambda: None)
 
 
 def rebuild(host, hosted):

@@ -22,3 +22,10 @@ async def test_a_destruction_is_answered_only_when_its_tombstone_is_durable(pod)
     await pod.release_syncs()
 
     assert status(answer) is Status.RESULT
+
+
+@on_lone_pod
+async def test_a_replica_that_was_taken_for_empty_keeps_its_items(pod):
+    answer = pod.ask(OperationCode.DESTROY_REPLICA, {"replica_id": 1, "only_if_empty": True})
+
+    assert status(answer) is Status.UNAVAILABLE and 1 in pod.partitions

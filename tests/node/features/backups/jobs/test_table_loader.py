@@ -170,3 +170,31 @@ async def test_a_protected_table_outlives_its_job_with_what_it_has(cluster, musi
 
     assert music.tables["Copy"].status == music.tables["Bare"].status == "ACTIVE"
     assert table_loader.KEPT in (await music.progress())["Message"]
+
+
+@pytest.mark.long
+@half_filled
+async def test_a_cancellation_does_not_pass_the_protection(cluster, music, free):
+    cluster.tables.save(music.tables["Copy"].changed(deletion_protection=True))
+
+    cluster.backups.jobs.cancel(*cluster.backups.jobs.running())
+    await asyncio.sleep(25)
+
+    assert music.tables["Copy"].status == "ACTIVE"
+
+
+@pytest.mark.long
+@half_filled
+async def test_a_failed_job_waits_for_the_word_of_silent_partitions(cluster, music, free):
+    (job,) = cluster.backups.jobs.running()
+    for pod in cluster.pods[:2]:
+        await pod.kill()
+    await asyncio.sleep(10)
+
+    cluster.backups.jobs.fail(job, "its source is gone")
+    await asyncio.sleep(5)
+    assert (music.tables["Copy"].status, job.waits_for) == ("CREATING", table_loader.FOR_EVIDENCE)
+
+    for pod in cluster.pods[:2]:
+        await pod.start()
+    await music.until(lambda: "Copy" not in music.tables)

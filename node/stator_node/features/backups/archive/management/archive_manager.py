@@ -20,6 +20,7 @@ from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
 from stator_core.features.backups.archive import unsure_times
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Window
+from stator_core.features.backups.evidence import PointEvidence, point_of_job
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
@@ -225,10 +226,14 @@ class ArchiveManager:
         self._tidy(point.moment.timeline)
 
     def release(self, name: str) -> None:
-        """Stop retaining a point. An unknown name is ignored."""
-        if (point := self.retained_points.get(name)) is not None:
-            self._points.remove(name)
-            self._tidy(point.moment.timeline)
+        """Stop retaining a point that a job has read. An unknown name or a backup's is ignored."""
+        if (point := self.retained_points.get(name)) and (evidence := point_of_job(point)):
+            self.drop_point(evidence)
+
+    def drop_point(self, evidence: PointEvidence) -> None:
+        timeline = self.retained_points[evidence.point_name].moment.timeline
+        self._points.remove(evidence.point_name)
+        self._tidy(timeline)
 
     def tables_with_windows(self) -> list[Table]:
         """Return the table of each window of this cluster, including those that have ended."""

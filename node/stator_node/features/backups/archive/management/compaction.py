@@ -14,8 +14,10 @@ from typing import NamedTuple
 from stator_core.engine.partitions.archive_coverage import has_all_hashes
 from stator_core.features.backups.archive import bundles, objects, pool_objects
 from stator_core.features.backups.archive.schedule import COMPACTION_SECONDS
+from stator_core.features.backups.evidence import object_superseded
 from stator_node import maintenance
 from stator_node.features.backups.archive.management.missing_segments import write_missing_segments
+from stator_node.features.backups.archive.management.removal import remove_objects
 from stator_node.features.backups.archive.management.timeline_maintenance import (
     TIDY_SECONDS,
     TimelineContext,
@@ -106,9 +108,10 @@ class Compaction:
         await self._store_watermark(stored, settled)
         for timeline in settled.keys() & self._works.keys():
             self._works[timeline].confirm_covers(settled[timeline])
-        await shared.archive.delete(names)
-        fed.update(self._fed())
-        self._ended.update(each for each in others if each not in fed)
+        if evidence := object_superseded(shared.record, bundles.bundles_of(shared.record.owner)):
+            await remove_objects(shared.archive, names, evidence)
+            fed.update(self._fed())
+            self._ended.update(each for each in others if each not in fed)
         shared.forget_bundles()
 
     def _fed(self) -> list[str]:
@@ -137,5 +140,8 @@ class Compaction:
             content = pool_objects.encode_watermark(owner, covers)
             await archive.put(pool_objects.watermark_name(owner), content)
         elif stored:
-            await archive.delete([pool_objects.watermark_name(owner)])
+            name = pool_objects.watermark_name(owner)
+            if (evidence := object_superseded(self._shared.record, name)) is None:
+                return
+            await remove_objects(archive, [name], evidence)
         self._covers = covers

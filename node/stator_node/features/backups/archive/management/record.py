@@ -124,6 +124,11 @@ class ArchiveRecord:
         if self.owner:
             self.unpinned[copy] = name
 
+    def forget_retained_point(self, name: str) -> None:
+        """Record no release, so that a copy which the store shows later is adopted again."""
+        self._write(f"pins/{name}", None)
+        del self.retained_points[name]
+
     def forget_copy(self, copy: str) -> None:
         name = self.unpinned.get(copy)
         if name is not None and name not in self.retained_points:

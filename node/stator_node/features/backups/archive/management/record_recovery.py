@@ -6,6 +6,7 @@ every retained point of the owner has been read.
 
 from __future__ import annotations
 
+import logging
 from contextlib import suppress
 
 from stator_core.features.backups.archive import objects
@@ -13,6 +14,8 @@ from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, Objects
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.reading.listing import numbers_under
+
+logger = logging.getLogger(__name__)
 
 
 async def find_all(record: ArchiveRecord, archive: Objects, now: int) -> None:
@@ -35,7 +38,8 @@ async def _compare_retained_points(record: ArchiveRecord, archive: Objects) -> N
                 record.save_retained_point(whole)
         elif is_own and point.whole_at and name not in stored:
             if point.name in record.retained_points:
-                record.remove_retained_point(point.name)
+                logger.warning("the archive no longer has %s of %s", point.name, point.table.name)
+                record.forget_retained_point(point.name)
 
 
 async def find_retained_points(record: ArchiveRecord, archive: Objects, now: int) -> None:

@@ -9,8 +9,11 @@ from __future__ import annotations
 import asyncio
 import logging
 import math
+from collections.abc import Sequence
 
 from stator_core.features.backups.archive import objects, retention
+from stator_core.features.backups.evidence import ObjectEvidence, OutsideWindows
+from stator_core.model.evidence.base import NoEvidence
 from stator_node import machine
 from stator_node.engine.object_store.bucket import Objects, StoreFailed
 from stator_node.features.backups.archive.management.record import ArchiveRecord
@@ -104,39 +107,49 @@ class Claims:
         return names
 
 
-async def remove_unneeded(
-    archive: Objects, timeline: str, kept: list[tuple[int, int]], taken_from: int
-) -> None:
-    """Delete the objects that `kept` does not need; see `retention.stretches` for its form.
+async def remove_objects(archive: Objects, names: Sequence[str], evidence: ObjectEvidence) -> None:
+    if not evidence.covers(names):
+        raise NoEvidence(f"{evidence} does not cover all of {names[:3]}")
+    await archive.delete(names)
+
+
+async def remove_unneeded(archive: Objects, evidence: OutsideWindows, taken_from: int) -> None:
+    """Delete the objects that the kept times do not need.
 
     Slices of a base that began at `taken_from` or later stay, because it may still be growing.
     """
+    timeline = evidence.timeline
     bases = await numbers_under(archive, objects.bases_of(timeline))
-    needed = retention.stretches(bases, kept)
+    needed = retention.stretches(bases, list(evidence.kept))
     staying = {began for began, _ in bases if retention.touched(needed, began, began)}
-    await archive.delete([objects.base_name(timeline, *b) for b in bases if b[0] not in staying])
-    await _remove_slices(archive, timeline, needed, taken_from)
-    await _remove_segments(archive, timeline, needed)
+    old = [objects.base_name(timeline, *each) for each in bases if each[0] not in staying]
+    await remove_objects(archive, old, evidence)
+    await _remove_slices(archive, evidence, needed, taken_from)
+    await _remove_segments(archive, evidence, needed)
 
 
-async def remove_timeline(archive: Objects, timeline: str) -> None:
+async def remove_timeline(archive: Objects, evidence: OutsideWindows) -> None:
     """Delete a whole timeline, its own object last: a rebuilt record finds the rest by that."""
+    timeline = evidence.timeline
+    if evidence.kept:
+        raise NoEvidence(f"the timeline {timeline} is still needed")
     for folder in (objects.bases_of(timeline), objects.data_of(timeline)):
         names, after = Names(archive, folder), ""
         while found := (await names.after(after)).names:
-            await archive.delete(found)
+            await remove_objects(archive, found, evidence)
             after = found[-1]
-    await archive.delete([objects.TIMELINES + timeline])
+    await remove_objects(archive, [objects.TIMELINES + timeline], evidence)
 
 
 async def _remove_slices(
-    archive: Objects, timeline: str, needed: list[retention.Stretch], taken_from: int
+    archive: Objects, evidence: OutsideWindows, needed: list[retention.Stretch], taken_from: int
 ) -> None:
     """Delete the slices of the bases that began outside the needed stretches.
 
     The others stay even if their base is not listed. Its put may still arrive, though it has timed
     out or its process has ended, and restores would then choose that base.
     """
+    timeline = evidence.timeline
     spared = [
         (objects.slices_of(timeline, at), objects.slices_of(timeline, min(until, taken_from)))
         for at, until in needed
@@ -147,24 +160,26 @@ async def _remove_slices(
         slices = [name for name in found if first <= name < growing]
         folders = {name[: len(first)] for name in slices}
         staying = {each for each in folders if any(low <= each <= high for low, high in spared)}
-        await archive.delete([name for name in slices if name[: len(first)] not in staying])
+        old = [name for name in slices if name[: len(first)] not in staying]
+        await remove_objects(archive, old, evidence)
         after = found[-1]
         if (folder := after[: len(first)]) in staying:
             after = max(after, folder + "z")  # past the rest of that base
 
 
 async def _remove_segments(
-    archive: Objects, timeline: str, needed: list[retention.Stretch]
+    archive: Objects, evidence: OutsideWindows, needed: list[retention.Stretch]
 ) -> None:
     """Delete unneeded segments, without listing the needed stretches between them.
 
     The last segment of a page is judged again with the next page, which shows where it ends.
     """
-    segments, place = Segments(archive, timeline), None
+    segments, place = Segments(archive, evidence.timeline), None
     undecided: list[retention.Segment] = []
     while found := (await segments.after(place))[0]:
         old = retention.unneeded(undecided + found, needed)
-        await archive.delete([objects.segment_name(timeline, *each) for each in old])
+        names = [objects.segment_name(evidence.timeline, *each) for each in old]
+        await remove_objects(archive, names, evidence)
         partition, begins = found[-1]
         stretch = retention.touched(needed, begins, begins)
         place = partition, min(stretch[1], retention.LAST_STAMP) if stretch else begins

@@ -11,11 +11,12 @@ from dataclasses import replace
 
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.timelines import RetainedPoint
+from stator_core.features.backups.evidence import point_released
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import KeyMissing, Objects
 from stator_node.features.backups.archive.management.record import ArchiveRecord
 from stator_node.features.backups.archive.management.record_recovery import find_retained_points
-from stator_node.features.backups.archive.management.removal import Claims
+from stator_node.features.backups.archive.management.removal import Claims, remove_objects
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.archive.reading.segment_cache import SegmentCache
 
@@ -113,7 +114,9 @@ class RetainedPoints:
                 self.are_found = True
                 self._sightings = sightings if is_alone else -1
             while is_alone and (copy := next(iter(self._record.unpinned), None)):
-                await self._archive.delete([copy])
+                if (evidence := point_released(self._record, copy)) is None:
+                    return False
+                await remove_objects(self._archive, [copy], evidence)
                 self._record.forget_copy(copy)
         return is_alone
 

@@ -19,6 +19,7 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects, retention, unsure_times
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.timelines import Timeline
+from stator_core.features.backups.evidence import outside_windows
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
@@ -361,11 +362,14 @@ class TimelineMaintenance:
         ]
         if kept.days or is_fed:
             needed.append((self._copied.earliest if self._copied else 0, retention.FOREVER))
+        if (evidence := outside_windows(self._record, self.name, needed)) is None:
+            self.is_untidy = True
+            return
         if needed:
             taken_from = kept.based if is_fed else retention.FOREVER - 1
-            await removal.remove_unneeded(shared.archive, self.name, needed, taken_from)
+            await removal.remove_unneeded(shared.archive, evidence, taken_from)
             return
-        await removal.remove_timeline(shared.archive, self.name)
+        await removal.remove_timeline(shared.archive, evidence)
         # Remove it again later: a partition that has not heard of the end may still write.
         now = asyncio.get_running_loop().time()
         if self._emptied_at is None:

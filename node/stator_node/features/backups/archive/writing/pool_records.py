@@ -13,11 +13,13 @@ import orjson
 
 from stator_core.features.backups.archive import pool_objects, pool_plan
 from stator_core.features.backups.archive.pool_objects import PoolRecord
+from stator_core.features.backups.evidence import object_superseded
 from stator_core.limits import RECOVERY_DAYS_MAX
 from stator_core.model.tables.table import Table
 from stator_node import maintenance, periodic
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
+from stator_node.features.backups.archive.management.removal import remove_objects
 from stator_node.features.backups.archive.management.timeline_maintenance import DAY, TIDY_SECONDS
 from stator_node.roles.archived_records import ArchivedRecords, ByName
 
@@ -108,8 +110,10 @@ class RecordArchiver:
             self._stored = None
         windows = [each.earliest for each in shared.record.timelines.values() if each.days]
         horizon = min([shared.now() - RECOVERY_DAYS_MAX * DAY, *windows])
-        if not shared.record.wary_seconds and (old := pool_objects.outdated(stamps, horizon)):
-            await shared.archive.delete([pool_objects.record_name(owner, each) for each in old])
+        evidence = object_superseded(shared.record, pool_objects.records_of(owner))
+        if evidence and (old := pool_objects.outdated(stamps, horizon)):
+            names = [pool_objects.record_name(owner, each) for each in old]
+            await remove_objects(shared.archive, names, evidence)
         self._stamps = stamps
 
 

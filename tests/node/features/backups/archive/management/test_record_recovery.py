@@ -70,3 +70,17 @@ async def test_a_timeline_is_broken_if_the_store_has_less_of_its_window(days, st
 
     kept = it.record.timelines[LINE]
     assert (kept.is_broken, kept.earliest) == (is_broken, max(10, stored[0]))
+
+
+@in_virtual_time
+async def test_a_point_that_a_listing_lacked_does_not_count_as_released():
+    it, point = ScriptedArchive(), RetainedPoint("b", Moment(LINE, 50), 50, TABLE, whole_at=50)
+    store_timeline(it)
+    it.record.save_retained_point(point)
+    await find_all(it.record, it.archive, 99)
+    assert not it.record.retained_points
+
+    await it.archive.put(objects.retained_point_name(point), objects.encode_retained_point(point))
+    await find_retained_points(it.record, it.archive, 99)
+
+    assert list(it.record.retained_points) == ["b"]

@@ -21,7 +21,14 @@ from stator_node.features.backups.archive.management.removal import (
 from stator_node.memory import MemoryItemStore
 from support.backups.archived_node import copy_of, hours_pass, music, restart
 from support.backups.memory_store import MemoryBucket, requests_to
-from support.backups.scripted_archive import LINE, ScriptedArchive, cover, store_base, store_segment
+from support.backups.scripted_archive import (
+    LINE,
+    ScriptedArchive,
+    cover,
+    keeping,
+    store_base,
+    store_segment,
+)
 from support.engine.scripted_links import LoopClock
 from support.engine.scripted_links import music as table_music
 from support.virtual_hosts import in_virtual_time
@@ -203,10 +210,10 @@ async def test_exactly_what_no_kept_moment_needs_is_removed_and_bases_before_sli
         needed.update([name] if after in (8, 13, 38, 43, 48) else [])
     requests = requests_to(archive)
 
-    await remove_unneeded(archive, LINE, [(12, 15), (45, retention.FOREVER)], taken_from=50)
+    await remove_unneeded(archive, keeping(LINE, (12, 15), (45, retention.FOREVER)), taken_from=50)
     assert set(archive.objects) == needed
     assert "/bases/" in next(name for verb, name in requests if verb == "delete")
-    await remove_timeline(archive, LINE)
+    await remove_timeline(archive, keeping(LINE))
     assert (archive.objects, requests[-1]) == ({}, ("delete", objects.TIMELINES + LINE))
 
 
@@ -216,5 +223,5 @@ async def test_the_slices_of_a_base_that_stays_are_not_listed_to_their_end():
     archive.objects = {f"{objects.slices_of(LINE, 10)}{number}": b"" for number in range(50)}
     store_base(archive, 10, 11)
     requests = requests_to(archive)
-    await remove_unneeded(archive, LINE, [(12, retention.FOREVER)], taken_from=50)
+    await remove_unneeded(archive, keeping(LINE, (12, retention.FOREVER)), taken_from=50)
     assert requests.count(("list", objects.all_slices_of(LINE))) == 2

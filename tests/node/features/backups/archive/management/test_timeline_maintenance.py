@@ -83,7 +83,8 @@ class Timeline:
     async def write_slice(self, table, began, start):
         return Slice("slice", start, place_key(table.identifier, HASH_SPACE), 0, 0), began + 1
 
-    async def _remove_unneeded(self, _archive, _line, needed, _taken_from):
+    async def _remove_unneeded(self, _archive, evidence, _taken_from):
+        needed = list(evidence.kept)
         self.needed.append(needed)
 
     def report(self, *watermarks):
@@ -360,8 +361,8 @@ async def test_a_removal_spares_a_growing_base_and_is_repeated_until_it_is_done(
 ):
     tries = []
 
-    async def fail_once(*given):
-        tries.append(given[2:])
+    async def fail_once(_archive, evidence, taken_from):
+        tries.append((list(evidence.kept), taken_from))
         if len(tries) == 1:
             raise StoreFailed("the store does not answer")
 

@@ -19,6 +19,7 @@ from stator_node.features.backups.archive.reading import listing
 from stator_node.features.backups.archive.reading.listing import Names, SegmentsInTime
 from stator_node.features.backups.archive.reading.reader import Reader
 from support.backups.memory_store import MemoryBucket, requests_to
+from support.backups.scripted_archive import keeping
 from support.virtual_hosts import in_virtual_time
 from support.virtual_time import run
 
@@ -65,7 +66,7 @@ def test_a_moment_of_a_long_timeline_lists_a_few_pages(day):
 
 def test_removing_an_hour_of_a_long_timeline_lists_little_more_than_that_hour():
     store = LongLine(HOUR + 1)
-    run(remove_unneeded(store, LINE, [(HOUR + 1, retention.FOREVER)], HOUR))
+    run(remove_unneeded(store, keeping(LINE, (HOUR + 1, retention.FOREVER)), HOUR))
     assert store.deleted == {(p, stamp) for p in (1, 2) for stamp in range(0, HOUR, STEP)}
     assert store.names_listed == 5000
 
@@ -97,7 +98,7 @@ def test_pages_of_any_size_give_what_a_whole_listing_does():
         expected = sorted(between(segments, firsts[0], retention.FOREVER), key=lambda s: s[::-1])
         assert await in_time.take(100, retention.FOREVER) == expected
 
-        await remove_unneeded(store, LINE, kept, 35 * unit)
+        await remove_unneeded(store, keeping(LINE, *kept), 35 * unit)
         staying |= {objects.segment_name(LINE, *s) for k in kept for s in between(segments, *k)}
         spared = [*kept, (35 * unit, retention.FOREVER)]
         staying |= {name for name, at in slices.items() for k in spared if k[0] <= at <= k[1]}

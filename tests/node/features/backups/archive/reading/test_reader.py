@@ -23,7 +23,7 @@ from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_node.features.backups.archive.management.removal import remove_unneeded
 from stator_node.features.backups.archive.reading.reader import Reader
 from support.backups.memory_store import MemoryBucket, requests_to
-from support.backups.scripted_archive import cover, store_base, store_bundle, store_segment
+from support.backups.scripted_archive import cover, keeping, store_base, store_bundle, store_segment
 from support.engine.scripted_links import music
 from support.virtual_hosts import in_virtual_time
 from support.virtual_time import run
@@ -100,7 +100,7 @@ def test_every_moment_is_as_it_was_and_stays_so_while_it_is_retained(seed):
 
             kept = [(time, await Reader(history.store).whole_at(Moment(LINE, time)))]
             segments = history.numbers(objects.segments_of(LINE))
-            await remove_unneeded(history.store, LINE, kept, retention.LAST_STAMP)
+            await remove_unneeded(history.store, keeping(LINE, *kept), retention.LAST_STAMP)
             assert history.numbers(objects.segments_of(LINE)) != segments
             assert await history.read(time) == history.at(time)
 

@@ -1,0 +1,136 @@
+"""The evidence on which backups, other retained points and the archive's objects are dropped."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterable
+from dataclasses import dataclass
+from typing import Final, Protocol
+
+from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.timelines import RetainedPoint
+from stator_core.features.backups.requests.backup import Backup, among
+from stator_core.model.evidence.base import Evidence
+
+HIDDEN_SECONDS: Final = 86_400  # before an expired backup is removed: the clock may have jumped
+
+
+@dataclass(frozen=True, slots=True)
+class PointEvidence(Evidence):
+    point_name: str
+
+
+@dataclass(frozen=True, slots=True)
+class BackupDeletionRequested(PointEvidence):
+    @property
+    def reason(self) -> str:
+        return "DeleteBackup was called"
+
+
+def backup_deletion_requested(backup: Backup) -> BackupDeletionRequested:
+    """Raises ValidationException for a SYSTEM backup."""
+    backup.check_deletable()
+    return BackupDeletionRequested(backup.pin.name)
+
+
+@dataclass(frozen=True, slots=True)
+class BackupExpired(PointEvidence):
+    @property
+    def reason(self) -> str:
+        return "it is a SYSTEM backup that expired over a day ago"
+
+
+def backup_expired(backup: Backup, now: float, hidden_seconds: float) -> BackupExpired | None:
+    """`hidden_seconds`: for how long it has been expired, by a clock that never jumps."""
+    is_over = backup.has_expired(now) and hidden_seconds >= HIDDEN_SECONDS
+    return BackupExpired(backup.pin.name) if is_over else None
+
+
+@dataclass(frozen=True, slots=True)
+class BackupUnfinished(PointEvidence):
+    obstacle: str
+
+    @property
+    def reason(self) -> str:
+        return f"it is a SYSTEM backup that never became whole: {self.obstacle}"
+
+
+def backup_unfinished(backup: Backup, obstacle: str) -> BackupUnfinished | None:
+    is_unfinished = backup.is_system and not backup.pin.whole_at
+    return BackupUnfinished(backup.pin.name, obstacle) if is_unfinished else None
+
+
+@dataclass(frozen=True, slots=True)
+class PointOfJob(PointEvidence):
+    @property
+    def reason(self) -> str:
+        return "it was retained only for a job to read"
+
+
+def point_of_job(point: RetainedPoint) -> PointOfJob | None:
+    """Nobody else was promised such a point. If its job still runs, that fails and says so."""
+    return None if among([point]) else PointOfJob(point.name)
+
+
+class ManagerRecord(Protocol):
+    """What the archive manager knows of its own record."""
+
+    @property
+    def is_lost(self) -> bool: ...
+    @property
+    def wary_seconds(self) -> float: ...
+    @property
+    def unpinned(self) -> Container[str]: ...
+
+
+def _is_current(record: ManagerRecord) -> bool:
+    """A record that was rewound, or that a copy's manager has passed, may lack some need."""
+    return not record.is_lost and not record.wary_seconds
+
+
+@dataclass(frozen=True, slots=True)
+class ObjectEvidence(Evidence):
+    prefixes: tuple[str, ...]  # of the names that it covers
+
+    def covers(self, names: Iterable[str]) -> bool:
+        return all(each.startswith(self.prefixes) for each in names)
+
+
+@dataclass(frozen=True, slots=True)
+class OutsideWindows(ObjectEvidence):
+    timeline: str
+    kept: tuple[tuple[int, int], ...]  # the times that stay: see `retention.stretches`
+
+    @property
+    def reason(self) -> str:
+        return "no window and no retained point needs it"
+
+
+def outside_windows(
+    record: ManagerRecord, timeline: str, kept: Iterable[tuple[int, int]]
+) -> OutsideWindows | None:
+    times = tuple(kept)
+    prefixes = objects.data_of(timeline), *(() if times else (objects.TIMELINES + timeline,))
+    return OutsideWindows(prefixes, timeline, times) if _is_current(record) else None
+
+
+@dataclass(frozen=True, slots=True)
+class PointReleased(ObjectEvidence):
+    @property
+    def reason(self) -> str:
+        return "the release of its retained point is on record"
+
+
+def point_released(record: ManagerRecord, copy: str) -> PointReleased | None:
+    return PointReleased((copy,)) if _is_current(record) and copy in record.unpinned else None
+
+
+@dataclass(frozen=True, slots=True)
+class ObjectSuperseded(ObjectEvidence):
+    @property
+    def reason(self) -> str:
+        return "later objects have all that any window needs of it"
+
+
+def object_superseded(record: ManagerRecord, *prefixes: str) -> ObjectSuperseded | None:
+    """Call it once the store has confirmed the later objects."""
+    return ObjectSuperseded(prefixes) if _is_current(record) else None

@@ -1,0 +1,95 @@
+"""The evidence on which a partition's replicas are destroyed: the supervisor's, then a node's.
+
+The planner's `DeleteStray` is such evidence too.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from stator_core.model.evidence.base import Evidence
+from stator_core.model.tables.status import DELETED
+from stator_core.model.tables.table import Table
+
+
+@dataclass(frozen=True, slots=True)
+class DeletionRecorded(Evidence):
+    first_table_id: str
+
+    @property
+    def reason(self) -> str:
+        return "the deletion of its table or index is on record, and its items are not kept"
+
+
+def deletion_recorded(
+    identifier: int, table: Table | None, deleted_id: str | None
+) -> DeletionRecorded | None:
+    """`table` is the catalog's that has this identifier, or an index with it.
+
+    `deleted_id` is what the supervisor recorded at the end of that identifier's deletion.
+    """
+    if table is None:
+        return None if deleted_id is None else DeletionRecorded(deleted_id)
+    dropped = (each.identifier for each in table.global_indexes if each.status == "DELETING")
+    if identifier in dropped or (table.status in ("DELETING", DELETED) and not table.is_kept):
+        return DeletionRecorded(table.first_table_id)
+    return None
+
+
+@dataclass(frozen=True, slots=True)
+class DestroyEvidence(Evidence):
+    """Holds for the replicas of one partition up to this id, and not for a later one."""
+
+    partition_id: int
+    replica_id: int
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicaEmpty(DestroyEvidence):
+    @property
+    def reason(self) -> str:
+        return "it has never held anything, and its group does not count on it"
+
+
+def replica_empty(
+    partition_id: int, replica_id: int, *, was_removed: bool, is_range_held: bool
+) -> ReplicaEmpty | None:
+    """Leaders say that its group has removed it, or that other partitions hold all its keys."""
+    return ReplicaEmpty(partition_id, replica_id) if was_removed or is_range_held else None
+
+
+@dataclass(frozen=True, slots=True)
+class SupervisorOrdered(DestroyEvidence):
+    @property
+    def reason(self) -> str:
+        return "the leading supervisor has evidence for it"
+
+
+def supervisor_ordered(
+    partition_id: int, replica_id: int, *, only_if_empty: bool, is_empty: bool
+) -> SupervisorOrdered | None:
+    """The supervisor's reports lag, so a replica that it took for empty may hold items by now."""
+    return SupervisorOrdered(partition_id, replica_id) if is_empty or not only_if_empty else None
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicaReplaced(DestroyEvidence):
+    @property
+    def reason(self) -> str:
+        return "its leader has removed it, and gives this node a later replica"
+
+
+def replica_replaced(partition_id: int, replica_id: int, addressed: int) -> ReplicaReplaced | None:
+    """A leader's message is `addressed` to a replica here. A node holds one of each partition."""
+    return ReplicaReplaced(partition_id, replica_id) if replica_id < addressed else None
+
+
+@dataclass(frozen=True, slots=True)
+class RecoveryConfirmed(DestroyEvidence):
+    @property
+    def reason(self) -> str:
+        return "a person has confirmed a quorum recovery that does not use it"
+
+
+def recovery_confirmed(partition_id: int, replica_id: int) -> RecoveryConfirmed:
+    return RecoveryConfirmed(partition_id, replica_id)
