@@ -1,4 +1,4 @@
-"""Gives an object to each table that is there without one: restored, imported, or older.
+"""Gives an object to each table that is there without one: restored, undeleted, or older.
 
 In: the tables of a pool of which no object has ever spoken. Out: Table objects that say of them
 what they are, for the reconcile to go on with. Run by `each_pool.py`. A table whose object was
@@ -18,7 +18,7 @@ from stator_operator.kubernetes.errors import Conflict, Refused
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.tables.change_handler import create_first
 from stator_operator.tables.change_plan import table_bodies
-from stator_operator.tables.object import owning_table
+from stator_operator.tables.object import PLACEHOLDER_ANNOTATIONS, owning_table
 from stator_operator.tables.observing import TableObserver
 from stator_operator.teams.shares import shares_of
 
@@ -65,8 +65,10 @@ class TableAdoption:
         reference = naming.pool_reference(shares.pool, namespace)
         if await self.observer.objects(namespace, entry["name"]):
             return  # Its own reconcile looks after it.
+        bodies = table_bodies(entry["table"], namespace, reference)
+        if entry.get("undeleted"):
+            for body in bodies:
+                body["metadata"]["annotations"] = dict(PLACEHOLDER_ANNOTATIONS)
         with suppress(Conflict):
-            await create_first(
-                self.observer.api, table_bodies(entry["table"], namespace, reference)
-            )
+            await create_first(self.observer.api, bodies)
             logger.info("table %s of pool %s/%s has an object", entry["name"], *shares.pool)

@@ -38,6 +38,7 @@ from stator_operator.tables.change_plan import (
 from stator_operator.tables.object import (
     FINALIZER,
     SupervisorEntry,
+    deletion_query,
     desired_state,
     owning_table,
     table_object,
@@ -114,9 +115,9 @@ class _Change:
                     case RefuseChange(error, message):
                         await self._refuse(error, message)
                     case DeleteBare(object_uid):
-                        await self._tell("DELETE", {"uid": object_uid})
+                        await self._tell("DELETE", {"uid": object_uid}, deletion_query(entry))
                     case DeleteObject(body):
-                        await self._delete(body)
+                        await self._delete(body, entry)
                     case ReleaseObject(body, patch):
                         await self._api.merge_if_unchanged(body, patch)
                         continue
@@ -173,7 +174,7 @@ class _Change:
         owners = {"ownerReferences": pool["metadata"]["ownerReferences"]}
         return tuple(each | {"metadata": each["metadata"] | owners} for each in bodies)
 
-    async def _delete(self, body: Object) -> None:
+    async def _delete(self, body: Object, entry: SupervisorEntry | None) -> None:
         """DeleteTable takes the items along, whatever the object's policy says of kubectl."""
         table, policy = table_object(body), body["spec"].get("deletionPolicy")
         if not table.is_ending:
@@ -192,7 +193,7 @@ class _Change:
                 }
                 await self._api.merge_if_unchanged(changed, back)
                 raise
-        await self._tell("DELETE", desired_state(table))
+        await self._tell("DELETE", desired_state(table), deletion_query(entry))
 
     async def _accept(self, body: Object, owner: str | None) -> None:
         """The object says it: so does the supervisor now."""
@@ -203,9 +204,9 @@ class _Change:
         await self._tell("PUT", members)
         self._wake(Key("Table", table.namespace, table.name))
 
-    async def _tell(self, method: str, members: Object) -> None:
+    async def _tell(self, method: str, members: Object, query: str = "") -> None:
         path, given = path_of("tables", self._ask["name"]), {**members, "ask": self._ask["id"]}
-        await self._observer.supervisors.ask(self._supervisor, method, path, given)
+        await self._observer.supervisors.ask(self._supervisor, method, path + query, given)
 
     async def _refuse(self, error: str, message: str) -> None:
         logger.info("%s of table %s: %s", self._ask["operation"], self._ask["name"], message)

@@ -14,9 +14,13 @@ from typing import TypedDict
 
 from stator_core.features.operator_api.specs.table_objects import spec_of_body, table_object_names
 from stator_core.model.tables.status import IN_USE
-from stator_operator import naming
 from stator_operator.kubernetes.kinds import Object, new_object
-from stator_operator.tables.object import CHANGE_REQUEST_ANNOTATION, creation_order, table_object
+from stator_operator.tables.object import (
+    CHANGE_REQUEST_ANNOTATION,
+    OWN_LABELS,
+    creation_order,
+    table_object,
+)
 from stator_operator.tables.spec_merging import spec_patch
 
 
@@ -106,10 +110,7 @@ def decide(
 def table_bodies(table: Object, namespace: str, pool: str, ask_id: str = "") -> tuple[Object, ...]:
     """The object for a table that has none, under each of the names that it may have."""
     spec = {**spec_of_body(table), "pool": pool}
-    metadata: Object = {
-        "namespace": namespace,
-        "labels": {naming.NAME_LABEL: "stator", **naming.MANAGED_BY_US},
-    }
+    metadata: Object = {"namespace": namespace, "labels": dict(OWN_LABELS)}
     if ask_id:
         metadata["annotations"] = {CHANGE_REQUEST_ANNOTATION: ask_id}
     names = dict.fromkeys(table_object_names(table["TableName"]))

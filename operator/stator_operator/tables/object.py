@@ -18,6 +18,9 @@ from stator_operator.resources.custom_resource import GROUP
 # Only where deletion has something to do: with the policy Delete the items go first.
 FINALIZER: Final = f"{GROUP}/table"
 CHANGE_REQUEST_ANNOTATION: Final = f"{GROUP}/ask"
+OWN_LABELS: Final = {naming.NAME_LABEL: "stator", **naming.MANAGED_BY_US}
+# Marks the object that the operator creates for an undeleted table, whose manifest may yet return.
+PLACEHOLDER_ANNOTATIONS: Final = {f"{GROUP}/placeholder": "true"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +45,7 @@ class TableObject:
     table_id: str | None = None
     deletes_backups: bool = False
     change_request_id: str | None = None  # of the client's request that it was made for
+    is_placeholder: bool = False  # and nobody has changed it, or applied a manifest over it
 
     def is_known_to_supervisor(self, entry: SupervisorEntry) -> bool:
         """Whether it is this object's table that a supervisor speaks of.
@@ -107,7 +111,14 @@ def table_object(found: Object) -> TableObject:
         table_id=found.get("status", {}).get("tableId"),
         deletes_backups=spec.get("backupsDeletionPolicy") == "Delete",
         change_request_id=metadata.get("annotations", {}).get(CHANGE_REQUEST_ANNOTATION),
+        is_placeholder=_is_placeholder(metadata),
     )
+
+
+def _is_placeholder(metadata: Object) -> bool:
+    """kubectl, Helm, Argo CD and Flux each add an annotation or a label to what they apply."""
+    marks = metadata["generation"], metadata.get("annotations"), metadata.get("labels")
+    return marks == (1, PLACEHOLDER_ANNOTATIONS, OWN_LABELS)
 
 
 def supervisor_entry(members: Object) -> SupervisorEntry:
@@ -130,6 +141,13 @@ def supervisor_entry(members: Object) -> SupervisorEntry:
 def desired_state(table: TableObject) -> Object:
     """What a supervisor is told of an object."""
     return {"uid": table.uid, "generation": table.generation, "table": table.body}
+
+
+def deletion_query(entry: SupervisorEntry | None) -> str:
+    """Limit a DELETE to the table that was seen. Supervisors up to 0.4.0 ignore the query."""
+    if entry is None:
+        return ""
+    return f"?table_id={entry.description['TableId'] if entry.description else ''}"
 
 
 def owning_table(pool: Object) -> str | None:

@@ -4,7 +4,7 @@ In: `ObservedTable`. Out: actions, to be carried out in their order, or the reas
 done. Called again and again; whoever carries the actions out may stop between any two of them.
 Invariants: items are deleted for an object that is being deleted, whose policy says so, and whose
 table it is; no table changes hands while the object that it belongs to is there; of two objects
-with one table name in a namespace the first stays.
+with one table name in a namespace the first stays, unless it is a placeholder.
 """
 
 from __future__ import annotations
@@ -78,7 +78,24 @@ class DeleteVolumes:
     """Delete the claims of the table's own pool: Kubernetes keeps each until its pod has ended."""
 
 
-Action = Apply | SetFinalizers | PutTable | DeleteTable | DeleteBackups | DeletePool | DeleteVolumes
+@dataclass(frozen=True, slots=True)
+class RemovePlaceholder:
+    """Delete the object that the operator created for an undeleted table. It retains the items."""
+
+    name: str
+    uid: str
+
+
+Action = (
+    Apply
+    | RemovePlaceholder
+    | SetFinalizers
+    | PutTable
+    | DeleteTable
+    | DeleteBackups
+    | DeletePool
+    | DeleteVolumes
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,6 +112,9 @@ def plan(observed: ObservedTable) -> TablePlan:
         return _ending(observed)
     first = _first(observed)
     if first is not None:
+        if first.is_placeholder and first.pool == observed.table.pool and not first.deletes_items:
+            waiting = Waiting("Deleting", f"the placeholder Table {first.name} is being removed")
+            return TablePlan((RemovePlaceholder(first.name, first.uid),), waiting)
         return TablePlan(_without_finalizer(observed.table), _name_in_use(observed.table, first))
     table = observed.table
     actions: list[Action] = []

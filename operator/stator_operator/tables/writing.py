@@ -14,7 +14,12 @@ from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.apply import CLAIM, Writer, write_refused
 from stator_operator.pools.planning.actions import Apply, Waiting
 from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused, path_of
-from stator_operator.tables.object import SupervisorEntry, desired_state, supervisor_entry
+from stator_operator.tables.object import (
+    SupervisorEntry,
+    deletion_query,
+    desired_state,
+    supervisor_entry,
+)
 from stator_operator.tables.observing import TableObservation
 from stator_operator.tables.plan import (
     Action,
@@ -23,6 +28,7 @@ from stator_operator.tables.plan import (
     DeleteTable,
     DeleteVolumes,
     PutTable,
+    RemovePlaceholder,
     SetFinalizers,
     TablePlan,
     supervisor_away,
@@ -60,9 +66,9 @@ async def _carry_out(
     """Return the supervisor's answer, if it was asked."""
     api, table = writer.api, found.observed.table
 
-    async def tell(method: str, collection: str, members: Object) -> Object:
+    async def tell(method: str, collection: str, members: Object, query: str = "") -> Object:
         assert found.supervisor is not None
-        path = path_of(collection, table.table_name)
+        path = path_of(collection, table.table_name) + query
         return await writer.supervisors.ask(found.supervisor, method, path, members)
 
     match action:
@@ -76,7 +82,10 @@ async def _carry_out(
             async with sharing.admitting(found.pool, table.namespace, table.body):
                 return await tell("PUT", "tables", members)
         case DeleteTable():
-            return await tell("DELETE", "tables", desired_state(table))
+            query = deletion_query(found.observed.entry)
+            return await tell("DELETE", "tables", desired_state(table), query)
+        case RemovePlaceholder(name, uid):
+            await api.delete("Table", table.namespace, name, uid)
         case DeleteBackups(table_id):
             return await tell("DELETE", "backups", {"table_id": table_id})
         case SetFinalizers(finalizers):

@@ -100,6 +100,10 @@ class ChangeRequests:
         """Whether a request for this table waits."""
         return any(each.name == name for each in self._asks.values())
 
+    def asked_for(self, name: str) -> Members | None:
+        """Return the table as a waiting request would leave it, if there is one."""
+        return next((each.after for each in self._asks.values() if each.name == name), None)
+
     async def waiting(self, seconds: float) -> list[ChangeRequest]:
         """All that wait, as soon as there are any; none when the time is over."""
         try:

@@ -7,7 +7,7 @@ Out: table operations for `tables/lifecycle.py`, as a client would ask for them
 Invariants: a spec is in the control store before anything follows from it, so steps go on where the
 operator, or this process, has gone meanwhile; a table has one object, and only who names the object
 before it takes its place; while a client's own request for a table is under way
-(`change_requests.py`), no step is taken for that table.
+(`change_requests.py`), no step is taken for that table; an undeleted table begins without a spec.
 """
 
 from __future__ import annotations
@@ -63,6 +63,10 @@ SPEC_PREFIX = b"wanted/"
 SPEC_END = b"wanted0"  # the byte after "/"
 LOOK_SECONDS = 0.1
 REFUSED_SECONDS = 5.0  # how long a step that was refused rests: its reason may go away
+OBJECTS_APPLY = (
+    "If it had a manifest, apply that again. A Table, Trigger or GlobalTable object of this table "
+    "name switches on what its spec asks for."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,6 +143,21 @@ class TableSpecs:
                 self._forget(name)
                 rewind.note(name, "it is kept, though a Table object of its name was deleted")
 
+    def before_undeletion(self, _kept: Table, table: Table) -> list[str]:
+        """Forget the name's spec, which would delete the table again or change it unasked.
+
+        A dry run loses nothing by that: no table has the name, and the operator sends the spec of
+        an existing object again. Raises ResourceInUseException, StorageFailed.
+        """
+        if self._asks.is_open(table.name):
+            raise ResourceInUseException(
+                f"A client's request for a table {table.name} waits for the operator. Try again "
+                "in ten seconds, or undelete under another name."
+            )
+        if table.name in self._wanted:
+            self._forget(table.name)
+        return [OBJECTS_APPLY]
+
     async def run(self) -> None:
         """Take steps, forever."""
         while True:
@@ -181,6 +200,8 @@ class TableSpecs:
         against = None if present is None else table_steps.contradiction(desired, present)
         if against is not None:
             raise Refused(HTTPStatus.CONFLICT, "Contradicts", f"table {name}: {against}")
+        if present and present.undeletions and (known is None or known.uid != wanted.uid):
+            self._check_nothing_dropped(desired, present)
         if self._scaling is not None and known is not None and known.uid != wanted.uid:
             self._scaling.disown(name)
         self._write(name, wanted)
@@ -327,6 +348,17 @@ class TableSpecs:
             raise Refused(HTTPStatus.CONFLICT, "NameInUse", message)
         if known is not None and known.uid != uid and known.deleting:
             raise _is_going(name)
+
+    def _check_nothing_dropped(self, desired: DesiredTable, undeleted: Table) -> None:
+        """Clients' changes were written into the deleted object, so its manifest may lack them."""
+        body = self._asks.asked_for(undeleted.name) or desired_table.body_of(undeleted)
+        if dropped := table_steps.dropped_parts(desired, _parsed(body)):
+            message = (
+                f"table {undeleted.name} was undeleted, and this spec would drop its "
+                f"{', '.join(dropped)}: write each into the spec as the table has it. A later "
+                "edit can remove it"
+            )
+            raise Refused(HTTPStatus.CONFLICT, "Contradicts", message)
 
     def _write(self, name: str, wanted: TableSpec) -> None:
         key = SPEC_PREFIX + name.encode()

@@ -88,11 +88,17 @@ class OperatorTables:
         return self._accepted(request.path[1], members)
 
     async def delete(self, request: OperatorRequest) -> Members:
-        """An object asks that its table be deleted."""
+        """An object asks that its table be deleted.
+
+        The query's `table_id` is of the table that the operator saw, and empty if it saw none. A
+        request that was under way during an undeletion thus leaves the undeleted table alone.
+        """
         members = check_members(request.members, _DELETE, frozenset({"uid"}))
         generation, table = members.get("generation", 0), members.get("table")
         spec = TableSpec(members["uid"], generation, table, deleting=True)
-        self.wanted.delete(request.path[1], spec)
+        present, seen = self.catalog.visible(request.path[1]), request.query.get("table_id")
+        if present is None or seen in (None, present.table_id):
+            self.wanted.delete(request.path[1], spec)
         return self._accepted(request.path[1], members)
 
     async def list_change_requests(self, request: OperatorRequest) -> Members:
@@ -130,6 +136,7 @@ class OperatorTables:
             "waiting": progress.waiting,
             "refused": None if refused is None else {"error": refused[0], "message": refused[1]},
             "partitions": counts.get(name, {"total": 0, "leaderless": 0, "lacking": 0}),
+            **({"undeleted": True} if table and table.undeletions else {}),
             **({"scaling": {"reason": scaling[0], "message": scaling[1]}} if scaling else {}),
             **({"check": {"ended_at": check[0], "result": check[1]}} if check else {}),
         }

@@ -51,6 +51,16 @@ def contradiction(desired: DesiredTable, present: Table) -> str | None:
     return None
 
 
+def dropped_parts(desired: DesiredTable, present: DesiredTable) -> list[str]:
+    """Name the indexes and tags that would be deleted. An index of another shape counts too."""
+    shapes, tags = set(map(_shape, desired.create.global_indexes)), dict(desired.create.tags)
+    indexes = [each for each in present.create.global_indexes if _shape(each) not in shapes]
+    return [
+        *(f"index {each.name}" for each in indexes),
+        *(f"tag {key}" for key, _ in present.create.tags if key not in tags),
+    ]
+
+
 def next_step(desired: DesiredTable, present: Table | None) -> Step | Waiting | None:
     """What to do next. `contradiction` has found nothing."""
     if present is None:
