@@ -26,9 +26,9 @@ from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.tables.catalog import TABLE_PREFIX, Catalog
 from stator_node.interfaces import Operation
 from stator_node.processes.verify import run, verify
-from support.engine.kept_tables import kept
 from support.one_node import item, table_body
 from support.storage.damaged_files import copy_of, flip
+from support.storage.kept_tables import kept
 from support.table_bodies import index
 
 ITEMS = 60

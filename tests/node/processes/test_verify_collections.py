@@ -6,8 +6,8 @@ import pytest
 
 from stator_node.memory import MemoryItemStore
 from stator_node.processes.verify_collections import Collections
-from support.engine.kept_tables import kept
 from support.one_node import item, table_body
+from support.storage.kept_tables import kept
 from support.table_bodies import active, index
 
 KEPT = kept(active(table_body(LocalSecondaryIndexes=[index("by-a", "pk", "a")])))

@@ -7,7 +7,7 @@ from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.encryption.owners import Owners
 from stator_node.memory import MemoryItemStore
 from support.encryption.keyed_folder import OWN, USUAL, Folder
-from support.engine.kept_tables import kept
+from support.storage.kept_tables import kept
 
 
 @pytest.fixture

@@ -394,11 +394,18 @@ class ArchiveManager:
             self.shared.news.set()
         return self._record.owner
 
+    def with_recovery(self, table: Table, days: int) -> Table:
+        """Return an unsaved table on a new timeline, so that one write makes both durable."""
+        self.shared.news.set()
+        return table.changed(archive_timeline=self._new_timeline(table), recovery_days=days)
+
+    def _new_timeline(self, table: Table) -> str:
+        name = f"{self._record.owner or self.owner()}/{machine.new_uuid().hex}"
+        self._record.save_timeline(TimelineRecord(name, table.unarchived(), aged=self.shared.now()))
+        return name
+
     def _open(self, table: Table) -> str:
-        timeline = f"{self._record.owner or self.owner()}/{machine.new_uuid().hex}"
-        self._record.save_timeline(
-            TimelineRecord(timeline, table.unarchived(), aged=self.shared.now())
-        )
+        timeline = self._new_timeline(table)
         self._catalog.save(table.changed(archive_timeline=timeline))
         return timeline
 
