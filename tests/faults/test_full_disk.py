@@ -111,6 +111,27 @@ def fill(connection: Connection, write=put) -> int:
 
 
 @pytest.mark.long
+@pytest.mark.thorough
+def test_deleted_tables_give_way_before_a_write_is_refused(disk: Path, start_stator: Start) -> None:
+    (disk / "ballast").unlink()
+    server = start_stator("--keep-deleted-seconds=600", data=disk / "data")
+    with closing(Connection(server.url)) as connection:
+        names = [f"Table{number:02}" for number in range(20)]
+        for name in names:  # They live at the same time, so no bound evicts any.
+            call(connection, "CreateTable", CREATE_TABLE | {"TableName": name})
+        for name in names:  # Together they are larger than the disk.
+            time.sleep(2)
+            for number in range(40):
+                noise = {"S": os.urandom(NOISE_BYTES // 2).hex()}
+                item = {"pk": {"N": f"{number}"}, "noise": noise}
+                call(connection, "PutItem", {"TableName": name, "Item": item})
+            call(connection, "DeleteTable", {"TableName": name})
+        kept = call(connection, "StatorListDeletedTables", {})["DeletedTables"]
+    assert sorted(each["TableName"] for each in kept) == names[-len(kept) :]
+    assert len(kept) >= 3, server.written
+
+
+@pytest.mark.long
 def test_a_full_disk_refuses_writes_serves_reads_and_is_forgiven(
     disk: Path, start_stator: Start
 ) -> None:

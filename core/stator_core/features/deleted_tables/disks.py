@@ -8,6 +8,7 @@ from typing import Final
 from stator_core.engine.full_disk import RESERVE_BYTES_MAX
 
 FREE_SHARE_MIN: Final = 0.2  # Below 15%, the supervisor moves replicas away from a node.
+MARGIN_BYTES_MIN: Final = 16 << 20  # above the reserve, which may be set to 0
 # Compaction gets this long to free a table's space. With compression, some of it never comes.
 FREEING_SECONDS: Final = 60.0
 HURRIED_FREEING_SECONDS: Final = 5.0
@@ -36,7 +37,7 @@ class Disk:
 
     @property
     def _margin_bytes(self) -> int:
-        return min(self.reserve_bytes, RESERVE_BYTES_MAX)
+        return min(max(self.reserve_bytes, MARGIN_BYTES_MIN), RESERVE_BYTES_MAX)
 
 
 class Freeing:

@@ -12,12 +12,16 @@ def having(mebibytes):
     return Disk("a", mebibytes * MIB, GIB)
 
 
-@given(st.integers(MIB, 1 << 44), st.floats(0, 1))
+@given(st.integers(64 * MIB, 1 << 44), st.floats(0, 1))
 def test_a_disk_is_short_well_before_it_refuses_writes_or_sheds_replicas(size, share):
     used = int(size * share)
     disk = Disk("a", size - used, reserve_bytes(size, used), used)
     assert space_of(disk.wanted_bytes * 2 // 3, disk.reserve_bytes, Space.FULL) is Space.AMPLE
     assert 0.15 * size < disk.wanted_bytes <= size / 2
+
+
+def test_a_disk_without_a_reserve_gets_short_too():
+    assert Disk("a", MIB, 0).wanted_bytes == 16 * MIB
 
 
 def test_space_counts_as_coming_until_the_disk_shows_it():
