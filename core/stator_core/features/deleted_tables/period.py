@@ -12,13 +12,13 @@ KEPT_SECONDS_MAX: Final = 35 * 86_400
 OVERDUE_SECONDS: Final = 3_600
 
 
-def kept_seconds(cause: Cause, setting: int | None, *, is_local: bool) -> int:
-    """`is_local` is for `stator local`, where tests delete their tables and expect them gone."""
+def kept_seconds(cause: Cause, setting: int | None) -> int:
+    """Only `stator local` may lack a setting. There tests delete tables, and expect them gone."""
     if cause == "SCRATCH":
         return 0
     if setting is not None:
         return setting
-    return 0 if is_local and cause == "REQUESTED" else KEPT_SECONDS
+    return 0 if cause == "REQUESTED" else KEPT_SECONDS
 
 
 def seconds_to_wait(deletion: Deletion, now: float) -> float:

@@ -56,10 +56,9 @@ class _Plan:
         self.purges: Purges = {}
         self._kept = oldest_first(observed.kept)
         self._by_identifier = {
-            part.identifier: each
-            for each in self._kept
-            for part in (each.table, *each.table.global_indexes)
+            index.identifier: each for each in self._kept for index in each.table.global_indexes
         }
+        self._by_identifier |= {each.table.identifier: each for each in self._kept}
         self._nodes = {each.node for each in observed.disks}
         self._leaving = ", ".join(each.node for each in observed.disks if each.is_draining)
         self._free = Counter({each.node: each.free_bytes for each in observed.disks})

@@ -6,7 +6,7 @@ import argparse
 from dataclasses import dataclass
 from typing import Final
 
-from stator_core.features.deleted_tables.period import KEPT_SECONDS_MAX
+from stator_core.features.deleted_tables.period import KEPT_SECONDS, KEPT_SECONDS_MAX
 from stator_node.features import Flags
 from stator_node.roles import topics
 
@@ -32,6 +32,7 @@ def _period(text: str) -> KeptPeriod:
     return KeptPeriod(int(text))
 
 
-BY_COMMAND: Final = dict.fromkeys(
-    ("local", "supervisor"), Flags(add, lambda _, parsed: parsed.keep_deleted_seconds)
-)
+BY_COMMAND: Final = {
+    "local": Flags(add, lambda _, parsed: parsed.keep_deleted_seconds),
+    "supervisor": Flags(add, lambda _, it: it.keep_deleted_seconds or KeptPeriod(KEPT_SECONDS)),
+}

@@ -13,7 +13,6 @@ from stator_core.features.deleted_tables.period import kept_seconds
 from stator_core.model.tables.deletion import Cause
 from stator_core.model.tables.table import Table
 from stator_node.features.deleted_tables.flags import KeptPeriod
-from stator_node.roles.settings import LocalSettings
 
 if TYPE_CHECKING:
     from stator_node.features.deleted_tables.retention import Retention
@@ -46,10 +45,10 @@ class Keeping:
             self.retention.note(table)
 
     def _kept_seconds(self, cause: Cause) -> int:
-        settings = self._role.settings
-        flag = settings.of(KeptPeriod)
-        setting = self.pool_seconds if flag is None else flag.seconds
-        return kept_seconds(cause, setting, is_local=isinstance(settings, LocalSettings))
+        setting = self.pool_seconds
+        if setting is None and (flag := self._role.settings.of(KeptPeriod)) is not None:
+            setting = flag.seconds
+        return kept_seconds(cause, setting)
 
     def _families(self) -> Iterator[Family]:
         loaded, count = self._retention, len(self._role.catalog.kept())

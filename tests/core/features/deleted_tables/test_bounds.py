@@ -4,7 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stator_core.features.deleted_tables.bounds import beyond_bounds
-from support.engine.kept_sizes import GIB, KIB, MIB, in_turn
+from support.deleted_tables.kept_sizes import GIB, KIB, MIB, in_turn
 
 CAPACITY = 100 * GIB
 SIZES = st.integers(0, 36).flatmap(lambda bits: st.integers(1 << bits, 2 << bits))

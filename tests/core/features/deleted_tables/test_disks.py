@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from stator_core.engine.full_disk import Space, reserve_bytes, space_of
 from stator_core.features.deleted_tables.disks import Disk, Freeing
-from support.engine.kept_sizes import GIB, MIB
+from support.deleted_tables.kept_sizes import GIB, MIB
 
 
 def having(mebibytes):

@@ -9,17 +9,16 @@ DAY = 86_400
 
 
 @pytest.mark.parametrize(
-    "setting, is_local, seconds",
+    "setting, seconds",
     [
-        (None, False, [DAY, DAY, DAY, 0]),
-        (None, True, [0, DAY, DAY, 0]),
-        (60, True, [60, 60, 60, 0]),
-        (0, False, [0, 0, 0, 0]),
+        (None, [0, DAY, DAY, 0]),
+        (60, [60, 60, 60, 0]),
+        (0, [0, 0, 0, 0]),
     ],
 )
-def test_the_period_by_cause(setting, is_local, seconds):
+def test_the_period_by_cause(setting, seconds):
     causes = "REQUESTED", "JOB_ENDED", "REPLICA_LEFT", "SCRATCH"
-    assert [kept_seconds(each, setting, is_local=is_local) for each in causes] == seconds
+    assert [kept_seconds(each, setting) for each in causes] == seconds
 
 
 @pytest.mark.parametrize("now, wait", [(-DAY, DAY), (DAY - 5, 5), (9 * DAY, 3_600)])

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from stator_core.engine.placement.types import Unplaced
 from stator_core.features.deleted_tables.disks import Disk
 from stator_core.features.deleted_tables.planner import Observed, early_purges
-from support.engine.kept_sizes import GIB, KIB, MIB, in_turn
+from support.deleted_tables.kept_sizes import GIB, KIB, MIB, in_turn
 
 LIVING = 999
 LEAVING = Disk("z", 10 * GIB, GIB, is_draining=True)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.engine.keeping_role import KeepingRole
+from support.deleted_tables.keeping_role import KeepingRole
 from support.virtual_time import run
 
 

@@ -5,7 +5,7 @@ import pytest
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_node.features.operator_api.deleted_tables import OperatorDeletedTables
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
-from support.engine.keeping_role import KeepingRole
+from support.deleted_tables.keeping_role import KeepingRole
 from support.virtual_time import run
 
 
