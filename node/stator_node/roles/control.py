@@ -159,8 +159,8 @@ class ControlRole(Role):
         # After a quorum recovery, each corrects its records before the role starts. It may be
         # called again after a crash, and raises StorageFailed.
         self.reconcilers: dict[Reconciler, Callable[[Rewind], None]] = {}
-        # Each gets a kept table and the table that it is to become, also in a dry run. It raises
-        # DynamoDBError to refuse that, and otherwise returns sentences for the answer's Notes.
+        # Each gets a kept table and the table that it is to become. It raises DynamoDBError to
+        # refuse that, and otherwise returns sentences for the answer's Notes.
         self.before_undeletion: list[Callable[[Table, Table], Iterable[str]]] = []
         # Gives an unsaved table a new timeline, and recovery for so many days. None: no archive.
         self.with_recovery: Callable[[Table, int], Table] | None = None

@@ -23,6 +23,7 @@ ON_ITS_OWN = """
     DescribeStream GetRecords GetShardIterator ListStreams DescribeBackup DescribeContinuousBackups
     DescribeExport DescribeTable DescribeTimeToLive GetResourcePolicy ListBackups ListExports
     ListTagsOfResource StatorDescribeChecks StatorListConflicts StatorListHotKeys StatorListTriggers
+    StatorListDeletedTables
 """
 
 

@@ -18,16 +18,14 @@ from stator_core.model.tables.former import former_tables
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations
-from stator_core.requests.members.shapes import BOOLEAN, STRING, Shape, Structure, check
+from stator_core.requests.members.shapes import STRING, Shape, Structure, check
 from stator_core.requests.tables.members import read_table_name
 from stator_core.times import time_text
 
 _CHOICE: dict[str, Shape] = {"TableName": STRING, "TableId": STRING}
 LIST = Structure("StatorListDeletedTables", {"TableName": STRING})
 PURGE = Structure("StatorPurgeTable", _CHOICE)
-UNDELETE = Structure(
-    "StatorUndeleteTable", {**_CHOICE, "TargetTableName": STRING, "DryRun": BOOLEAN}
-)
+UNDELETE = Structure("StatorUndeleteTable", {**_CHOICE, "TargetTableName": STRING})
 TABLE_ID_CHARACTERS_MAX: Final = 64
 _RESTORE: Final = "`stator archive restore` brings a table back from a backup or a point in time."
 

@@ -9,7 +9,9 @@ from typing import TYPE_CHECKING
 
 from stator_core.features.access.accounts import actions
 from stator_core.features.access.authorization.lookups import LOOK_UP
+from stator_core.features.access.authorization.required import KEPT_TABLE
 from stator_core.located import FileRefused
+from stator_core.model.tables.table import Table
 from stator_node.api.access_keys import AccessKeys, AccessKeysRefused, holds_keys
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage.records import Records
@@ -85,6 +87,7 @@ class Access(Feature):
         )
         role.internal[LOOK_UP] = role.deferred.before(resources.look_up)  # They add finders.
         role.listeners[MESSAGE] = resources.receive
+        role.deferred.add(partial(_guard_kept_tables, role, account), ())
         # A supervisor does not know whether its gateways have an audit.
         if not isinstance(role.settings, LocalSettings) or access_of(role.settings).audit:
             _keep_deletions(role)
@@ -122,6 +125,20 @@ def _keep_deletions(role: ControlRole) -> None:
     unaudited = deletions.UnauditedDeletions(records, role.clock)
     role.life.deletions.audit = unaudited.add
     role.internal[deletions.TAKE] = unaudited.take
+
+
+def _guard_kept_tables(role: ControlRole, store: AccountStore) -> None:
+    from stator_core.features.access.authorization import deleted_tables
+
+    def check_name(kept: Table, table: Table) -> list[str]:
+        if table.name != kept.name:
+            deleted_tables.check_new_name(store.account, kept, table)
+        return []
+
+    role.before_undeletion.append(check_name)
+    role.finders[KEPT_TABLE] = lambda asked: deleted_tables.resources_of(
+        [*role.catalog.deleted.values(), *role.catalog.tables.values()], asked
+    )
 
 
 def _access_files(path: Path, account: str) -> AccessFiles:

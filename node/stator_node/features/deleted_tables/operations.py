@@ -63,9 +63,8 @@ class KeptTableOperations:
         with_recovery = self._role.with_recovery
         if days := kept.deletion.recovery_days:
             notes.append(undeletion.recovery_note(days, has_archive=with_recovery is not None))
-        if not body.get("DryRun"):
-            self._life.save(with_recovery(table, days) if days and with_recovery else table)
-            logger.info("table %s (%s) is undeleted as %s", kept.name, kept.table_id, name)
+        self._life.save(with_recovery(table, days) if days and with_recovery else table)
+        logger.info("table %s (%s) is undeleted as %s", kept.name, kept.table_id, name)
         return self._answer(table, notes)
 
     def purge(self, body: Members, _caller: Caller) -> bytes:

@@ -11,6 +11,7 @@ from stator_core.features.access.accounts import actions
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.authorization import (
     backups,
+    deleted_tables,
     items,
     replicas,
     services,
@@ -32,6 +33,7 @@ READERS: Final[dict[str, Reader]] = {
     **tables.READERS,
     **replicas.READERS,
     **backups.READERS,
+    **deleted_tables.READERS,
     **services.READERS,
     **triggers.READERS,
     **dict.fromkeys(_OF_SESSIONS, lambda _body, _table_lookup: []),

@@ -49,7 +49,8 @@ class Authorizer:
         self._known = parts.known
         self._others = parts.place.others or ()
         self._checks_keys = parts.place.checks_keys
-        self._always_evaluated = EXPLAIN_OPERATIONS.union(POLICY_MEMBERS)
+        # A purge meets the policy of a deleted table, which is not among `with_policies`.
+        self._always_evaluated = EXPLAIN_OPERATIONS.union(POLICY_MEMBERS, ("StatorPurgeTable",))
         if parts.place.others is not None:
             self._always_evaluated |= _ACROSS_REGIONS
         self._fast_paths: dict[tuple[Principal | None, str, str, str | None], FastPath] = {}

@@ -93,7 +93,8 @@ def furnish(client):
 @pytest.fixture(scope="module")
 def regions(tmp_path_factory):
     """Both have a plain table of one name. The other Region has three zones."""
-    with two_regions(tmp_path_factory.mktemp("regions"), "--zones=3") as (here, there):
+    flags = "--zones=3", "--keep-deleted-seconds=600"
+    with two_regions(tmp_path_factory.mktemp("regions"), *flags) as (here, there):
         here.known = {HERE: furnish(here.admin[HERE]), THERE: furnish(there.admin[THERE])}
         yield here, there
 
@@ -165,8 +166,25 @@ def test_what_tells_of_every_table_is_stopped_by_a_deny_of_one(regions, region):
     here, _ = regions
     here.grant(deny(resource=arn_of(region, NAME)))
     own = [each for each in OF_TABLES if re.match("Stator(List|Estimate|.*Replication)", each)]
+    own.remove("StatorListDeletedTables")  # It tells of no living table. See the next test.
 
     assert [each for each in own if not is_denied(here.ann[region](each))] == []
+
+
+def test_a_kept_tables_policy_stops_forwarded_operations_beside_a_living_namesake(regions):
+    here, there = regions
+    admin, policy = there.admin[THERE], document(deny(Principal={"AWS": ANN}))
+    admin.create("Kept", ResourcePolicy=policy)
+    admin.surely("DeleteTable", TableName="Kept")
+    wait_for(
+        lambda: admin.surely("StatorListDeletedTables")["DeletedTables"] or None, "the deletion"
+    )
+    admin.create("Kept")
+    here.grant()
+
+    operations = "StatorListDeletedTables", "StatorUndeleteTable", "StatorPurgeTable"
+    assert served(here.ann[THERE], operations, "Kept", here.known[THERE]) == {}
+    assert is_denied(here.ann[THERE]("StatorListDeletedTables"))
 
 
 def named_by_arn(known):
