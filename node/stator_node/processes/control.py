@@ -82,7 +82,8 @@ def cluster_control(
         settings, store, catalog, life, clock, view, leadership, view.problems, supervisor.level
     )
     role.at_start(partial(_reconcile, role))  # before any port is opened
-    role.internal[NEWER_ACCESS] = partial(newer_access, catalog.tables)
+    role.internal[NEWER_ACCESS] = partial(newer_access, catalog)
+    role.before_undeletion.append(work.check_undeletion)
     for feature in features.all:
         feature.cluster_control(role, data)
     of_clients, internal = (

@@ -47,6 +47,8 @@ async def miss_a_deletion(pool):
     await asyncio.sleep(1)
     with pool.missed_by_the_survivor_of(SYSTEM):
         await delete(pool)
+        await pool.ask("StatorPurgeTable", "Music")
+        await asyncio.sleep(3)
         backups = await last_backups(pool)
     await pool.recover()
     assert await last_backups(pool) == backups

@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from simulation.product.client import Refused
 from simulation.quorum_recovery import test_reconciliation
 from simulation.quorum_recovery.recovery_world import STREAM
 from simulation.quorum_recovery.test_deletions_and_fills import (
@@ -24,6 +25,8 @@ def test_a_restore_begins_again(follow):
         await pool.create()
         backup = await pool.back_up()
         await delete(pool)
+        await pool.ask("StatorPurgeTable", "Music")
+        await asyncio.sleep(3)
         await pool.ask("RestoreTableFromBackup", TargetTableName="Copy", **backup)
         await pool.until_held("Copy")
         await until_written(pool, "Copy", 20)
@@ -52,5 +55,7 @@ def test_a_deletion_says_why_it_waits_and_leaves_the_archived_items(follow, memb
 
         await pool.until("'TableNames': []", "ListTables")
         assert await latest_state(pool) == KEYS
+        with pytest.raises(Refused, match="has lost all replicas of a partition"):
+            await pool.ask("StatorUndeleteTable", "Music")
 
     follow(story, 6)

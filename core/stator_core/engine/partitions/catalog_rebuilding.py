@@ -14,6 +14,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.model.tables.deletion_order import furthest, name_order
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 
@@ -162,8 +163,10 @@ def rebuilt(collected: CollectedReports) -> RebuiltCatalog:
     by_table: dict[int, list[ReplicaEvidence]] = {}
     for each in living:
         by_table.setdefault(each.table.identifier, []).append(each)
-    for identifier in sorted(by_table, reverse=True):
-        witnesses = by_table[identifier]
+    last = {key: furthest(each.table for each in some) for key, some in by_table.items()}
+    for identifier in sorted(by_table, key=lambda key: -name_order(last[key])):
+        count = last[identifier].undeletions
+        witnesses = [each for each in by_table[identifier] if each.table.undeletions == count]
         found = _described(witnesses)
         if found is None:
             left_alone.append(f"table {identifier} has indexes, and no partitions of its own")
@@ -173,7 +176,7 @@ def rebuilt(collected: CollectedReports) -> RebuiltCatalog:
             tables[found.name] = found
         elif any(each.table.status == DELETED for each in witnesses):
             # A later table has its name, so all its partitions had been told that it is deleted.
-            deleted.append(next(e.table for e in witnesses if e.table.status == DELETED))
+            deleted.append(last[identifier])
         else:
             left_alone.append(f"table {identifier} has the name of a later one: {found.name}")
     identifiers = [
@@ -201,12 +204,13 @@ def _described(witnesses: list[ReplicaEvidence]) -> Table | None:
     """
     own = [each for each in witnesses if not each.is_of_index]
     present = [each for each in witnesses if each.table.status != DELETED]
+    last = furthest(each.table for each in sorted(witnesses, key=_newness, reverse=True))
     if not present or (own and all(each.table.status == DELETED for each in own)):
-        return max(own or witnesses, key=_newness).table
+        return last
     newest = max(present, key=_newness).table
-    if any(each.table.status in ("DELETING", DELETED) for each in witnesses):
-        return newest.changed(status="DELETING")
-    return newest if own else None
+    if last.status in ("DELETING", DELETED):
+        return newest.changed(status="DELETING", deletion=last.deletion)
+    return newest if own or newest.undeletions else None
 
 
 def _newness(witness: ReplicaEvidence) -> tuple[bool, bool, int, tuple[bool, int, int, str]]:
@@ -215,4 +219,4 @@ def _newness(witness: ReplicaEvidence) -> tuple[bool, bool, int, tuple[bool, int
 
 
 def _identifiers(table: Table) -> Iterable[int]:
-    return table.identifier, *(index.identifier for index in table.indexes)
+    return name_order(table), *(index.identifier for index in table.indexes)

@@ -231,7 +231,7 @@ def _described(state: PartitionState, description: Table, stamp: int) -> Partiti
     if description.identifier != state.table.identifier:
         return state
     state = replace(state, description_epoch=state.description_epoch + 1)
-    if description.undeletions != state.table.undeletions:  # It may have another name now.
+    if description.undeletion is not None:  # It may have another name now.
         name = description.name + state.descriptor.table_name.removeprefix(state.table.name)
         state = replace(state, descriptor=replace(state.descriptor, table_name=name))
     if state.is_of_index:

@@ -26,6 +26,7 @@ from stator_core.model.formats import change_format, transaction_format
 from stator_core.model.formats.entry_format import StoredFamily
 from stator_core.model.keys.bounds import bound_key
 from stator_core.model.tables import table
+from stator_core.model.tables.deletion_order import Stage, deletion_order, stage_of
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
 
@@ -128,6 +129,20 @@ class PartitionState:
         if table_id != self.table.first_table_id:
             raise ValueError(f"{self._name} is of the table with the id {self.table.table_id}")
 
+    def check_description(self, description: Table) -> None:
+        """Raise ValueError for one of another table, or one that has missed a step of deletion.
+
+        So no supervisor opens a closed stream, purges an undeleted table or revives a purged one.
+        """
+        self.check_table(description.first_table_id)
+        if description.undeletions < self.table.undeletions:
+            raise ValueError(f"{self._name} has been undeleted since")
+        if self.is_of_deleted and self.table.deletion is not None:
+            if self.is_purged and stage_of(description) is not Stage.PURGED:
+                raise ValueError(f"{self._name} has been purged")
+            if deletion_order(description) < deletion_order(self.table):
+                raise ValueError(f"{self._name} has been deleted since")
+
     def check_beside(self, other: PartitionState) -> None:
         """Raise ValueError if `other` uses this one's id or identifier for a different table.
 
@@ -135,7 +150,7 @@ class PartitionState:
         """
         mine, its = self.descriptor, other.descriptor
         is_same = self.table.first_table_id == other.table.first_table_id and (
-            mine.table_name == its.table_name or self.table.undeletions != other.table.undeletions
+            mine.table_name == its.table_name or self.table.table_id != other.table.table_id
         )
         if mine.table_identifier == its.table_identifier:
             if not is_same:

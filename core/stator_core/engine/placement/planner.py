@@ -38,6 +38,11 @@ from stator_core.engine.placement.types import (
 )
 from stator_core.engine.placement.view import ClusterView
 
+KEYLESS = (
+    "its table is deleted and its key is gone: it stays while it is kept, "
+    "and until its stream expires"
+)
+
 
 def decide(specification: Specification, observation: Observation, now: float) -> Decision:
     """Return the actions to start, and the reasons why others wait.
@@ -50,6 +55,7 @@ def decide(specification: Specification, observation: Observation, now: float) -
     _plan_tables(tables, specification)
     lacking = _copies_lacking(view)
     partitions = [view.led[key] for key in sorted(lacking, key=lambda key: (-lacking[key], key))]
+    partitions.sort(key=lambda each: view.tables[each.descriptor.table_identifier].is_deleted)
     replicas = ReplicaRules(view, ledger, desired_moves(view))
     for partition in partitions:
         if partition.is_moving:
@@ -101,8 +107,7 @@ def _plan_tables(tables: TableRules, specification: Specification) -> None:
     known = set(view.tables) | specification.deleted_tables
     for partition in view.partitions.values():
         if partition.descriptor.table_identifier in specification.keyless_tables:
-            text = "its table is deleted and its key is gone: it stays until its stream expires"
-            ledger.skip(partition.subject, text)
+            ledger.skip(partition.subject, KEYLESS)
         elif partition.descriptor.table_identifier not in known:
             ledger.skip(partition.subject, "its table is unknown: it is left alone")
 

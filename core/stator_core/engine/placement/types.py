@@ -140,6 +140,7 @@ class TableSpecification:
     is_in_memory: bool = False
     partitions_for_units: int = 1
     may_cut_at_keys: bool = False
+    is_deleted: bool = False  # It is kept, or has only its stream, and is repaired last.
 
 
 @dataclass(frozen=True, slots=True)

@@ -25,7 +25,9 @@ def obstacles(plan: Plan, surveys: Sequence[Survey]) -> Iterator[str]:
         return
     if not plan.losses and not plan.stalled:
         yield "Every partition can still reach a majority of its replicas, so none needs recovery."
-    elif plan.losses and not any(each.serves_again for each in plan.losses):
+    elif plan.stalled and all(each.keyspace.is_kept for each in plan.losses):
+        return  # A deleted table does not hold up a new one.
+    elif not any(each.serves_again for each in plan.losses):
         yield "No partition that has lost its majority has a replica that could serve."
 
 
@@ -119,6 +121,13 @@ def _consequences(loss: Loss, *, has_old_catalog: bool) -> Iterator[str]:
             if loss.serves_again
             else "The control store ({}) has no surviving replica, so no supervisor can lead. "
             "Bring a lost node back before you confirm, or restore the pool from the archive."
+        )
+    elif keyspace.is_kept and not keyspace.is_index:
+        yield (
+            "If these kept tables are undeleted, they may lack writes after the times shown: {}."
+            if loss.outcome is Outcome.RECOVERED
+            else "Part of the kept {} has no surviving replica, so it cannot be undeleted. Bring a "
+            "lost node back before you confirm, or give it up with `stator purge`."
         )
     elif keyspace.name.endswith(OF_DELETED):
         yield "These do not affect the present tables and indexes of their names: {}."

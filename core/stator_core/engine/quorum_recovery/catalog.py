@@ -5,6 +5,7 @@ that the surviving system replica has missed. So a partition that has kept its m
 its table: its description is taken whole, and a new member of `Table` needs no rule here. Parts
 that are provably newer are then taken from any description. Where neither decides, the choice that
 keeps data wins, and a table that nothing confirms has its time to live switched off.
+Descriptions from before a table's last undeletion count for nothing.
 """
 
 from __future__ import annotations
@@ -14,9 +15,12 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
+from stator_core.engine.quorum_recovery.record import OF_DELETED
 from stator_core.engine.quorum_recovery.rewind import Notes
 from stator_core.model.replicas.memberships import with_newer_replicas
 from stator_core.model.tables.deleted import table_deleted
+from stator_core.model.tables.deletion import Deletion
+from stator_core.model.tables.deletion_order import furthest, name_order
 from stator_core.model.tables.status import DELETED, table_active
 from stator_core.model.tables.table import Index, Table
 
@@ -38,6 +42,9 @@ SETTINGS: Final = {
 }
 UNCONFIRMED: Final = "changes of its resource policies, tags and other settings may be lost"
 NO_EXPIRY: Final = "time to live by {} is switched off, so enable it again if it is still wanted"
+KEPT_ANEW: Final = "it may have been undeleted or changed near the loss, so its period begins again"
+NAME_TAKEN: Final = "a quorum recovery found that a later table has its name"
+UNKNOWN_PERIOD_SECONDS: Final = 86_400
 
 
 class Description(NamedTuple):
@@ -49,7 +56,7 @@ class Description(NamedTuple):
 
 @dataclass
 class Corrections:
-    """The whole corrected catalog. `deleted` are the tables that have only their streams left."""
+    """The whole corrected catalog. `deleted` are kept, or have only their streams left."""
 
     tables: dict[str, Table]
     deleted: dict[int, Table] = field(default_factory=dict)
@@ -62,29 +69,70 @@ def corrections(
     next_identifier: int,
     described: Iterable[Description],
     copied: Iterable[Table] = (),
+    *,
+    deleted: Iterable[Table] = (),
+    kept_from: float | None = None,
 ) -> Corrections:
     """Compare the catalog's tables with the descriptions that their replicas report.
 
-    `copied` is the supervisor's own copy of the catalog, which may be of any age.
+    `copied` is the supervisor's own copy of the catalog, which may be of any age. `deleted` are the
+    catalog's deleted tables. `kept_from` is the present time, or None below format level 3.
     """
     known, copies = {it.identifier: it for it in recorded}, {it.table_id: it for it in copied}
+    found = Corrections({}, {each.identifier: each for each in deleted})
+    for table in [each for each in found.deleted.values() if each.is_kept]:  # A purge is final.
+        known[table.identifier] = found.deleted.pop(table.identifier)
     reported: dict[int, list[Description]] = defaultdict(list)
     for each in described:
         # The catalog knows of the deletion of any other.
         if each.table.identifier in known or each.table.identifier >= next_identifier:
             reported[each.table.identifier].append(each)
-    found = Corrections({})
-    for identifier in sorted(known.keys() | reported.keys(), reverse=True):
-        before, others = known.get(identifier), reported[identifier]
-        table = _newest(before, others, next_identifier)
+    every = {key: [each.table for each in some] for key, some in reported.items()}
+    every |= {key: [table, *every.get(key, ())] for key, table in known.items()}
+    for last in sorted(map(furthest, every.values()), key=name_order, reverse=True):
+        before, first_new = known.get(last.identifier), next_identifier
+        others = [
+            it for it in reported[last.identifier] if it.table.undeletions == last.undeletions
+        ]
+        if before is not None and before.undeletions < last.undeletions:
+            before, first_new = None, 0
+        if last.status == DELETED and last.deletion is not None:
+            found.deleted[last.identifier] = _kept_anew(last, others, kept_from, found.notes)
+            continue
+        table = _newest(before, others, first_new).changed(deletion=last.deletion)
         table = _with_newer_settings(table, copy := copies.get(table.table_id, table))
         if copy.status != "DELETING":  # Or a deleted replica would pass for a sound plain table.
             table = with_newer_replicas(table, copy)
-        if any(each.table.status == DELETED for each in others):
-            found.deleted[identifier] = table_deleted(table)
-        elif table.name not in found.tables:  # Otherwise its name was free, so it had been deleted.
+        table = _kept_anew(table, others, kept_from, found.notes)
+        if last.status == DELETED:
+            found.deleted[table.identifier] = table_deleted(table)
+        elif table.name not in found.tables:
             _keep(found, table, before, others)
+        elif others and kept_from is not None:
+            _keep_without_name(found, table, kept_from)
     return found
+
+
+def _kept_anew(
+    table: Table, others: Sequence[Description], now: float | None, notes: Notes
+) -> Table:
+    """Give a kept table that nothing confirms its whole period again."""
+    deletion = table.deletion
+    if deletion is None or deletion.kept_until is None or now is None or _confirming(others):
+        return table
+    notes.add(table.name + OF_DELETED, KEPT_ANEW)
+    until = deletion.kept_until + max(0, now - deletion.time)
+    return table.changed(deletion=replace(deletion, kept_until=until))
+
+
+def _keep_without_name(found: Corrections, table: Table, now: float) -> None:
+    """Its name was free, so it was deleted. But it may have been kept, and even undeleted."""
+    until = now + UNKNOWN_PERIOD_SECONDS
+    unknown = Deletion(now, "REQUESTED", NAME_TAKEN, until, table.is_being_filled)
+    deleting = table.changed(status="DELETING", deletion=table.deletion or unknown)
+    if deleting.is_kept and not table.is_witness:
+        found.deleted[table.identifier] = table_deleted(deleting)
+        found.notes.add(table.name + OF_DELETED, KEPT_ANEW)
 
 
 def _keep(

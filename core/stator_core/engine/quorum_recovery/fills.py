@@ -11,8 +11,8 @@ from collections.abc import Collection, Container, Iterable, Iterator
 from dataclasses import replace
 from typing import Final
 
-from stator_core.engine.quorum_recovery.record import TableLoss
-from stator_core.engine.quorum_recovery.rewind import Rewind
+from stator_core.engine.quorum_recovery.record import OF_DELETED, TableLoss
+from stator_core.engine.quorum_recovery.rewind import Notes, Rewind
 from stator_core.model.tables.table import Index, Table
 
 UNFILLED: Final = "it was being created or filled, so check that it has all its items"
@@ -55,7 +55,7 @@ def restarted(
         # A last backup of emptied partitions would hide what the archive has of the table.
         is_emptied = lost_since.get(name) == 0
         return table if has_partitions and not is_emptied else table.unarchived()
-    if table.status == "CREATING":
+    if table.status == "CREATING" and not table.undeletions:
         rewind.note(name, UNFILLED)
         return _refilled(table, identifiers, may_have_served=name in rewind.unconfirmed)
     if not has_partitions:
@@ -72,7 +72,33 @@ def restarted(
     if not (incomplete := [each.name for each in table.global_indexes if is_incomplete(each)]):
         return table
     rewind.note(name, f"the backfill of {', '.join(incomplete)} begins again")
-    return _with_new_indexes(table, incomplete, identifiers).changed(status="UPDATING")
+    renewed = _with_new_indexes(table, incomplete, identifiers)
+    return renewed if table.status == "CREATING" else renewed.changed(status="UPDATING")
+
+
+def restarted_kept(
+    table: Table,
+    notes: Notes,
+    lost_since: dict[int, float],
+    covered: Container[int],
+    identifiers: Iterator[int],
+) -> Table:
+    """Return a kept table whose doubtful indexes are filled again, since no check repairs them."""
+    if table.deletion is None or not table.is_kept:
+        return table
+    # A table that was being filled has the time 0 also with a survivor, and is known as unfinished.
+    is_emptied = lost_since.get(table.identifier) == 0 and not table.is_being_filled
+    if is_emptied or table.identifier not in covered:
+        notes.add(table.name + OF_DELETED, "it lacks a partition, so it cannot be undeleted")
+        is_lost = is_emptied or table.deletion.is_partly_lost
+        return table.changed(deletion=replace(table.deletion, is_partly_lost=is_lost))
+    doubtful = [
+        each.name
+        for each in table.global_indexes
+        if each.status != "DELETING"
+        if {table.identifier, each.identifier} & lost_since.keys() or each.identifier not in covered
+    ]
+    return _with_new_indexes(table, doubtful, identifiers)
 
 
 def _refilled(table: Table, identifiers: Iterator[int], *, may_have_served: bool) -> Table:
@@ -96,7 +122,7 @@ def _refilled(table: Table, identifiers: Iterator[int], *, may_have_served: bool
 
 def _with_new_indexes(table: Table, names: Collection[str], identifiers: Iterator[int]) -> Table:
     new = {it.identifier: next(identifiers) for it in table.global_indexes if it.name in names}
-    backfilling = None if table.status == "CREATING" else False
+    backfilling = None if table.status == "CREATING" and not table.undeletions else False
     indexes = (
         replace(each, identifier=new[each.identifier], status="CREATING", backfilling=backfilling)
         if each.identifier in new

@@ -12,7 +12,7 @@ from __future__ import annotations
 import hashlib
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from enum import Enum
 from itertools import count
 from typing import Final, NamedTuple
@@ -27,7 +27,6 @@ from stator_core.engine.partitions.map import PartitionMap
 from stator_core.engine.quorum_recovery import record
 from stator_core.engine.quorum_recovery.record import (
     MARGIN,
-    OF_DELETED,
     LostNode,
     Recovery,
     TableLoss,
@@ -212,14 +211,18 @@ class _Planner:
             found |= {each.identifier: (each, survey.node_id) for each in survey.catalog}
         elif self._epoch:
             found[SYSTEM_IDENTIFIER] = SYSTEM, ""
-        newest = {found[identifier][0].name: identifier for identifier in sorted(found)}
+        for identifier, held in self._by_keyspace.items():  # Any may have missed an undeletion.
+            known = found[identifier], *((each.keyspace, each.node_id) for each in held)
+            found[identifier] = max(known, key=lambda each: each[0].name_order)
+        oldest_first = sorted((keyspace for keyspace, _ in found.values()), key=_name_order)
+        newest = {each.name: _name_order(each) for each in oldest_first}
         return [(_told_apart(keyspace, newest), node_id) for keyspace, node_id in found.values()]
 
     def _plan_keyspace(self, keyspace: Keyspace, describing_node: str) -> None:
         held = self._by_keyspace[keyspace.identifier]
         losses = sorted(self._losses_of(keyspace, held), key=lambda each: each.range)
         if any(it.survivor and it.survivor.condition is Condition.STOPPED for it in losses):
-            if keyspace.is_disposable and not keyspace.is_index:
+            if keyspace.is_disposable and not (keyspace.is_index or keyspace.is_kept):
                 return  # A deleted table's key may be gone for good. It goes without a leader.
             self._losses += [each._replace(outcome=Outcome.SURVIVOR_STOPPED) for each in losses]
             return
@@ -274,16 +277,21 @@ class _Planner:
             self._stalled.append(keyspace.name)
 
     def _may_empty(self, keyspace: Keyspace) -> bool:
+        if keyspace.is_kept and not (keyspace.is_index or self._by_keyspace[keyspace.identifier]):
+            return False  # Nothing is left to keep, so the supervisor removes its record.
         is_accepted = self._emptied is None or keyspace.identifier in self._emptied
         return keyspace.identifier != SYSTEM_IDENTIFIER and (keyspace.is_disposable or is_accepted)
 
 
-def _told_apart(keyspace: Keyspace, newest: dict[str, int]) -> Keyspace:
-    """Rename a deleted one, so that its loss does not count for the next of its name."""
-    name, table_name = keyspace.name, keyspace.table_name
-    if keyspace.identifier >= max(newest[name], newest.get(table_name, 0)):
-        return keyspace
-    return replace(keyspace, name=name + OF_DELETED, table_name=table_name + OF_DELETED)
+def _name_order(keyspace: Keyspace) -> tuple[int, int]:
+    return max(keyspace.name_order, keyspace.identifier), keyspace.identifier
+
+
+def _told_apart(keyspace: Keyspace, newest: dict[str, tuple[int, int]]) -> Keyspace:
+    """Mark one as deleted if a later one has its name. A kept one is marked already."""
+    owner = max(newest[keyspace.name], newest.get(keyspace.table_name, (0, 0)))
+    is_replaced = _name_order(keyspace) < owner and not keyspace.is_kept
+    return keyspace.marked_deleted() if is_replaced else keyspace
 
 
 def _step(action: Action, replica: Survivor) -> Step:

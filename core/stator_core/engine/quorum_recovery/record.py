@@ -17,7 +17,7 @@ RECOVERIES_KEPT: Final = 4
 # Every process must support this format level, finalized or not. Older ones reconcile nothing.
 RECOVERY_FORMAT_LEVEL: Final = 3
 DOUBTFUL_ITEMS_MAX: Final = 100
-# Losses go by name. This follows that of a table or index whose name is in use again.
+# Losses go by name. This follows that of a table or index that is kept, or has a successor.
 OF_DELETED: Final = " (deleted)"
 # The lost replicas may have counted further than the survivors know. So terms, epochs and
 # identifiers go on this far above the greatest that is known.
@@ -52,6 +52,8 @@ class Recovery:
     """One recovery. It is finished once a node has reached `epoch`, which deposes the supervisor.
 
     `is_audited`: it was asked for through a gateway, whose audit has therefore seen it.
+    `by_identifier` has the times of `losses` again, since a deleted table may change its name.
+    Release 0.4.0 ignores it.
     """
 
     plan_id: str
@@ -62,6 +64,7 @@ class Recovery:
     lost_nodes: tuple[LostNode, ...] = ()
     losses: tuple[TableLoss, ...] = ()
     doubtful_items: tuple[DoubtfulItem, ...] = ()
+    by_identifier: tuple[tuple[int, float], ...] = ()
 
     @property
     def includes_system(self) -> bool:
@@ -72,6 +75,7 @@ class Recovery:
         lost_nodes: Iterable[LostNode] = (),
         losses: Iterable[TableLoss] = (),
         doubtful_items: Iterable[DoubtfulItem] = (),
+        by_identifier: Iterable[tuple[int, float]] = (),
     ) -> Recovery:
         """Add what a later round has found. A table keeps the earliest time of its partitions."""
         nodes = {each.node_id: each for each in (*lost_nodes, *self.lost_nodes)}
@@ -82,12 +86,14 @@ class Recovery:
             lost_nodes=tuple(sorted(nodes.values())),
             losses=tuple(sorted({each.name: each for each in latest_first}.values())),
             doubtful_items=tuple(items[:DOUBTFUL_ITEMS_MAX]),
+            by_identifier=tuple(earliest_times((*self.by_identifier, *by_identifier)).items()),
         )
 
     def to_json(self) -> dict[str, Any]:
         lists = ("lost_nodes", "losses", "doubtful_items")
         listed = {name: [each._asdict() for each in getattr(self, name)] for name in lists}
-        return {"version": VERSION, **vars(self), **listed}
+        members = {"version": VERSION, **vars(self), **listed}
+        return {name: each for name, each in members.items() if each or name != "by_identifier"}
 
     @classmethod
     def from_json(cls, members: Mapping[str, Any]) -> Recovery:
@@ -102,7 +108,12 @@ class Recovery:
             tuple(LostNode(**each) for each in members["lost_nodes"]),
             tuple(TableLoss(**each) for each in members["losses"]),
             tuple(DoubtfulItem(**each) for each in members["doubtful_items"]),
+            tuple((key, since) for key, since in members.get("by_identifier", ())),
         )
+
+
+def earliest_times(losses: Iterable[tuple[int, float]]) -> dict[int, float]:
+    return dict(sorted(losses, reverse=True))
 
 
 def encode(**members: object) -> bytes:
@@ -127,5 +138,7 @@ def merged(copies: Iterable[Recovery]) -> tuple[Recovery, ...]:
     by_epoch: dict[int, Recovery] = {}
     for each in copies:
         if (known := by_epoch.setdefault(each.epoch, each)) != each:
-            by_epoch[each.epoch] = known.extended(each.lost_nodes, each.losses, each.doubtful_items)
+            by_epoch[each.epoch] = known.extended(
+                each.lost_nodes, each.losses, each.doubtful_items, each.by_identifier
+            )
     return tuple(by_epoch[epoch] for epoch in sorted(by_epoch)[-RECOVERIES_KEPT:])

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
-from stator_core.engine.quorum_recovery.record import Recovery
+from stator_core.engine.quorum_recovery.record import OF_DELETED, Recovery
+from stator_core.model.tables.deletion_order import Stage, name_order, stage_of
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 
@@ -19,8 +20,9 @@ class Keyspace:
     """A table or a global index: what a set of partitions must cover without a gap.
 
     - `may_have_gaps`: its partitions are being created or destroyed.
-    - `is_disposable`: an empty partition in a gap loses no item, as in an index.
+    - `is_disposable`: an empty partition in a gap loses no item that a client could read.
     - `strong_group` names the log that a strong table shares with other Regions.
+    - `is_kept`: its table is deleted and kept. `name_order` is that of an undeleted table.
     """
 
     identifier: int
@@ -30,10 +32,21 @@ class Keyspace:
     is_disposable: bool = False
     is_archived: bool = False
     strong_group: str = ""
+    is_kept: bool = False
+    name_order: int = 0
 
     @property
     def is_index(self) -> bool:
         return self.name != self.table_name
+
+    def marked_deleted(self) -> Keyspace:
+        """Rename it, so that its loss does not count for the next of its name."""
+        return replace(self, name=self.name + OF_DELETED, table_name=self.table_name + OF_DELETED)
+
+    def to_json(self) -> dict[str, Any]:
+        """Release 0.4.0 refuses the members that only format level 3 sets."""
+        later = "is_kept", "name_order"
+        return {name: each for name, each in vars(self).items() if each or name not in later}
 
 
 def deletion_needs_partitions(table: Table) -> bool:
@@ -43,13 +56,23 @@ def deletion_needs_partitions(table: Table) -> bool:
 
 def is_being_created(table: Table, identifier: int) -> bool:
     """Return whether the supervisor creates the partitions that this table or index lacks."""
-    if table.status == "CREATING":
+    if table.status == "CREATING" and not table.undeletions:
         return table.partitions_on_creation > 0
     return any(it.identifier == identifier and it.status == "CREATING" for it in table.indexes)
 
 
 def keyspace_of(table: Table, identifier: int) -> Keyspace:
     """Describe the table itself, or its global index with this identifier."""
+    is_whole = table.is_kept or (table.status == "CREATING" and table.undeletions)
+    found = _keyspace_of(table.changed(status="ACTIVE") if is_whole else table, identifier)
+    if table.is_kept:
+        found = replace(found, is_disposable=True)
+    if table.undeletion is not None:
+        found = replace(found, name_order=name_order(table))
+    return replace(found.marked_deleted(), is_kept=True) if stage_of(table) is Stage.KEPT else found
+
+
+def _keyspace_of(table: Table, identifier: int) -> Keyspace:
     if identifier == table.identifier:
         is_destroyed = table.status == "DELETING" and not deletion_needs_partitions(table)
         return Keyspace(
@@ -101,7 +124,10 @@ class Survivor:
         return self.descriptor.partition_id
 
     def to_json(self) -> dict[str, Any]:
-        return vars(self) | {"descriptor": partition_descriptor.to_json(self.descriptor)}
+        return vars(self) | {
+            "descriptor": partition_descriptor.to_json(self.descriptor),
+            "keyspace": self.keyspace.to_json(),
+        }
 
     @classmethod
     def from_json(cls, members: Mapping[str, Any]) -> Survivor:
@@ -144,6 +170,7 @@ class Survey:
     def to_json(self) -> dict[str, Any]:
         return vars(self) | {
             "survivors": [each.to_json() for each in self.survivors],
+            "catalog": [each.to_json() for each in self.catalog],
             "blanks": list(self.blanks.items()),
             "tombstones": list(self.tombstones.items()),
             "recoveries": [each.to_json() for each in self.recoveries],

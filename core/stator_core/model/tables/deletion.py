@@ -23,6 +23,7 @@ class Deletion:
     # The deletion ends both of these before the table is kept.
     recovery_days: int = 0
     was_replica: bool = False
+    is_partly_lost: bool = False  # A quorum recovery has replaced a partition by an empty one.
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,3 +43,4 @@ class Undeletion:
     count: int
     first_table_id: str
     former: tuple[FormerTable, ...] = ()  # the last is the table that was undeleted
+    name_order: int = 0  # an identifier that the catalog spent on it: see `deletion_order.py`

@@ -148,6 +148,11 @@ def index_active(table: Table, name: str) -> Table:
 
 
 def index_removed(table: Table, name: str) -> Table:
+    """Return a living table once its index `name` is gone."""
+    return _rested(without_index(table, name))
+
+
+def without_index(table: Table, name: str) -> Table:
     """Return the table without the index `name`, or the attribute definitions only it used."""
     assert global_index_of(table, name).status == "DELETING"
     rest = tuple(index for index in table.global_indexes if index.name != name)
@@ -155,7 +160,7 @@ def index_removed(table: Table, name: str) -> Table:
     for index in table.local_indexes + rest:
         used.update(each.name for each in index.defined_attributes)
     definitions = tuple(one for one in table.attribute_definitions if one.name in used)
-    return _rested(table.changed(global_indexes=rest, attribute_definitions=definitions))
+    return table.changed(global_indexes=rest, attribute_definitions=definitions)
 
 
 def table_deleting(table: Table) -> Table:

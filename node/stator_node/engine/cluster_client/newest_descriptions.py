@@ -2,13 +2,15 @@
 
 Gateways authorize by a description's policies and tags, and a replica that was unavailable reports
 old ones. Within a partition `description_epoch` orders the descriptions. Between partitions only
-`Table.access_revision` does. Invariant: a view never goes back to older policies or tags.
+`Table.access_revision` and `deletion_order` do. Invariant: a view never goes back to older policies
+or tags, or to a name that the table has given up.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
+from stator_core.model.tables.deletion_order import furthest
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.reports import ReportedReplica
@@ -21,8 +23,9 @@ class NewestDescriptions:
         # By table identifier and partition id: the description's epoch, and the description.
         self._newest: dict[int, dict[int, tuple[int, Table]]] = {}
         self._confirmed: set[int] = set()
-        # By table identifier: the supervisor's description, while no partition has its policies.
+        # By table identifier: the supervisor's description, while it is ahead of all partitions.
         self.recorded: dict[int, Table] = {}
+        self.deleted: dict[int, Table] = {}  # by identifier
 
     def choose(
         self, identifier: int, replicas: Sequence[ReportedReplica], led: Iterable[int]
@@ -44,17 +47,28 @@ class NewestDescriptions:
                     max((it for _, it in seen), key=lambda it: it.access_revision),
                 )
         self._newest[identifier], has_leader = newest, set(led)
-        named = [
-            (partition_id in has_leader, table)
-            for partition_id, (_, table) in newest.items()
-            if table.status != DELETED
-        ]
-        chosen = max(named, key=lambda each: (each[1].access_revision, each[0]), default=None)
-        return chosen and (chosen[0], self._with_recorded_access(chosen[1]))
+        found = [(partition_id in has_leader, table) for partition_id, (_, table) in newest.items()]
+        if not found:
+            return None
+        if not has_leader:  # Then no partition can hear of a deletion or an undeletion.
+            count = max(table.undeletions for _, table in found)
+            others = filter(None, (self.recorded.get(identifier), self.deleted.get(identifier)))
+            found += [
+                (False, it) for it in others if it.status == DELETED or it.undeletions > count
+            ]
+        last = furthest(table for _, table in found)
+        if last.status == DELETED:
+            self.deleted[identifier] = last
+            return None
+        self.deleted.pop(identifier, None)
+        leads, table = max(found, key=lambda it: (it[1].undeletions, it[1].access_revision, it[0]))
+        return leads, self._with_recorded_access(table)
 
     def _with_recorded_access(self, table: Table) -> Table:
         newer = self.recorded.get(table.identifier)
-        if newer is None or newer.access_revision <= table.access_revision:
+        if newer is None or newer is table or newer.undeletions > table.undeletions:
+            return table  # An undeleted table's policies name its new ARN.
+        if newer.access_revision <= table.access_revision:
             self.recorded.pop(table.identifier, None)
             return table
         revision = newer.access_revision
@@ -63,6 +77,7 @@ class NewestDescriptions:
     def forget(self, identifier: int) -> None:
         self._newest.pop(identifier, None)
         self.recorded.pop(identifier, None)
+        self.deleted.pop(identifier, None)
         self._confirmed.discard(identifier)
 
     def is_confirmed(

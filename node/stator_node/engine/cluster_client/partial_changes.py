@@ -1,4 +1,4 @@
-"""Shows a change of a stream or a key as under way while only some partitions have it.
+"""Shows an undeletion, or a change of a stream or key, as under way until all partitions have it.
 
 The supervisor sends partitions the description that the table will have once it is ACTIVE again.
 A gateway that showed it as it is would promise a stream that still misses some partitions' writes.
@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from stator_core.engine.partitions.descriptor import gaps_between
-from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.reports import FeedView
 from stator_node.engine.cluster_client.view import ClusterView
@@ -36,8 +35,10 @@ class ShownTables(Mapping[str, Table]):
 
 def shown(table: Table, feeds: Sequence[FeedView]) -> Table:
     """Return the table as clients should see it, given the feeds of its partitions."""
-    if not table.is_served or any(each.table.status == DELETED for each in feeds):
+    if not table.is_served:
         return table
+    if _is_partial(table, feeds, lambda it: it.undeletions):
+        return table.changed(status="CREATING")
     if _is_partial(table, feeds, lambda it: (it.stream_view, it.latest_stream_label)):
         return table.changed(status="UPDATING", change_under_way="STREAM")
     if _is_partial(table, feeds, lambda it: it.key_name):

@@ -29,8 +29,8 @@ from stator_core.engine.partitions.map import LeaderHint, LeaderHints, Partition
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.errors import ResourceNotFoundException, ServiceUnavailable
 from stator_core.model.feeds.deleted_tables import names_with_policies
+from stator_core.model.tables.deletion_order import name_order
 from stator_core.model.tables.description import TableStatistics
-from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_node import periodic
 from stator_node.engine.cluster_client import heard_zones
@@ -88,7 +88,8 @@ class ClusterView:
         self._has_had_problems = False
         self.nodes: dict[str, NodeView] = {}
         self.tables: dict[str, Table] = {}
-        self.deleted: dict[int, Table] = {}  # by identifier: only their streams can still be read
+        self._newest = NewestDescriptions()
+        self.deleted = self._newest.deleted  # by identifier: clients can read only their streams
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
         self.unconfirmed: set[str] = set()  # tables whose description may be out of date
         self.unconfirmed_since_start: set[str] = set()  # those that some first report had
@@ -108,7 +109,6 @@ class ClusterView:
         self._combined_at: dict[str, float] = {}  # when each node's first report was combined
         self._feeds: dict[int, dict[int, FeedView]] = {}
         self._described: dict[int, tuple[bool, Table]] = {}  # and whether a leader says so
-        self._newest = NewestDescriptions()
         self._found: set[int] = set()  # identifiers of the tables in any node's first report
         links.hello.excluded.listen(self.leave)
 
@@ -258,7 +258,7 @@ class ClusterView:
         ]
 
     def learn_access(self, recorded: Iterable[Table]) -> None:
-        """Use these descriptions' policies and tags from now on, if they are newer."""
+        """Use these descriptions' policies, tags and deletions from now on, if they are newer."""
         for table in recorded:
             known = self._newest.recorded.get(table.identifier, table)
             if table.access_revision >= known.access_revision:  # Answers may overtake each other.
@@ -517,7 +517,7 @@ class ClusterView:
         by_name: dict[str, tuple[bool, Table]] = {}
         for leads, described in self._described.values():
             known = by_name.get(described.name)
-            if known is None or (leads, described.identifier) > (known[0], known[1].identifier):
+            if known is None or (leads, name_order(described)) > (known[0], name_order(known[1])):
                 by_name[described.name] = leads, described
         self.tables = {name: described for name, (_, described) in by_name.items()}
         self.with_policies = names_with_policies(self.tables.values(), self.deleted.values())
@@ -550,7 +550,6 @@ class ClusterView:
         if not replicas:
             self._by_table.pop(identifier, None)
             self._newest.forget(identifier)
-            self.deleted.pop(identifier, None)
             self._found.discard(identifier)
             return
         leaders = [each for each in replicas if self.leads(each)]
@@ -568,12 +567,7 @@ class ClusterView:
         # An index's partitions describe the table too, but the table's own are more current.
         own = [each for each in replicas if each.table.identifier == identifier]
         feeds = self._feeds[identifier] = {}
-        undeletions = max((each.table.undeletions for each in own), default=0)
-        if identifier in self.deleted and self.deleted[identifier].undeletions < undeletions:
-            del self.deleted[identifier]
         for each in own:
-            if each.table.status == DELETED and each.table.undeletions == undeletions:
-                self.deleted[identifier] = each.table
             applied, other = each.said.get("applied", 0), feeds.get(each.descriptor.partition_id)
             if other is None or applied > other.applied:
                 feed = FeedView(applied, each.descriptor, each.table, each.shards)

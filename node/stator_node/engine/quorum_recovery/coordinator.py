@@ -77,8 +77,12 @@ class Coordinator:
         emptied = {it.keyspace.identifier for it in first.losses if it.outcome is Outcome.EMPTIED}
         current = first
         for _ in range(ROUNDS_MAX):
-            losses = [each.of_table() for each in current.losses if each.serves_again]
-            recovery = recovery.extended((), losses, await self._doubtful_items(current, nodes))
+            losses = [each for each in current.losses if each.serves_again]
+            recovery = recovery.extended(
+                losses=[each.of_table() for each in losses],
+                doubtful_items=await self._doubtful_items(current, nodes),
+                by_identifier=[(it.keyspace.identifier, it.of_table().since) for it in losses],
+            )
             await self._ask_all(nodes, "store", recovery.to_json())
             self._links.hello.excluded.add(each.node_id for each in recovery.lost_nodes)
             if not current.steps:

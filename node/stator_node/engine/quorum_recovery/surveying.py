@@ -22,7 +22,7 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.disk_reads import background
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
-from stator_node.engine.tables.catalog import TABLE_PREFIX
+from stator_node.engine.tables.catalog import DELETED_PREFIX, TABLE_PREFIX
 from stator_node.interfaces import Family, ItemStore, StorageFailed
 from stator_node.scheduler import running_scheduler
 
@@ -73,11 +73,12 @@ async def recorded_tables(host: ReplicaHost) -> dict[int, Table]:
     async for key, stored in _entries(
         host.store, "items", *records.bounds(records.Section.RECORDS)
     ):
-        if (name := records.name_of(key)).startswith(TABLE_PREFIX):
+        if (name := records.name_of(key)).startswith((TABLE_PREFIX, DELETED_PREFIX)):
             record = item_format.payload_of(name, item_format.payload_of(key, stored))
             table = table_of(orjson.loads(record))
-            tables[table.identifier] = table
-            tables |= {index.identifier: table for index in table.global_indexes}
+            if name.startswith(TABLE_PREFIX) or table.is_kept:
+                tables[table.identifier] = table
+                tables |= {index.identifier: table for index in table.global_indexes}
     return tables
 
 

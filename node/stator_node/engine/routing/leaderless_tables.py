@@ -1,4 +1,4 @@
-"""Brings a gateway the policies and tags of tables that have no leader.
+"""Brings a gateway the policies, tags and deletions of tables that have no leader.
 
 A gateway normally learns them from the table's partitions, which need a leader to store a new
 description. Without one, the table's replicas still serve eventual reads, and its global indexes
@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any, Final
 
@@ -21,10 +21,11 @@ import orjson
 from stator_core.engine.system_partition.records import Section
 from stator_core.errors import DynamoDBError
 from stator_core.model.formats.item_format import Damaged
+from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table, from_json, to_json
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.system_partition.client import StoreAway, SystemClient
-from stator_node.engine.tables.catalog import TABLE_PREFIX, descriptor_in
+from stator_node.engine.tables.catalog import TABLE_PREFIX, Catalog, descriptor_in
 from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import answer_to
 
@@ -36,13 +37,14 @@ TABLES_MAX: Final = 100  # in one answer; the next request gets the rest
 _GATEWAY: Final = Caller("", "", "")
 
 
-def newer_access(tables: Mapping[str, Table], body: dict[str, Any], _caller: Caller) -> bytes:
-    """Answer `NEWER_ACCESS` with the tables whose access revision exceeds the gateway's."""
+def newer_access(catalog: Catalog, body: dict[str, Any], _caller: Caller) -> bytes:
+    """Answer `NEWER_ACCESS` with the tables that are deleted, or have a later access revision."""
+    tables = catalog.deleted | {each.identifier: each for each in catalog.tables.values()}
     newer = [
         table
-        for name, identifier, revision in body["Tables"]
-        if (table := tables.get(name)) is not None
-        if table.identifier == identifier and table.access_revision > revision
+        for _name, identifier, revision in body["Tables"]
+        if (table := tables.get(identifier)) is not None
+        if table.access_revision > revision or table.status == DELETED
     ]
     return orjson.dumps([to_json(each) for each in newer[:TABLES_MAX]])
 

@@ -77,18 +77,23 @@ class UnknownTables:
         if operation == "GetRecords" and (iterator := iterator_of(body)) is not None:
             arn, shard_id = iterator.stream_arn, iterator.shard_id
         table_arn = arn.rpartition("/stream/")[0] if isinstance(arn, str) else None
-        return self._lacks_table(table_arn) or self._lacks_shard(str(shard_id))
-
-    def _lacks_shard(self, shard_id: str) -> bool:
         try:
-            feed = self._view.feeds.get(partition_of(shard_id))
+            feed = self._view.feeds.get(partition_of(str(shard_id)))
         except ValueError:
-            return False
-        return feed is None or all(each.shard_id != shard_id for each in feed.shards)
+            return self._lacks_table(table_arn)
+        if feed is None or all(each.shard_id != shard_id for each in feed.shards):
+            return True
+        # A stream outlives its table, and keeps its ARN if that is undeleted under another name.
+        return feed.table.identifier not in self._view.deleted and self._lacks_table(
+            feed.table.name
+        )
 
     def _lacks_stream(self, arn: Any) -> bool:
         if not isinstance(arn, str):
             return False
         table_arn, _, label = arn.rpartition("/stream/")
         table = self._view.tables.get(table_arn.rpartition("/")[2])
-        return table is None or table.latest_stream_label != label
+        if table is not None and table.latest_stream_label == label:
+            return False
+        deleted = self._view.deleted.values()
+        return all(it.arn != table_arn or it.latest_stream_label != label for it in deleted)

@@ -14,10 +14,14 @@ from typing import Any
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.catch_up import CatchUp, HeldReplica, LeaderReport
+from stator_core.engine.partitions.state import table_of
+from stator_core.model.tables.deletion_order import Stage, furthest, stage_of
 from stator_core.model.tables.status import DELETED
+from stator_core.model.tables.table import UNDELETION_TAG, Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.reports import replicas_in
 from stator_node.engine.cluster_client.view import REPORT_SECONDS_MAX, ClusterView
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 
 logger = logging.getLogger(__name__)
@@ -29,8 +33,8 @@ async def until_caught_up(host: ReplicaHost, view: ClusterView) -> None:
     """Return when no replica is waited for any more."""
     begun_at = host.clock.monotonic()
     catch_up = CatchUp(begun_at)
-    deleted: dict[int, int] = {}
-    begun_with = waited_for = catch_up.look(begun_at, _held(host, deleted), ())
+    described: dict[int, Table] = {}
+    begun_with = waited_for = catch_up.look(begun_at, _held(host, described, None), ())
     while waited_for:
         await asyncio.sleep(LOOK_SECONDS)
         nodes = {node_id for each in waited_for for node_id in _peers_of(each, host, view)}
@@ -38,11 +42,13 @@ async def until_caught_up(host: ReplicaHost, view: ClusterView) -> None:
             *(view.ask(it, OperationCode.REPORT, b"", REPORT_SECONDS_MAX) for it in sorted(nodes))
         )
         said = tuple(each for report in reports for each in leaders_of(report or {}))
-        deleted.update(each for report in reports for each in _deleted_in(report or {}))
-        if host.keys is not None:
-            for identifier in deleted.values():
-                host.keys.note_deleted(identifier)
-        waited_for = catch_up.look(host.clock.monotonic(), _held(host, deleted), said)
+        for partition_id, table in (it for report in reports for it in _deletions_in(report or {})):
+            described[partition_id] = furthest([table, described.get(partition_id, table)])
+        for hosted in host.partitions.values():
+            if host.keys is not None and hosted.state and _stage(hosted, described) >= Stage.KEPT:
+                host.keys.note_deleted(hosted.state.descriptor.table_identifier)
+        led = {each.partition_id for each in said}
+        waited_for = catch_up.look(host.clock.monotonic(), _held(host, described, led), said)
     if begun_with:
         seconds = host.clock.monotonic() - begun_at
         logger.info("%d replicas had caught up after %.1f s", len(begun_with), seconds)
@@ -69,15 +75,32 @@ def leaders_of(report: dict[str, Any]) -> Iterator[LeaderReport]:
             logger.error("node %s reports what cannot be read: %r", report.get("node_id"), error)
 
 
-def _deleted_in(report: dict[str, Any]) -> Iterator[tuple[int, int]]:
-    """Yield the partitions that a node holds of deleted tables, with their tables' identifiers."""
+def _deletions_in(report: dict[str, Any]) -> Iterator[tuple[int, Table]]:
+    """Yield a node's partitions of deleted and of undeleted tables, with their descriptions."""
     for replica in replicas_in(report):
-        if replica.get("table", {}).get("status") == DELETED:
-            yield replica["descriptor"]["partition_id"], replica["descriptor"]["table_identifier"]
+        stored = replica.get("table", {})
+        if stored.get("status") == DELETED or UNDELETION_TAG in dict(stored.get("tags", ())):
+            yield replica["descriptor"]["partition_id"], table_of(stored)
 
 
-def _held(host: ReplicaHost, deleted: dict[int, int]) -> list[HeldReplica]:
-    """`deleted` is what peers have said: this node may have missed a deletion."""
+def _stage(hosted: HostedReplica, described: dict[int, Table]) -> Stage:
+    """`described` is what peers have said: this node may have missed a deletion or undeletion."""
+    own = None if hosted.state is None else hosted.state.table
+    known = [each for each in (own, described.get(hosted.partition_id)) if each is not None]
+    return stage_of(furthest(known)) if known else Stage.LIVING
+
+
+def _held(
+    host: ReplicaHost, described: dict[int, Table], led: set[int] | None
+) -> list[HeldReplica]:
+    """`led` has the partitions that peers lead, or is None before they were asked."""
+
+    def is_awaited(hosted: HostedReplica) -> bool:
+        if (stage := _stage(hosted, described)) is not Stage.KEPT:
+            return stage is not Stage.PURGED
+        # A kept table's key may be gone for good, here or at the peers.
+        return led is None or (hosted.partition_id in led and not hosted.stopped)
+
     return [
         HeldReplica(
             hosted.partition_id,
@@ -88,5 +111,5 @@ def _held(host: ReplicaHost, deleted: dict[int, int]) -> list[HeldReplica]:
             hosted.log.applied,
         )
         for hosted in host.partitions.values()
-        if not (hosted.partition_id in deleted or (hosted.state and hosted.state.is_of_deleted))
+        if is_awaited(hosted)
     ]

@@ -1,8 +1,9 @@
-"""Removes a deleted table once its streams have ended: first its partitions, then its record.
+"""Follows deleted tables until nothing is left of them, and checks one before it is undeleted.
 
-Usually the leaders trim the shards. Without the table's key or a majority there is no leader, so
-the shards' reported ends decide. Invariant: a missing key alone removes no stream that was closed,
-because the key may return.
+A purge removes the items, then the indexes' partitions. Once the streams have ended, the table's
+own partitions go, and then its record. Usually the leaders trim the shards. Without the table's key
+or a majority there is no leader, so the streams' age decides. Invariant: a missing key alone
+removes no stream, because the key may return.
 """
 
 from __future__ import annotations
@@ -13,12 +14,13 @@ from collections.abc import Container, Iterator
 from stator_core.engine.partitions.descriptor import gaps_between
 from stator_core.engine.placement.types import Reason
 from stator_core.engine.quorum_recovery.survey import deletion_needs_partitions
-from stator_core.model.feeds.deleted_tables import have_expired
-from stator_core.model.feeds.stream import horizon_at
-from stator_core.model.tables.status import DELETED
+from stator_core.errors import ResourceInUseException
+from stator_core.model.evidence.ended_streams import StreamsEnded, streams_expired, streams_trimmed
+from stator_core.model.tables.deletion_order import Stage, stage_of
+from stator_core.model.tables.status import DELETED, DELETED_MARK, without_index
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster_client.reports import holds_everywhere
-from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.cluster_client.reports import holds_everywhere, identifiers_of
+from stator_node.engine.cluster_client.view import TRANSACTIONS, ClusterView
 from stator_node.engine.tables.catalog import Catalog
 
 logger = logging.getLogger(__name__)
@@ -27,42 +29,134 @@ NO_REPLICA = (
     "its deletion waits for a partition that no answering node holds;"
     " start its nodes, or run `stator recover` if they are lost for good"
 )
+AWAITED = (
+    "transactions on other tables wait for it, and it has no leader;"
+    " bring its key or its nodes back, or give it up with `stator purge`"
+)
+UNDELETED = "its partitions were undeleted, which the control store has lost; undelete it again"
+
+
+class DeletedTables:
+    """The tables of `Catalog.deleted`, during one supervisor's time as the leader."""
+
+    def __init__(self, catalog: Catalog, view: ClusterView) -> None:
+        self._catalog = catalog
+        self._view = view
+        self._seen_at: dict[int, float] = {}  # Below format level 3, a deletion records no time.
+
+    def round(self, gone: Container[int], now: float) -> None:
+        """`gone` has the tables and indexes of which no partition is left. Raises StorageFailed."""
+        catalog, view = self._catalog, self._view
+        for identifier, table in tuple(catalog.deleted.items()):
+            is_unheard = identifier not in view.deleted and not view.leaders_of(identifier)
+            if table.status == DELETED and is_unheard and view.replicas_of(identifier):
+                view.learn_access([table])
+            if removed := [it.name for it in table.global_indexes if it.identifier in gone]:
+                for name in removed:
+                    table = without_index(table, name)
+                catalog.save_deleted(table)
+            if table.global_indexes or table.is_kept:
+                continue
+            if table.status == DELETED and (ended := self._ended(table, now)):
+                self._destroy_partitions(ended)
+            elif table.status == "DELETING" and identifier in gone:
+                catalog.remove_deleted(table)
+                self._seen_at.pop(identifier, None)
+
+    def _ended(self, table: Table, now: float) -> StreamsEnded | None:
+        view, identifier = self._view, table.identifier
+        if is_led(view, identifier) and not self._catalog.missing_keys.is_keyless(table):
+            leaders = view.leaders_of(identifier)
+            return streams_trimmed(table, [(each.table, each.shards) for each in leaders])
+        if _is_undeleted(table, view):
+            return None
+        closed = [it.shards for it in view.replicas_of(identifier) if it.table.status == DELETED]
+        since = table.deletion.time if table.deletion else self._seen_at.setdefault(identifier, now)
+        return streams_expired(table, closed, since, now)
+
+    def _destroy_partitions(self, ended: StreamsEnded) -> None:
+        table = ended.table
+        self._catalog.save_deleted(table.changed(status="DELETING"))
+        logger.info("the rest of the deleted table %s is removed: %s", table.name, ended.reason)
+
+
+def is_led(view: ClusterView, identifier: int) -> bool:
+    return holds_everywhere(view.leaders_of(identifier), lambda _: True)
+
+
+def check_whole(kept: Table, view: ClusterView) -> None:
+    """Raise ResourceInUseException unless a majority of each partition's replicas is there."""
+    if any(stage_of(each.table) is Stage.PURGED for each in view.replicas_of(kept.identifier)):
+        raise ResourceInUseException(
+            f"The purge of the deleted table {kept.name} has begun. Bring it back from a backup "
+            "with `stator archive restore`, and finish the purge with `stator purge`."
+        )
+    if kept.deletion is not None and kept.deletion.is_partly_lost:
+        raise ResourceInUseException(
+            f"The deleted table {kept.name} has lost all replicas of a partition. Bring it back "
+            "from a backup with `stator archive restore`, and remove the rest with `stator purge`."
+        )
+    parts = {kept.identifier: "its items"}
+    for index in kept.global_indexes:
+        if index.status != "DELETING" and index.backfilling is not False:
+            parts[index.identifier] = f"its index {index.name}"
+    if lacking := [part for key, part in parts.items() if not _has_majorities(view, key)]:
+        raise ResourceInUseException(
+            f"The deleted table {kept.name} would come back only in part, because a partition of "
+            f"{lacking[0]} has no majority. Start its nodes and try again, run `stator recover` if "
+            "they are lost for good, or use `stator archive restore` with a backup."
+        )
+
+
+def _has_majorities(view: ClusterView, identifier: int) -> bool:
+    """No leader is asked for, so that an election refuses nothing."""
+    answering = {each.node_id for each in view.fresh() if view.links.is_up(each.node_id)}
+    whole = {
+        each.descriptor.partition_id
+        for each in view.replicas_of(identifier)
+        if each.node_id in answering and not each.said.get("rebuilding")
+    }
+    known = view.map_of(identifier)
+    return not known.gaps() and all(
+        each.partition_id in whole
+        and 2 * sum(it.node_id in answering for it in each.voters) > len(each.voters)
+        for each in known.partitions
+    )
+
+
+def may_destroy_indexes(deleted: Table, view: ClusterView) -> bool:
+    """A purge reaches the table's leaders first, so that a rewound catalog can learn of it."""
+    heard = (
+        stage_of(each.table) >= stage_of(deleted) for each in view.leaders_of(deleted.identifier)
+    )
+    return all(heard) and not _is_undeleted(deleted, view)
+
+
+def _is_undeleted(deleted: Table, view: ClusterView) -> bool:
+    replicas = view.replicas_of(deleted.identifier)
+    return any(each.table.undeletions > deleted.undeletions for each in replicas)
 
 
 def keyless_tables(catalog: Catalog) -> frozenset[int]:
-    """Return the deleted tables that lack their key. Nobody repairs them, or waits for them."""
-    kept = (each for each in catalog.deleted.values() if each.status == DELETED)
-    return frozenset(each.identifier for each in kept if catalog.missing_keys.is_keyless(each))
+    """Return the deleted tables that lack their key, and their indexes. Nobody repairs them."""
+    return frozenset(
+        identifier
+        for table in catalog.deleted.values()
+        if table.status == DELETED and catalog.missing_keys.is_keyless(table)
+        for identifier in identifiers_of(table)
+    )
 
 
 def stalled_deletions(catalog: Catalog, view: ClusterView) -> Iterator[Reason]:
-    fresh = {each.node_id for each in view.fresh()}
+    fresh = {each.node_id: each.report for each in view.fresh()}
     for table in catalog.tables.values():
         if table.status == "DELETING" and deletion_needs_partitions(table):
             held = (each for each in view.replicas_of(table.identifier) if each.node_id in fresh)
             if any(gaps_between(sorted(each.descriptor.range for each in held))):
                 yield Reason(f"table {table.name}", NO_REPLICA)
-
-
-def remove_ended(catalog: Catalog, view: ClusterView, gone: Container[int], now: float) -> None:
-    """`gone` has the tables of which no partition is left. Raises StorageFailed."""
-    for table in tuple(catalog.deleted.values()):
-        if table.is_kept or any(each.identifier not in gone for each in table.global_indexes):
-            continue
-        if table.status == DELETED and (why := _why_ended(table, catalog, view, now)):
-            catalog.save_deleted(table.changed(status="DELETING"))
-            logger.info("the streams of the deleted table %s are removed: %s", table.name, why)
-        elif table.status == "DELETING" and table.identifier in gone:
-            catalog.remove_deleted(table)
-
-
-def _why_ended(table: Table, catalog: Catalog, view: ClusterView, now: float) -> str | None:
-    leaders, keys = view.leaders_of(table.identifier), catalog.missing_keys
-    if holds_everywhere(leaders, lambda replica: not replica["shards"]):
-        return "all shards are trimmed"
-    if holds_everywhere(leaders, lambda _: True) and not keys.is_keyless(table):
-        return None
-    closed = [it.shards for it in view.replicas_of(table.identifier) if it.table.status == DELETED]
-    if not closed and keys.is_locked(table):  # A power cut has undone the end of its shards.
-        return "they cannot be closed without its key"
-    return "they have expired" if have_expired(closed, horizon_at(int(now * 1000))) else None
+    missed = {it for each in fresh.values() for it in each.get(TRANSACTIONS, {}).get("missed", ())}
+    for table in catalog.kept():
+        if _is_undeleted(table, view):
+            yield Reason(f"table {table.name}{DELETED_MARK}", UNDELETED)
+        elif table.identifier in missed and not is_led(view, table.identifier):
+            yield Reason(f"table {table.name}{DELETED_MARK}", AWAITED)

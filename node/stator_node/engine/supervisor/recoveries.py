@@ -12,7 +12,7 @@ records before the control role starts.
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import count
 from typing import Any, Final, NamedTuple
@@ -26,22 +26,28 @@ from stator_core.engine.quorum_recovery.record import (
     RECOVERIES_KEPT,
     RECOVERIES_KEY,
     Recovery,
+    TableLoss,
     decode,
+    earliest_times,
     encode,
 )
 from stator_core.engine.quorum_recovery.rewind import Notes, Rewind
+from stator_core.engine.quorum_recovery.survey import keyspace_of
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_NAME
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
+from stator_core.model.tables.deleted import table_purged
+from stator_core.model.tables.deletion import KEPT_TABLES_FORMAT_LEVEL
+from stator_core.model.tables.deletion_order import name_order
 from stator_core.model.tables.status import table_active
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster_client.reports import ReportedReplica
+from stator_node.engine.cluster_client.reports import ReportedReplica, identifiers_of
 from stator_node.engine.cluster_client.view import EXCLUDED, ClusterView
 from stator_node.engine.quorum_recovery.coordinator import stored_recoveries
 from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.old_record import NotYet
 from stator_node.engine.supervisor.record import SupervisorRecord
-from stator_node.engine.tables.catalog import TABLE_PREFIX, Catalog
+from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import ItemStore, Operation
 
 logger = logging.getLogger(__name__)
@@ -148,21 +154,30 @@ def take_over(
     if not (new := [each for each in recoveries if each.epoch > _last_epoch(entries)]):
         return
     catalog, record = Catalog(store), supervisor_record.read(store) or SupervisorRecord()
-    found, first_free = Corrections(dict(catalog.tables)), catalog.next_identifier
-    known = _table_ids(catalog.tables.values())
+    found = Corrections(dict(catalog.tables), dict(catalog.deleted))
+    recorded = _table_ids((*catalog.tables.values(), *catalog.deleted.values()))
+    known, first_free = dict(recorded), catalog.next_identifier
     _note_lost_nodes(record, view)
     if any(each.includes_system for each in new):
         # A copy from before an earlier recovery has changes that were given up then.
         copied = copy.tables if copy.epoch >= _last_epoch(entries) else ()
-        found = _corrected(catalog, view, copied)
+        can_keep = max(record.format_level, view.links.format_level) >= KEPT_TABLES_FORMAT_LEVEL
+        found = _corrected(catalog, view, copied, new[-1].confirmed_at if can_keep else None)
         known |= _table_ids(each.table for each in _replicas(view))
-        first_free = max([first_free, *known]) + MARGIN
+        first_free = (
+            max([first_free, *known, *(name_order(it.table) for it in _replicas(view))]) + MARGIN
+        )
         _correct_record(record, view, found.notes)
     else:
         found.tables |= _activated(catalog, view)
+    heard = {each.node_id for each in view.fresh()}
+    if (view.nodes.keys() | record.members.keys()) - set(view.links.hello.excluded) <= heard:
+        _end_vanished(found, catalog, view)
     found.notes.merge(_interrupted_notes(store))
     covered = _covered(view)
     new[-1] = new[-1].extended(losses=fills.without_survivor(found.tables.values(), covered))
+    lost = earliest_times(loss for each in new for loss in each.by_identifier)
+    new[-1] = new[-1].extended(losses=_under_present_names(found.tables.values(), lost))
     rewind = _rewind([Entry(each, found.notes, False, sorted(found.unconfirmed)) for each in new])
     losses = sorted((loss for each in new for loss in each.losses), key=lambda it: -it.since)
     since = {each.name: each.since for each in losses}
@@ -170,8 +185,11 @@ def take_over(
     tables = [
         fills.restarted(it, rewind, since, covered, identifiers) for it in found.tables.values()
     ]
-    kept = _table_ids((*tables, *found.deleted.values(), *catalog.deleted.values()))
-    recorded = _table_ids(catalog.tables.values())
+    tables, deleted = (
+        [fills.restarted_kept(it, rewind.notes, lost, covered, identifiers) for it in some]
+        for some in (tables, [*found.deleted.values()])
+    )
+    kept = _table_ids((*tables, *deleted))
     record.deleted |= {
         identifier: table_id
         for identifier, table_id in known.items()
@@ -180,11 +198,18 @@ def take_over(
     }
     protected = [it.name for it in found.tables.values() if it.fill and it.deletion_protection]
     entries += [Entry(it, rewind.notes, False, sorted(rewind.unconfirmed), protected) for it in new]
-    unwritten = _store_beforehand(store, catalog, tables, rewind.notes)
-    operations = Catalog.begun(unwritten, found.deleted.values(), next(identifiers))
-    freed = sorted(catalog.tables.keys() - found.tables.keys())
-    operations += [("meta", TABLE_PREFIX + name.encode(), None) for name in freed]
+    unwritten = _store_beforehand(store, catalog, tables, deleted, rewind.notes)
+    operations = Catalog.begun(*unwritten, next(identifiers))
+    operations += catalog.removals(found.tables.keys(), found.deleted.keys())
     store.write([*operations, record.operation(), _stored(entries)], sync=True)
+
+
+def _under_present_names(tables: Iterable[Table], lost: dict[int, float]) -> Iterator[TableLoss]:
+    """Yield the losses of undeleted tables, which the plan may have known by other names."""
+    for table in tables:
+        for identifier in lost.keys() & identifiers_of(table) if table.undeletions else ():
+            of = keyspace_of(table, identifier)
+            yield TableLoss(of.name, of.table_name, lost[identifier], of.strong_group)
 
 
 def reconcile(store: ItemStore, reconcilers: Iterable[Callable[[Rewind], None]]) -> None:
@@ -216,7 +241,9 @@ def _rewind(entries: Sequence[Entry]) -> Rewind:
     return rewind
 
 
-def _corrected(catalog: Catalog, view: ClusterView, copied: Iterable[Table]) -> Corrections:
+def _corrected(
+    catalog: Catalog, view: ClusterView, copied: Iterable[Table], kept_from: float | None
+) -> Corrections:
     def confirms(replica: ReportedReplica) -> bool:
         """The partitions of a deleted index are told nothing more, so no index confirms."""
         partition = replica.descriptor
@@ -229,11 +256,24 @@ def _corrected(catalog: Catalog, view: ClusterView, copied: Iterable[Table]) -> 
         (id(it.table), confirms(it)): Description(it.table, confirms(it)) for it in replicas
     }
     tables = catalog.tables.values()
-    found = corrections(tables, catalog.next_identifier, described.values(), copied)
-    for identifier, table in catalog.deleted.items():
-        if not view.replicas_of(identifier):  # Nothing would ever report the end of its stream.
-            found.deleted[identifier] = table.changed(status="DELETING")
-    return found
+    deleted = catalog.deleted.values()
+    return corrections(
+        tables,
+        catalog.next_identifier,
+        described.values(),
+        copied,
+        deleted=deleted,
+        kept_from=kept_from,
+    )
+
+
+def _end_vanished(found: Corrections, catalog: Catalog, view: ClusterView) -> None:
+    """End the deleted tables of which no node has anything, as nobody would report their end."""
+    for identifier in catalog.deleted.keys() & found.deleted.keys():
+        table = found.deleted[identifier]
+        if not view.replicas_of(identifier):
+            purged = table_purged(table) if table.is_kept else table
+            found.deleted[identifier] = purged.changed(status="DELETING")
 
 
 def _activated(catalog: Catalog, view: ClusterView) -> dict[str, Table]:
@@ -268,26 +308,34 @@ def _correct_record(record: SupervisorRecord, view: ClusterView, notes: Notes) -
 
 
 def _store_beforehand(
-    store: ItemStore, catalog: Catalog, tables: list[Table], notes: Notes
-) -> list[Table]:
+    store: ItemStore, catalog: Catalog, tables: list[Table], deleted: list[Table], notes: Notes
+) -> tuple[list[Table], list[Table]]:
     """Store some changed tables if one write cannot hold all, and return the other changed ones.
 
     Those stored have only other settings, so a crash changes no other correction. The notes go
     first, because a corrected table no longer shows what was wrong with it.
     """
-    before = catalog.tables
-    changed = {each.name: each for each in tables if each != before.get(each.name)}
-    alike = [
-        each
-        for name, each in changed.items()
-        if name in before and _table_ids([each]) == _table_ids([before[name]])
-    ]
+    befores = {each.identifier: each for each in catalog.tables.values()}, catalog.deleted
+    alike: list[Table] = []
+    changed: tuple[list[Table], list[Table]] = [], []
+    for before, corrected, into in zip(befores, (tables, deleted), changed, strict=True):
+        into += [each for each in corrected if each != before.get(each.identifier)]
+        alike += [each for each in into if _is_alike(each, before.get(each.identifier))]
     # A fill's table goes last, or the protection that its job gives it would pass for its own.
     if early := sorted(alike, key=lambda each: each.fill is None)[TABLES_IN_A_WRITE:]:
         store.write([_stored(read(store), notes=notes)], sync=True)
     for each in early:
-        store.write(Catalog.begun([changed.pop(each.name)], (), catalog.next_identifier), sync=True)
-    return [*changed.values()]
+        one = ([], [each]) if each.identifier in catalog.deleted else ([each], [])
+        store.write(Catalog.begun(*one, catalog.next_identifier), sync=True)
+    stored = {each.identifier for each in early}
+    named, unnamed = ([it for it in some if it.identifier not in stored] for some in changed)
+    return named, unnamed
+
+
+def _is_alike(table: Table, before: Table | None) -> bool:
+    if before is None or before.name != table.name:
+        return False
+    return _table_ids([table]) == _table_ids([before])
 
 
 def _interrupted_notes(store: ItemStore) -> dict[str, str]:

@@ -34,7 +34,7 @@ from stator_core.model.keys.bounds import Bound, bound_from_text
 from stator_core.requests.members.constraints import table_name_of
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
-from stator_node.engine.cluster_client.reports import NodeView
+from stator_node.engine.cluster_client.reports import NodeView, identifiers_of
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import recoveries
 from stator_node.engine.supervisor import status as cluster_status
@@ -396,10 +396,11 @@ class SupervisorRequests:
         if name.isdecimal():
             found = [each for each in partitions if each.partition_id == int(name)]
         else:
+            deleted = {it for each in self._view.deleted.values() for it in identifiers_of(each)}
             found = [
                 each
                 for each in partitions
-                if each.table_name == name and each.table_identifier not in self._view.deleted
+                if each.table_name == name and each.table_identifier not in deleted
             ]
         if not found:
             what = "partition" if name.isdecimal() else "table with partitions"

@@ -61,15 +61,27 @@ def partitions_of(view: ClusterView, now: float, table: str | None = None) -> li
 
     `table`: only those of this table and of its global indexes.
     """
+    named = () if table is None else _ever_named(view, table.removesuffix(DELETED_MARK))
     replicas = (
         replica
         for node in view.nodes.values()
         for partition_id, replica in node.replicas.items()
-        if _name(replica.said).partition("/")[0] == table
-        or (table is None and partition_id != SYSTEM_PARTITION)
+        if replica.table.identifier in named or (table is None and partition_id != SYSTEM_PARTITION)
     )
-    lines = _lines(view, now, replicas)
+    lines = [it for it in _lines(view, now, replicas) if table in (None, _table_in(it["table"]))]
     return sorted(lines, key=lambda line: (line["table"], line["range"], line.get("cuts", [])))
+
+
+def _ever_named(view: ClusterView, name: str) -> set[int]:
+    """A replica that has missed an undeletion has another name than its peers."""
+    tables = (each.table for node in view.nodes.values() for each in node.replicas.values())
+    return {each.identifier for each in tables if each.name == name}
+
+
+def _table_in(name: str) -> str:
+    """Return the table of a line. A kept index does not belong to its name's next owner."""
+    table, _, index = name.partition("/")
+    return table + DELETED_MARK if index.endswith(DELETED_MARK) else table
 
 
 def partitions_with(view: ClusterView, now: float, identifiers: Iterable[int]) -> list[Report]:
@@ -148,7 +160,7 @@ def _progress(receiving: Receiving | None) -> Report:
 
 
 def _name(replica: Report) -> str:
-    """Return the table's or global index's name, marked if only its stream is left."""
+    """Return the table's or global index's name, marked if the table is deleted."""
     name: str = replica["descriptor"]["table_name"]
     return name + DELETED_MARK if replica["table"]["status"] == DELETED else name
 

@@ -44,17 +44,19 @@ from stator_core.engine.placement.types import (
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.format_level import FIRST
 from stator_core.model.tables import status as table_status
+from stator_core.model.tables.deletion_order import Stage, stage_of
 from stator_core.model.tables.table import Table
 from stator_node import machine, maintenance, periodic
 from stator_node.engine.cluster_client.action_text import describe_action
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.reports import identifiers_of
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.cluster_level import ClusterLevel, first_level
 from stator_node.engine.supervisor.deleted_tables import (
+    DeletedTables,
     keyless_tables,
-    remove_ended,
     stalled_deletions,
 )
 from stator_node.engine.supervisor.descriptions import Descriptions
@@ -146,6 +148,7 @@ class Supervisor:
         self.lacking_copies = LackingCopies(self._record, store, clock)
         self.warming = Warming(catalog, view, self.membership, configuration)
         self.descriptions = Descriptions(catalog, view, self.actions, self.ready)
+        self.deleted_tables = DeletedTables(catalog, view)
         self._empty_replicas = EmptyReplicas(catalog, view, self.actions)
         self.merges = Merges(view, self.actions, clock)
         self.scrubs = Scrubs(view, self.actions, clock)
@@ -224,7 +227,7 @@ class Supervisor:
         is_idle = self._is_idle(facts)
         if not is_idle or self.descriptions.are_missing:
             self.descriptions.round()
-        remove_ended(self._catalog, self._view, self.gone, self._clock.now())
+        self.deleted_tables.round(self.gone, self._clock.now())
         deleted_tables.announce_gone(self._view, self._catalog, self._record.leaving)
         self.membership.forget_emptied()
         self.lacking_copies.save()
@@ -276,6 +279,7 @@ class Supervisor:
         specification = self.specification()
         recorded = {table.identifier for table in specification.tables}
         self.ready &= recorded
+        self.ready |= made_before(self._catalog)  # A kept table is not specified without its key.
         self.gone &= recorded
         decide = partial(placement.decide, specification, observation, self._clock.now())
         is_quick = self._plan_seconds < PLAN_IN_THREAD_SECONDS
@@ -332,7 +336,7 @@ class Supervisor:
         return await self._execute(action)
 
     async def let_go(self, table: Table) -> None:
-        """Have the partitions of a DELETING table destroyed, once no lock needs them.
+        """Wait until no lock needs a DELETING table. Unless it is kept, its partitions then go.
 
         They are notified of the deletion first, so that a rebuilt record knows of it
         (`old_record.py`).
@@ -345,12 +349,14 @@ class Supervisor:
                 partial(deleted_tables.is_locked_and_unneeded, self._view, self._catalog, table),
                 f"the partitions of table {table.name} are not told of its deletion",
             )
+        self.descriptions.saved(table)
+        if table.is_kept:
+            return
         living = {each.identifier for each in self._catalog.tables.values()}
-        leaving = (record.leaving & living) | (set() if table.is_kept else {table.identifier})
+        leaving = (record.leaving & living) | {table.identifier}
         # Write first: rounds destroy what is `leaving`, and a successor must know why it is gone.
         replace(record, leaving=leaving).write(self._store)
         record.leaving = leaving
-        self.descriptions.saved(table)
 
     @property
     def next_partition_id(self) -> int:
@@ -384,12 +390,13 @@ class Supervisor:
         ]
 
     def deleted_partitions(self) -> set[int]:
-        """Return the ids of partitions of deleted tables that will never be whole again.
+        """Return the ids of partitions of deleted tables that may never be whole again.
 
         A node has missed their removal, or their key is gone.
         """
         catalog = self._catalog
-        recorded = {SYSTEM_IDENTIFIER, *catalog.deleted} - keyless_tables(catalog)
+        kept = {it for each in catalog.kept() for it in identifiers_of(each)}
+        recorded = {SYSTEM_IDENTIFIER, *catalog.deleted, *kept} - keyless_tables(catalog)
         for table in catalog.tables.values():
             recorded |= {table.identifier, *(index.identifier for index in table.global_indexes)}
         return {
@@ -448,9 +455,11 @@ class Supervisor:
         taken = False
         if isinstance(action, CreatePartition):
             table = self._table(action.table_identifier)
-            if table is not None and table.status not in ("DELETING", table_status.DELETED):
+            if table is not None and stage_of(table) in (Stage.LIVING, Stage.KEPT):
                 # Gateways serve whatever partitions describe as ACTIVE.
-                described = table if table.fill else table_status.table_active(table)
+                described = (
+                    table if table.fill or table.is_kept else table_status.table_active(table)
+                )
                 taken = await self.actions.create(action, described)
         elif isinstance(action, DeletePartition):
             table_id = self._table_id(action.table_identifier)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 
 from stator_core.model.tables import status as table_status
@@ -19,9 +19,10 @@ from stator_core.model.tables.table import Index, Table
 from stator_node.engine.cluster_client.reports import identifiers_of
 from stator_node.engine.cluster_client.view import NEWS_SECONDS, ClusterView
 from stator_node.engine.quorum_recovery import coordinator
+from stator_node.engine.supervisor.deleted_tables import check_whole
+from stator_node.engine.supervisor.specification import lasting_identifiers
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.tables.missing_keys import unless_locked
 from stator_node.interfaces import StorageFailed
 
 logger = logging.getLogger(__name__)
@@ -29,6 +30,7 @@ logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.05
 LOOKS_PER_SECOND_MAX = 400
 FOLLOWERS_SECONDS_MAX = 2.0
+LEADERS_SECONDS_MAX = 10.0
 
 
 class ClusterTableWork:
@@ -61,54 +63,40 @@ class ClusterTableWork:
         await self._change(table.name, active)
 
     async def delete(self, table: Table) -> None:
-        """Wait until no pod holds anything of the table and its indexes.
+        """Destroy the partitions that do not outlast the table, then free its name.
 
-        A table that ever had a stream gives up only its items and its name. Its partitions stay for
-        the stream's readers, until all shards are trimmed.
+        A kept table keeps them all. Another that ever had a stream keeps its own, without items.
         """
         # The client is answered after the commit, and the table must serve for a moment after that.
         if not (leadership := self._supervisor.leadership).is_committed():
             await leadership.confirm()
         await asyncio.sleep(LOOK_SECONDS)
         await self._supervisor.let_go(table)
-        if table.is_kept:
-            await self._keep(table)
+        lasting = lasting_identifiers(table)
+        every = {table.identifier, *(index.identifier for index in table.global_indexes)}
+        await self._until_gone(table, every - lasting)
+        if not lasting:
+            self._catalog.remove(table.name)
             return
-        indexes = {index.identifier for index in table.global_indexes}
-        if table.latest_stream_label is not None:
-            await self._until_gone(table, indexes)
-            if await self._keep_streams(table):
-                return
-        await self._until_gone(table, indexes | {table.identifier})
-        self._catalog.remove(table.name)
-
-    async def _keep(self, table: Table) -> None:
-        deleted = table_deleted(table)
-        await unless_locked(
-            self._tell_leaders(deleted),
-            partial(self._catalog.missing_keys.is_locked, table),
-            f"the partitions of table {table.name} hear of its deletion later",
-        )
+        await self._tell_of_deletion(deleted := table_deleted(table))
         self._catalog.save_deleted(deleted)
         self._supervisor.descriptions.saved(deleted)
+
+    async def _tell_of_deletion(self, deleted: Table) -> None:
+        """Wait for the leaders, but for long only if they can close a stream. Rounds go on then."""
+        now, keys = asyncio.get_running_loop().time, self._catalog.missing_keys
+        deadline, has_stream = now() + LEADERS_SECONDS_MAX, deleted.latest_stream_label is not None
+        await self._tell_leaders(
+            deleted, lambda: now() > deadline and (not has_stream or keys.is_locked(deleted))
+        )
 
     def purge(self, table: Table) -> None:
         """Do nothing, because the supervisor's rounds follow the catalog."""
 
-    async def _keep_streams(self, table: Table) -> bool:
-        """Close the streams, and free the name. False: they go too, for lack of the table's key."""
-        deleted = table_deleted(table)
-        are_closed = await unless_locked(
-            self._tell_leaders(deleted),
-            partial(self._catalog.missing_keys.is_locked, table),
-            f"the streams of table {table.name} are deleted with it",
-        )
-        if are_closed:
-            self._catalog.save_deleted(deleted)
-        else:
-            self._catalog.save(table.changed(stream=None, latest_stream_label=None))
-        self._supervisor.descriptions.saved(deleted)
-        return are_closed
+    def check_undeletion(self, kept: Table, _new: Table) -> Iterable[str]:
+        """Refuse an undeletion unless every partition is there. See `before_undeletion`."""
+        check_whole(kept, self._view)
+        return ()
 
     async def remove_index(self, table: Table, index: Index) -> None:
         """Wait until no pod holds anything of the index, then describe the table without it."""

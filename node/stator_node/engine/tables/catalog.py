@@ -10,7 +10,7 @@ memory is on disk; an identifier is never given twice, not even after a crash.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Set
 from typing import Protocol
 
 import orjson
@@ -20,6 +20,7 @@ from stator_core.model.feeds.deleted_tables import names_with_policies
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import successor
 from stator_core.model.tables import table
+from stator_core.model.tables.deletion_order import with_name_order
 from stator_core.model.tables.status import not_found
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.storage_errors import inaccessible
@@ -153,6 +154,8 @@ class Catalog:
         The sync blocks the event loop: table operations are rare, and this keeps them in order.
         """
         self._pass_identifiers(descriptor)
+        if descriptor.undeletion is not None and descriptor.identifier in self.deleted:
+            descriptor = with_name_order(descriptor, next(self.identifiers()))
         operations: list[Operation] = [
             _stored(TABLE_PREFIX + descriptor.name.encode(), descriptor),
             ("meta", IDENTIFIERS_KEY, self._next.to_bytes(8, "big")),
@@ -211,6 +214,12 @@ class Catalog:
             *(_stored(_deleted_key(each), each) for each in deleted),
             ("meta", IDENTIFIERS_KEY, next_identifier.to_bytes(8, "big")),
         ]
+
+    def removals(self, names: Set[str], deleted: Set[int]) -> list[Operation]:
+        """Return the writes that remove all records but those of these tables and deleted ones."""
+        keys = [TABLE_PREFIX + name.encode() for name in self.tables.keys() - names]
+        keys += [_deleted_key(self.deleted[each]) for each in self.deleted.keys() - deleted]
+        return [("meta", key, None) for key in sorted(keys)]
 
     @staticmethod
     def is_begun(store: ItemStore) -> bool:

@@ -2,6 +2,7 @@
 
 Otherwise a committed transaction would lose its writes to other tables. With this wait, a lock
 whose primary's table is gone counts as aborted. The supervisor tells nodes which tables are gone.
+A kept table is not gone: its locks end as their decisions say, so it comes back with every commit.
 """
 
 from __future__ import annotations
@@ -89,7 +90,7 @@ def announce_gone(view: ClusterView, catalog: Catalog, leaving: Container[int]) 
     """Tell each node which of the tables that it cannot reach are deleted, or `leaving`."""
     for node in view.fresh():
         if missed := node.report.get(TRANSACTIONS, {}).get("missed"):
-            living = {table.identifier for table in catalog.tables.values()}
+            living = {table.identifier for table in (*catalog.tables.values(), *catalog.kept())}
             # This supervisor may have been replaced, unknown to it and to the node. An identifier
             # that it never stored is then that of a living table, which its successor has created.
             given = [each for each in missed if each < catalog.next_identifier]

@@ -22,6 +22,8 @@ from stator_node.engine.transactions import fan_out
 from stator_node.pending import Pending, Tasks
 
 ANSWER_SECONDS = 0.5
+# Then the supervisor is asked again, because a quorum recovery may have lost a table's purge.
+GONE_SECONDS = 3.0
 
 
 class LockResolver:
@@ -30,14 +32,19 @@ class LockResolver:
     def __init__(self, partition_calls: PartitionCalls) -> None:
         self._calls = partition_calls
         self._looked_at = -math.inf
-        self._gone: set[int] = set()
+        self._gone: dict[int, float] = {}  # until when that is believed
         self.missed: set[int] = set()
         self.tasks = Tasks()
 
     def note_gone(self, identifiers: Iterable[int]) -> None:
         """Note that these tables are deleted, and had no open decision."""
-        self._gone.update(identifiers)
-        self.missed -= self._gone
+        until = self._calls.clock.monotonic() + GONE_SECONDS
+        self._gone = {key: each for key, each in self._gone.items() if self._is_gone(key)}
+        self._gone |= dict.fromkeys(identifiers, until)
+        self.missed.difference_update(self._gone)
+
+    def _is_gone(self, identifier: int) -> bool:
+        return identifier in self._gone and self._calls.clock.monotonic() < self._gone[identifier]
 
     def settle(self, locks: Sequence[Lock], *, abort: bool = False) -> Pending[bool]:
         """End the locks whose attempts are decided. With `abort`, abort the undecided ones first.
@@ -56,7 +63,7 @@ class LockResolver:
 
     async def finish(self, finishes: Sequence[Finish]) -> list[Finish]:
         """Finish locks, except in deleted tables. Return those that were not confirmed."""
-        living = [each for each in finishes if identifier_of(each.anchor) not in self._gone]
+        living = [each for each in finishes if not self._is_gone(identifier_of(each.anchor))]
         tables = {identifier_of(each.anchor) for each in living}
         self._seek(tables)
         failed = await fan_out.finish(self._calls, living, ANSWER_SECONDS)
@@ -74,7 +81,7 @@ class LockResolver:
 
     async def _resolution(self, code: OperationCode, attempt: Attempt) -> int:
         table = identifier_of(attempt.primary)
-        if table in self._gone:
+        if self._is_gone(table):
             return ABORTED
         self._seek({table})
         asked = fan_out.send(

@@ -24,6 +24,7 @@ from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK, Attempt
 from stator_core.model.keys import keys
 from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, LARGE_VALUE_BYTES, OLD_ITEMS_BYTES_MAX
+from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.action_parsing import Write
 from stator_core.requests.transactions.actions import Action
@@ -239,10 +240,11 @@ class Participant:
         return messages.seen_body(seen)
 
     def is_settled(self, body: bytes) -> bytes:
-        """Answer whether the table is DELETING and this range has no open decision left."""
+        """Answer whether this range knows of its table's deletion, and has no open decision."""
         for anchor in messages.read_keys(body):
             self._guard.check_held(anchor)
-        return orjson.dumps(self._table().status == "DELETING" and not self._commit.open.decisions)
+        is_deleted = self._table().status in ("DELETING", DELETED)
+        return orjson.dumps(is_deleted and not self._commit.open.decisions)
 
     def _reads_of_finish(self, locked: list[bytes]) -> Iterator[PointRead]:
         table = self._table()

@@ -23,6 +23,7 @@ from stator_core.model.tables import status as table_status
 from stator_core.model.tables.deleted import table_deleted
 from stator_core.model.tables.table import Table
 from stator_core.requests.tables import create_table
+from support.deleted_tables.kept_tables import deleting, kept, undeleted
 from support.table_bodies import attributes, create_body, index
 
 LOST_SECONDS = 600.0
@@ -264,3 +265,10 @@ def test_a_new_cluster_waits_longer_for_those_who_may_hold_something() -> None:
     two = replace(without(new, "n3"), zones={"n1": "z1", "n2": "z2"})
     assert why(two, PATIENCE_SECONDS) == "pods of 2 zones were heard, which hold nothing"
     assert why(two, PATIENCE_WITH_NEW_SECONDS) == ""
+
+
+def test_a_kept_table_stays_kept_and_an_undeleted_one_stays_undeleted() -> None:
+    stale, back = witnesses(1, kept(STREAMED), LEFT), undeleted(STREAMED)
+
+    assert found(*stale, *witnesses(2, STREAMED, RIGHT)).tables == (deleting(STREAMED),)
+    assert found(*stale, *witnesses(2, back, RIGHT)).tables == (back,)

@@ -21,7 +21,8 @@ from stator_core.engine.partitions.state import PartitionState, from_json, place
 from stator_core.model.formats.change_format import feed_bounds
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_core.model.tables.deleted import table_deleted
+from stator_core.model.tables.deleted import table_deleted, table_purged
+from support.deleted_tables.kept_tables import deleting, kept, undeleted
 from support.engine.partition_states import INDEXED, MUSIC, STAMP, described, split, table_of
 
 PLACES = st.integers(1, HASH_SPACE - 1)
@@ -101,3 +102,17 @@ def test_of_a_deleted_table_the_feed_alone_is_content() -> None:
 def test_what_is_trimmed_is_forgotten_and_nothing_else() -> None:
     trimmed = apply_change(MUSIC, EntryKind.TRIM, STAMP, trim_body(9)).state
     assert trimmed.forgotten_ranges() == [("changes", *feed_bounds(7, until=9))]
+
+
+@pytest.mark.parametrize(
+    "held, sent, why",
+    [
+        (kept(MUSIC.table), deleting(MUSIC.table), "been deleted"),
+        (undeleted(MUSIC.table), table_purged(kept(MUSIC.table)), "been undeleted"),
+        (table_purged(kept(MUSIC.table)), undeleted(MUSIC.table), "been purged"),
+    ],
+)
+def test_no_description_undoes_a_step_of_deletion(held, sent, why):
+    MUSIC.check_description(sent)
+    with pytest.raises(ValueError, match=why):
+        replace(MUSIC, table=held).check_description(sent)

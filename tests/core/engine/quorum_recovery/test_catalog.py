@@ -6,9 +6,10 @@ import pytest
 
 from stator_core.engine.quorum_recovery.catalog import Corrections, Description, corrections
 from stator_core.model.replicas.agreement import State
-from stator_core.model.tables.deleted import table_deleted
+from stator_core.model.tables.deleted import table_deleted, table_purged
 from stator_core.model.tables.status import table_active
 from stator_core.model.tables.table import Fill, ResourcePolicy, TimeToLive
+from support.deleted_tables.kept_tables import deleting, kept, undeleted
 from support.engine.partition_states import INDEXED, MUSIC, streaming, table_of
 from support.global_tables.agreements import agreement_at, replica
 
@@ -102,3 +103,45 @@ def test_a_table_that_was_made_again_replaces_its_namesake_whose_stream_stays():
 
     assert (found.tables[NAME].identifier, found.deleted) == (9, {3: deleted})
     assert corrected(None, OLD) == Corrections({})
+
+
+KEPT, BACK = kept(WITH_INDEX), undeleted(WITH_INDEX)
+
+
+def with_kept(recorded, *recovered, intact=None):
+    """The recovery is at 2,000 s, long after the period of `KEPT` has ended."""
+    described = [*map(Description, recovered), *([Description(intact, True)] if intact else [])]
+    named, deleted = ([], [recorded]) if recorded.status == "DELETED" else ([recorded], [])
+    return corrections(named, 5, described, deleted=deleted, kept_from=2_000.0)
+
+
+@pytest.mark.parametrize("stale", [WITH_INDEX, deleting(WITH_INDEX), KEPT])
+def test_an_undeletion_holds_whoever_has_missed_it(stale):
+    for found in (with_kept(stale, stale, BACK), with_kept(BACK, stale)):
+        assert (found.tables, found.deleted) == ({"Back": BACK}, {})
+
+
+def test_a_deletion_that_the_catalog_has_missed_keeps_the_items():
+    assert with_kept(WITH_INDEX, intact=KEPT).deleted == {3: KEPT}
+    assert with_kept(WITH_INDEX, deleting(WITH_INDEX)).tables[NAME].is_kept
+
+
+def test_a_purge_holds_whoever_has_missed_it():
+    purged = table_purged(KEPT)
+
+    assert with_kept(KEPT, purged, intact=KEPT).deleted == {3: purged}
+    assert with_kept(purged, intact=KEPT).deleted == {3: purged}
+
+
+def test_only_a_kept_table_that_nothing_confirms_gets_its_period_again():
+    found = with_kept(KEPT, KEPT)
+
+    assert found.deleted[3].deletion.kept_until == 2_060.0
+    assert "period begins again" in found.notes[f"{NAME} (deleted)"]
+    assert with_kept(KEPT, intact=KEPT) == Corrections({}, {3: KEPT})
+
+
+def test_the_table_that_took_a_name_last_has_it_and_the_other_is_kept():
+    found = with_kept(KEPT, table_of(9).changed(status="ACTIVE"), undeleted(WITH_INDEX, NAME))
+
+    assert found.tables[NAME].identifier == 3 and found.deleted[9].is_kept

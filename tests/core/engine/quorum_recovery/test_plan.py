@@ -6,9 +6,12 @@ import pytest
 
 from core.engine.quorum_recovery.surveys import MUSIC, QUARTER, replica, surveys
 from stator_core.engine.partitions.descriptor import Joint
+from stator_core.engine.quorum_recovery.answers import of_plan
 from stator_core.engine.quorum_recovery.plan import SYSTEM, Outcome, plan
 from stator_core.engine.quorum_recovery.record import Recovery
-from stator_core.engine.quorum_recovery.survey import Condition, Keyspace
+from stator_core.engine.quorum_recovery.survey import Condition, Keyspace, keyspace_of
+from support.deleted_tables.kept_tables import kept, undeleted
+from support.engine.partition_states import table_of
 
 PARTIAL = {"condition": Condition.PARTIAL}
 CASES = {
@@ -127,3 +130,33 @@ def test_the_loss_of_a_deleted_table_or_index_is_not_charged_to_the_next_of_its_
         ("Music/old (deleted)", "Music (deleted)"),
         ("Music/twice (deleted)", "Music (deleted)"),
     ]
+
+
+def test_a_kept_table_is_named_with_what_it_loses():
+    found = surveys(replica("a", 1, 0, 2, of=keyspace_of(kept(table_of(3)), 3)))
+
+    planned = plan(found, ())
+
+    assert steps_of(planned) == ["CREATE_EMPTY a0 2-4", "PROMOTE a1 0-2"]
+    assert "kept Music (deleted) has no surviving" in str(of_plan(planned, found)["Warnings"])
+
+
+def test_an_undeleted_table_has_its_name_though_the_catalog_and_a_later_table_missed_that():
+    old, back = (keyspace_of(it, 3) for it in (kept(table_of(3)), undeleted(table_of(3), "Music")))
+    held = replica("a", of=back), replica("a", 9, of=Keyspace(9, "Music", "Music"))
+
+    planned = plan(surveys(replica("a", 0, on="ade", of=SYSTEM), *held, catalog=(old,)), ())
+
+    names = {each.keyspace.identifier: each.keyspace.name for each in planned.losses}
+    assert names == {3: "Music", 9: "Music (deleted)"}
+
+
+def test_a_kept_table_of_which_nothing_is_left_is_not_made_again_and_holds_up_no_new_table():
+    catalog = keyspace_of(kept(table_of(3)), 3), Keyspace(9, "New", "New", may_have_gaps=True)
+    system = replica("a", 0, on="ade", of=SYSTEM)
+    found = [replace(each, creating=(9,)) for each in surveys(system, catalog=catalog)]
+
+    planned = plan(found, (), None)
+
+    assert [each.outcome for each in planned.losses] == [Outcome.NO_SURVIVOR]
+    assert of_plan(planned, found)["Obstacles"] == []

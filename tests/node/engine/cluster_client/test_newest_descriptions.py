@@ -7,9 +7,11 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables import table
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import ResourcePolicy
+from stator_node.engine.cluster_client.partial_changes import ShownTables
 from stator_node.engine.cluster_client.view import FIRST_REPORTS_SECONDS, ClusterView
 from stator_node.engine.transport.links import Address
 from stator_node.memory import ManualClock
+from support.deleted_tables.kept_tables import kept, undeleted
 from support.engine.scripted_links import NODES, ScriptedLinks, music, partition, replica, reports
 from support.virtual_time import run
 
@@ -135,3 +137,37 @@ def test_a_recovered_replica_lifts_no_deny_before_it_is_confirmed():
 
     assert gateway.hears(n1=[held(OPEN, RECOVERED_EPOCHS, leads=True)]) == SHUT
     assert gateway.hears(n1=[held(OPEN_AGAIN, RECOVERED_EPOCHS + 1, leads=True)]) == OPEN_AGAIN
+
+
+def test_a_partition_that_has_missed_a_deletion_gives_no_name_back():
+    gateway, stale = Gateway(), held(OPEN, 1, LEFT)
+
+    assert not gateway.hears(n1=[stale], n2=[held(kept(OPEN), 3, RIGHT)])
+    assert not gateway.hears(n1=[stale], n2=[])
+
+
+@pytest.mark.parametrize("stale", [SHUT, kept(SHUT)])
+def test_an_undeleted_table_is_creating_under_its_new_name_until_all_partitions_have_heard(stale):
+    gateway, back = Gateway(), undeleted(SHUT)
+    gateway.hears(n1=[held(stale, 3, LEFT, leads=True)], n2=[held(back, 4, RIGHT)], n3=[])
+
+    assert (gateway.view.tables, gateway.view.deleted) == ({"Back": back}, {})
+    assert ShownTables(gateway.view)["Back"].status == "CREATING"
+
+
+def test_an_undeleted_table_has_its_name_though_a_later_table_had_it_meanwhile():
+    back, between = undeleted(OPEN, "Music"), music(9)
+
+    assert Gateway().hears(n1=[held(back, 4), held(between, 1, partition(between, 7))]) == back
+
+
+@pytest.mark.parametrize("recorded, names", [(kept(OPEN), []), (undeleted(OPEN), ["Back"])])
+def test_the_supervisors_word_takes_the_name_of_a_table_without_a_leader(recorded, names):
+    gateway = Gateway()
+    gateway.hears(n1=[held(OPEN, 1)])
+
+    gateway.view.learn_access([recorded])
+
+    assert [*gateway.view.tables] == names
+    # A quorum recovery may lose both the deletion and its record.
+    assert gateway.hears(n1=[held(OPEN, RECOVERED_EPOCHS + 1, leads=True)]) == OPEN

@@ -23,7 +23,7 @@ async def test_a_policy_holds_for_the_eventual_reads_of_a_table_without_any_lead
         asked.append(body)
         if len(asked) == 1:
             raise ServiceUnavailable("The supervisor is being replaced.")
-        return newer_access(cluster.catalog.tables, body, caller)
+        return newer_access(cluster.catalog, body, caller)
 
     async with QuietCluster() as cluster:
         await cluster.create_table()

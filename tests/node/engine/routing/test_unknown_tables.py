@@ -18,6 +18,7 @@ from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.routing.unknown_tables import UnknownTables
 from stator_node.interfaces import Caller
 from stator_node.pending import answer_to
+from support.deleted_tables.kept_tables import kept
 from support.engine.scripted_links import (
     NODES,
     LoopClock,
@@ -190,3 +191,14 @@ async def test_a_stream_is_denied_only_by_two_zones(zones, error):
 
     with pytest.raises(error):
         read_stream(view, "DescribeStream", REQUESTS["DescribeStream"])
+
+
+@pytest.mark.parametrize("operation", ["GetRecords", "GetShardIterator", "DescribeStream"])
+@in_virtual_time
+async def test_the_stream_of_a_deleted_table_is_read_without_a_poll(operation):
+    _, shards, requests = rolled_shard(0)
+    view = await view_of(holding(kept(TABLE), shards))
+
+    with pytest.raises(ResourceNotFoundException):  # The stand-in behind the stage wants the table.
+        await ask(view, operation, (requests | REQUESTS)[operation])
+    assert view.links.asked == []

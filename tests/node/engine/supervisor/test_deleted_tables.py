@@ -7,8 +7,8 @@ from types import SimpleNamespace
 import pytest
 
 from stator_node.engine.storage_node.catching_up import until_caught_up
-from stator_node.engine.supervisor.deleted_tables import remove_ended
 from stator_node.features.encryption.table_keys import ReportedMissingKeys
+from support.deleted_tables.kept_tables import KeepingCluster
 from support.encryption.sealed_pods import SealedPods
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
@@ -18,8 +18,8 @@ HOUR = 3600
 
 
 @contextlib.asynccontextmanager
-async def with_own_key():
-    cluster = SmallCluster()
+async def with_own_key(kind=SmallCluster):
+    cluster = kind()
     sealed = SealedPods(cluster)
     async with cluster:
         of_supervisor = SimpleNamespace(keyless={}, locked=list)
@@ -65,7 +65,7 @@ def test_nodes_without_the_key_are_ready_and_remove_the_table_after_a_day(count,
             assert "until its stream expires" in str(cluster.supervisor.reasons)
 
             for hours, status in ((23, "DELETED"), (24, "DELETING")):
-                remove_ended(catalog, cluster.view, (), cluster.clock.now() + hours * HOUR)
+                cluster.supervisor.deleted_tables.round((), cluster.clock.now() + hours * HOUR)
                 assert [each.status for each in catalog.deleted.values()] == [status]
             await cluster.until(lambda: not catalog.deleted)
             assert not any(each.partitions for each in cluster.pods)
@@ -85,7 +85,12 @@ def test_a_table_that_no_node_can_open_is_deleted_and_leaves_what_was_archived()
 
             await delete(cluster)
 
-            assert not cluster.catalog.deleted and not any(it.partitions for it in cluster.pods)
+            await cluster.until(lambda: not cluster.view.tables)
+            for hours, status in ((23, "DELETED"), (24, "DELETING")):
+                cluster.supervisor.deleted_tables.round((), cluster.clock.now() + hours * HOUR)
+                assert [each.status for each in cluster.catalog.deleted.values()] == [status]
+            await cluster.until(lambda: not cluster.catalog.deleted)
+            assert not any(it.partitions for it in cluster.pods)
             (last,) = (await cluster.execute("ListBackups", BackupType="SYSTEM"))["BackupSummaries"]
             await cluster.execute(
                 "RestoreTableFromBackup", BackupArn=last["BackupArn"], TargetTableName="Music"
@@ -94,5 +99,27 @@ def test_a_table_that_no_node_can_open_is_deleted_and_leaves_what_was_archived()
             assert (await cluster.execute("Scan", TableName="Music", ConsistentRead=True))[
                 "Count"
             ] == 2
+
+    run(story())
+
+
+def test_a_table_that_was_deleted_without_its_key_has_its_items_and_stream_when_that_returns():
+    async def story():
+        async with with_own_key(KeepingCluster) as (cluster, sealed):
+            await lose_key(sealed, cluster.pods)
+            await delete(cluster)
+            for pod in cluster.pods:
+                await pod.keys.round()
+            await asyncio.sleep(2)
+
+            await sealed.move_key(*cluster.pods, is_away=False)
+            await cluster.until(cluster.has_leader)
+            await cluster.undelete()
+
+            assert (await cluster.execute("Scan", TableName="Back"))["Count"] == 1
+            assert [it.is_open for it in cluster.leader().partitions[1].state.shards] == [
+                False,
+                True,
+            ]
 
     run(story())

@@ -93,7 +93,9 @@ def test_a_table_that_was_being_deleted_goes_on_being_deleted() -> None:
             table = cluster.catalog.tables["Music"]
             cluster.supervisor.let_go = cluster.supervisor.descriptions.describe
             await cluster.execute("DeleteTable", TableName="Music")
-            leaving = table.changed(status="DELETING")
+            leaving = table.changed(
+                status="DELETING", deletion=cluster.catalog.tables["Music"].deletion
+            )
             await cluster.until(
                 lambda: leader.partitions[1].state and leader.partitions[1].state.table == leaving
             )

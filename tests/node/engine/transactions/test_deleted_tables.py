@@ -133,6 +133,7 @@ def test_a_table_that_only_does_not_answer_is_not_called_gone():
     node = SimpleNamespace(node_id="n1", report={TRANSACTIONS: {"missed": [1, 2, 3]}})
     view = SimpleNamespace(fresh=lambda: [node], links=ScriptedLinks())
     catalog = SimpleNamespace(tables={"living": music(1), "leaving": music(2)}, next_identifier=4)
+    catalog.kept = list
 
     announce_gone(view, catalog, {2})
 

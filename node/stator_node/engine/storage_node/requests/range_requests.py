@@ -63,7 +63,7 @@ def _describe(host: ReplicaHost, request: Request) -> None:
     description, epoch = table.from_json(members["table"]), int(members["epoch"])
     hosted = open_to_change(host, request)
     assert hosted.state is not None
-    hosted.state.check_table(description.first_table_id)
+    hosted.state.check_description(description)
     present = hosted.state.description_epoch
     if hosted.state.table != description or hosted.state.is_unconfirmed:
         if epoch != present:

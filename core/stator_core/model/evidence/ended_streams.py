@@ -1,0 +1,48 @@
+"""The evidence on which a cluster destroys the last partitions of a deleted table."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from stator_core.limits import STREAM_RETENTION_SECONDS
+from stator_core.model.evidence.base import Evidence
+from stator_core.model.feeds.deleted_tables import have_expired
+from stator_core.model.feeds.stream import horizon_at
+from stator_core.model.feeds.stream_shards import Shards
+from stator_core.model.tables.deletion_order import Stage, stage_of
+from stator_core.model.tables.table import Table
+
+
+@dataclass(frozen=True, slots=True)
+class StreamsEnded(Evidence):
+    """A deleted table is not kept, and no client can read a stream of it any more."""
+
+    table: Table
+    how: str
+
+    @property
+    def reason(self) -> str:
+        return self.how
+
+
+def streams_trimmed(table: Table, leaders: Sequence[tuple[Table, Shards]]) -> StreamsEnded | None:
+    """`leaders` has the description and the shards of each partition's leader."""
+    are_empty = all(stage_of(it) is Stage.PURGED and not shards for it, shards in leaders)
+    has_ended = stage_of(table) is Stage.PURGED and leaders and are_empty
+    return StreamsEnded(table, "no shard of a stream is left") if has_ended else None
+
+
+def streams_expired(
+    table: Table, closed: Sequence[Shards], deleted_at: float, now: float
+) -> StreamsEnded | None:
+    """For a table without leaders. `closed` is of the replicas that have heard of the deletion."""
+    if stage_of(table) is not Stage.PURGED:
+        return None
+    if table.latest_stream_label is None:
+        return StreamsEnded(table, "it never had a stream")
+    if closed:
+        has_ended = have_expired(closed, horizon_at(int(now * 1000)))
+    else:
+        has_ended = now - deleted_at >= STREAM_RETENTION_SECONDS
+    return StreamsEnded(table, "its streams have expired") if has_ended else None

@@ -1,0 +1,46 @@
+"""Orders the descriptions of a table that was deleted or undeleted, and the tables of one name.
+
+Replicas hear of each step at different times, and a catalog may have gone back. No clock is
+compared here, because each supervisor has its own.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from enum import IntEnum
+
+from stator_core.model.tables.status import DELETED
+from stator_core.model.tables.table import Table
+
+
+class Stage(IntEnum):
+    LIVING = 0
+    DELETING = 1
+    KEPT = 2
+    PURGED = 3  # or deleted without being kept
+
+
+def stage_of(table: Table) -> Stage:
+    if table.status == DELETED:
+        return Stage.KEPT if table.is_kept else Stage.PURGED
+    return Stage.DELETING if table.status == "DELETING" else Stage.LIVING
+
+
+def deletion_order(table: Table) -> tuple[int, int]:
+    return table.undeletions, stage_of(table)
+
+
+def furthest(descriptions: Iterable[Table]) -> Table:
+    """Return the first of one table's descriptions that has missed no deletion or undeletion."""
+    return max(descriptions, key=deletion_order)
+
+
+def name_order(table: Table) -> int:
+    """Of two tables with one name, the one with the greater number took the name later."""
+    return max(table.identifier, table.undeletion.name_order if table.undeletion else 0)
+
+
+def with_name_order(undeleted: Table, unused_identifier: int) -> Table:
+    assert undeleted.undeletion is not None
+    return undeleted.changed(undeletion=replace(undeleted.undeletion, name_order=unused_identifier))
