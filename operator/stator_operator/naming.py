@@ -23,6 +23,9 @@ CLUSTER_ANNOTATION: Final = f"{GROUP_LABEL}/cluster-id"
 MAINTENANCE_ANNOTATION: Final = f"{GROUP_LABEL}/maintenance"
 FENCED_ANNOTATION: Final = f"{GROUP_LABEL}/fenced"
 REPLACE_ANNOTATION: Final = f"{GROUP_LABEL}/replace"
+ALLOW_DELETION_ANNOTATION: Final = f"{GROUP_LABEL}/allow-deletion"  # the chart's policies read it
+# On the own pool of a deleted Table: the name of its table. The pool goes when it is empty.
+LEFT_BY_ANNOTATION: Final = f"{GROUP_LABEL}/left-by"
 # What the operator notes on a claim: `observation.Departure`.
 DEPARTURE_ANNOTATION: Final = f"{GROUP_LABEL}/departure"
 # On a claim whose StatefulSet got another claim template: the class that the former one named.

@@ -9,13 +9,14 @@ from __future__ import annotations
 import base64
 import random
 import socket
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import pytest
+from botocore.exceptions import ClientError
 
 from stator_node.api.access_key_forms import parse_file
 from support.blackbox import boto3_client, surely, wait_for, wait_until_active
@@ -154,3 +155,12 @@ def wait_for_supervisor(client: Any) -> None:
 
 def is_there(client: Any, key: str) -> bool:
     return "Item" in client.get_item(TableName=TABLE, Key={"pk": {"S": key}}, ConsistentRead=True)
+
+
+def until_made(make: Callable[[], object], exists: str) -> None:
+    """Repeat it after a 5xx, as an SDK does. `exists`: the error where that had made it."""
+    try:
+        surely(make)
+    except ClientError as error:
+        if error.response["Error"]["Code"] != exists:
+            raise

@@ -17,7 +17,7 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-from stator_operator.install.access_rules import own_rules, served_rules
+from stator_operator.install.access_rules import machine_rules, own_rules, served_rules
 from stator_operator.operator_process import LEASE_LOST
 from stator_operator.operator_settings import LEASE_NAME
 from stator_operator.resources.custom_resources import RESOURCES
@@ -101,6 +101,13 @@ class OperatorProcess:
         kubectl.apply(*objects, namespace=namespace)
         self._write_kubeconfig()
         self._process: subprocess.Popen[bytes] | None = None
+
+    def let_see_machines(self) -> None:
+        """Give it the rules that the chart gives only to an operator of all namespaces."""
+        account = {"kind": "ServiceAccount", "name": ACCOUNT, "namespace": self.namespace}
+        name = f"{ACCOUNT}-{self.namespace}-machines"
+        objects = _bound("ClusterRole", name, None, machine_rules(), account)
+        self.kubectl.apply(*objects, namespace=self.namespace)
 
     def _write_kubeconfig(self) -> None:
         """The cluster's address and authority, and a token of the account instead of the admin."""

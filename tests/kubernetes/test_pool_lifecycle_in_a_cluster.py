@@ -19,7 +19,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from botocore.exceptions import ClientError
 
 from gateways import (
     GRPC_PORT,
@@ -32,6 +31,7 @@ from gateways import (
     ask_for_table,
     create_table,
     make_large_table,
+    until_made,
 )
 from operators import OperatorProcess, define_resources
 from pools import LIFE_SECONDS, POOL, ZONES, Pool, is_serving
@@ -88,6 +88,7 @@ def living(
     with running_cluster.entered(), kubectl.namespace("life") as namespace:
         define_resources(kubectl)
         with OperatorProcess(kubectl, namespace, folder, stator_image) as operator:
+            operator.let_see_machines()
             pool = Pool(running_cluster, namespace)
             # Volumes are lost with their machine, where machines are ours to lose.
             name = MACHINE_CLASS if isinstance(running_cluster, Cluster) else STORAGE_CLASS
@@ -558,15 +559,6 @@ def operators(living: Living, folder: Path, image: str) -> Iterator[Callable[[],
         second.wait_until_says("is at work: waiting")
         yield living.operator.kill
     living.operator.start()
-
-
-def until_made(make: Callable[[], object], exists: str) -> None:
-    """Repeat it after a 5xx, as an SDK does. `exists`: the error where that had made it."""
-    try:
-        surely(make)
-    except ClientError as error:
-        if error.response["Error"]["Code"] != exists:
-            raise
 
 
 def move_gateway_from(pool: Pool, machine: str) -> None:

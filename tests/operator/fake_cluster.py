@@ -101,6 +101,7 @@ class FakeSupervisor:
     lacking: int | None = 0
     gateways: int = 2
     epoch: int | None = 1
+    audited: list[Members] = field(default_factory=list)
 
     async def ask(
         self,
@@ -111,6 +112,9 @@ class FakeSupervisor:
         *,
         seconds: float = 0.0,
     ) -> Members:
+        if (method, path) == ("POST", "/v1/deletions"):
+            self.audited.append(members)
+            return {}
         assert (method, path) == ("GET", "/v1/pool")
         if self.lacking is None:
             raise SupervisorAway(address.name)
@@ -161,6 +165,8 @@ class MovingSupervisor(FakeSupervisor):
             nodes = [self._node(pod) for pod in self._pods()]
             self.empty = set(self.draining)
             return {**answer, "nodes": nodes}
+        if method == "POST":
+            return await super().ask(address, method, path, members)
         node_id = path.removeprefix("/v1/nodes/")
         assert (method, members) in (("PUT", {"drain": True}), ("PUT", {"drain": False}))
         (self.draining.add if members == {"drain": True} else self.draining.discard)(node_id)

@@ -70,7 +70,10 @@ class PoolWorld:
         return ObservedPool(
             tuple(self.sets.values()),
             pods,
-            tuple(self.claims.values()),
+            tuple(
+                replace(each, deleted_machine="machine" if self._is_lost(each.pod_name) else "")
+                for each in self.claims.values()
+            ),
             lacking=self.data.lacking(self._serving()) if is_answered else None,
             whole_seconds=self.calm,
             nodes=self.data.nodes(self._serving()) if is_answered else None,
@@ -121,8 +124,8 @@ class PoolWorld:
             case MarkClaim(name, uid, departure):
                 if name in self.claims and self.claims[name].uid == uid:
                     self.claims[name] = replace(self.claims[name], departure=departure)
-            case DeleteClaim(name, uid):
-                self._delete_claim(name, uid)
+            case DeleteClaim(evidence):
+                self._delete_claim(evidence.claim, evidence.uid)
             case OrphanSet(_, uid):
                 self._orphan(uid)
             case RestartPod(name, uid):

@@ -56,6 +56,13 @@ metadata:
     app.kubernetes.io/component: operator
 rules:
   {{- .Files.Get "access/served.yaml" | nindent 2 }}
+  # To see that the machine of a local volume was deleted.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

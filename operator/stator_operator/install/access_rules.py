@@ -70,6 +70,11 @@ def served_rules() -> list[dict[str, Any]]:
     ]
 
 
+def machine_rules() -> list[dict[str, Any]]:
+    """Optional rules of a ClusterRole, to see that the machine of a local volume was deleted."""
+    return [_rule("", ("persistentvolumes",), ("get",)), _rule("", ("nodes",), ("list",))]
+
+
 def own_rules(lease_name: str) -> list[dict[str, Any]]:
     """The rules of the operator's own namespace: its Lease. Making one cannot be said by name."""
     create = _rule("coordination.k8s.io", ("leases",), ("create",))

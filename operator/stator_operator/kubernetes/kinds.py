@@ -64,6 +64,7 @@ KINDS: Final = {
         Kind("PersistentVolumeClaim", "v1", "persistentvolumeclaims"),
         Kind("Service", "v1", "services"),
         Kind("ServiceAccount", "v1", "serviceaccounts"),
+        Kind("PersistentVolume", "v1", "persistentvolumes"),
         Kind("Node", "v1", "nodes"),
         Kind("Secret", "v1", "secrets"),
         Kind("PodDisruptionBudget", "policy/v1", "poddisruptionbudgets"),

@@ -6,11 +6,13 @@ pool keeps it.
 
 from __future__ import annotations
 
+from typing import Final
+
 from stator_operator import naming
 from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.resources.storage_pool import GatewayScaling, Pool
 
-AUTOSCALER = "HorizontalPodAutoscaler"
+AUTOSCALER: Final = "HorizontalPodAutoscaler"
 # A gateway that ends takes its clients' connections along: they go late, and one by one.
 SCALE_DOWN = {
     "stabilizationWindowSeconds": 600,

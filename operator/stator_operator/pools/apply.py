@@ -27,6 +27,7 @@ from stator_operator.kubernetes.errors import (
 )
 from stator_operator.kubernetes.kinds import Object, kind_and_name
 from stator_operator.kubernetes.work_queue import Key
+from stator_operator.pools.dropping import Dropping
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.node_writing import request_node_change
 from stator_operator.pools.observe import Children
@@ -48,7 +49,11 @@ from stator_operator.pools.planning.actions import (
     RestartPod,
     Waiting,
 )
-from stator_operator.pools.supervisor_client import SupervisorAddress
+from stator_operator.pools.supervisor_client import (
+    SupervisorAddress,
+    SupervisorAway,
+    SupervisorRefused,
+)
 
 CLAIM = "PersistentVolumeClaim"
 
@@ -83,21 +88,31 @@ class Writer:
         """Do all of it, but for what is refused. Raises ApiError."""
         outcome = Outcome()
         for action in actions:
-            if isinstance(action, NodeAction):
-                refused = await request_node_change(self.supervisors, supervisor, action)
-            else:
-                try:
+            refused = None
+            try:
+                if isinstance(action, NodeAction):
+                    refused = await request_node_change(self.supervisors, supervisor, action)
+                elif isinstance(action, DeleteClaim):
+                    await self.dropping(key.namespace, supervisor).drop_volume(action.evidence)
+                else:
                     refused = await self._carry_out(key, action, present, outcome.retemplated)
-                except RoleLacksRule as lacking:
-                    refused = write_refused(lacking)
-                except (Refused, WebhookFails) as error:
-                    outcome.waiting.append(write_refused(error))
-                    break  # What follows in a plan may count on this.
+            except RoleLacksRule as lacking:
+                refused = write_refused(lacking)
+            except (Refused, WebhookFails) as error:
+                outcome.waiting.append(write_refused(error))
+                break  # What follows in a plan may count on this.
+            except (SupervisorAway, SupervisorRefused) as error:
+                text = f"a claim is deleted once the supervisor has recorded that: {error}"
+                outcome.waiting.append(Waiting(Reason.SUPERVISOR_AWAY, text))
+                break
             if refused is None:
                 outcome.done.append(action)
             else:
                 outcome.waiting.append(refused)
         return outcome
+
+    def dropping(self, namespace: str, supervisor: SupervisorAddress | None) -> Dropping:
+        return Dropping(self.api, self.supervisors, supervisor, namespace)
 
     async def set_zones(self, pool: Object, zones: list[str]) -> None:
         """Raises ApiError; Conflict where the pool has changed meanwhile."""
@@ -130,8 +145,6 @@ class Writer:
                 await self.api.annotate(CLAIM, key.namespace, name, uid, note)
             case OrphanSet(name, uid):
                 await self.api.delete("StatefulSet", key.namespace, name, uid, orphan=True)
-            case DeleteClaim(name, uid):
-                await self.api.delete(CLAIM, key.namespace, name, uid)
             case Delete(kind, name, uid):
                 await self.api.delete(kind, key.namespace, name, uid)
             case _:

@@ -32,7 +32,7 @@ class ObservedPod:
 
     `is_started`: its process has begun to serve, though it may not be ready: it may catch up.
     `lost_seconds`: how long its machine or its volume has been out of reach; None: it is not.
-    `blocked_seconds`: likewise for a volume that keeps it from starting, but may be sound.
+    `blocked_seconds`: likewise for a volume that may be what keeps it from starting.
     `refusal`: what its process said when it ended with an error, if that is why it does not serve.
     `obstacle`: why Kubernetes does not start it. `requests_more`: the spec has lowered its requests
     of CPU or memory, and raised neither.
@@ -62,6 +62,11 @@ class ObservedPod:
     @property
     def lacks_room(self) -> bool:
         return self.is_unschedulable and "Insufficient " in self.obstacle
+
+    @property
+    def cut_off_seconds(self) -> float:
+        """How long it has seemed unable to get at its volume, which may be sound nevertheless."""
+        return self.lost_seconds or self.blocked_seconds or 0.0
 
     @property
     def damage(self) -> str:
@@ -114,6 +119,7 @@ class ObservedClaim:
     has_other_class: bool = False  # than the spec
     predates_template: bool = False  # stator.dev/former-template
     is_spare: bool = False  # stator.dev/spare
+    deleted_machine: str = ""  # the only Node that could reach its volume, if that is gone
 
     @property
     def size_given(self) -> str:

@@ -23,7 +23,9 @@ from stator_operator.kubernetes.errors import Refused
 from stator_operator.kubernetes.kinds import Object, has_labels, kind_and_name
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
+from stator_operator.objects.stateful_set import DATA
 from stator_operator.pools.leaders import Leaders
+from stator_operator.pools.machines import machine_of
 from stator_operator.pools.pod_reading import is_being_created
 from stator_operator.pools.secrets import secret_names
 from stator_operator.pools.supervisor_client import (
@@ -138,6 +140,30 @@ class Observer:
     async def nodes(self) -> list[Object]:
         """The cluster's machines. Raises ApiError."""
         return await self.api.items("Node", None)
+
+    async def deleted_machines(self, found: PoolObservation, pods: Iterable[str]) -> dict[str, str]:
+        """Return the deleted Nodes that had these pods' volumes, by claim. Raises ApiError."""
+        claims = (found.children.get(("PersistentVolumeClaim", f"{DATA}-{it}")) for it in pods)
+        try:
+            return {
+                claim["metadata"]["name"]: machine
+                for claim in filter(None, claims)
+                if (machine := await self._deleted_machine(claim))
+            }
+        except Refused:
+            return {}  # An operator of some namespaces sees no machines, so none counts as deleted.
+
+    async def _deleted_machine(self, claim: Object) -> str | None:
+        name = claim["spec"].get("volumeName")
+        volume = await self.api.get("PersistentVolume", None, name) if name else None
+        if volume is None or (selector := machine_of(claim, volume)) is None:
+            return None
+        label, machine = selector
+        if await self.api.items("Node", None, f"{label}={machine}"):
+            return None
+        # A Node that has registered again lacks a driver's label until that driver runs.
+        named = await self.api.items("Node", None, fields=f"metadata.name={machine}")
+        return None if named else machine
 
     async def named(
         self, namespace: str, names: Iterable[tuple[str, str]], known: Children

@@ -169,10 +169,12 @@ def _keys(said: dict[str, list[str]]) -> ObservedKeys:
 
 def _nodes(facts: dict[str, Any]) -> tuple[ObservedNode, ...]:
     kept = facts.get("deleted_tables", {}).get("bytes_by_node", {})
-    return tuple(_node(each, kept.get(each["node_id"], 0)) for each in facts["nodes"])
+    # A supervisor without format levels may overlook in `needed` what only silent nodes hold.
+    unseen = 0 if "format_level" in facts else facts["partitions"].get("leaderless", 0)
+    return tuple(_node(each, kept.get(each["node_id"], 0), unseen) for each in facts["nodes"])
 
 
-def _node(said: dict[str, Any], kept_bytes: int) -> ObservedNode:
+def _node(said: dict[str, Any], kept_bytes: int, unseen: int) -> ObservedNode:
     is_heard = said["state"] in REPORTING_STATES
     return ObservedNode(
         node_id=said["node_id"],
@@ -183,7 +185,7 @@ def _node(said: dict[str, Any], kept_bytes: int) -> ObservedNode:
         is_given_up=said["given_up"],
         # A silent node's last report still lists the replicas that were repaired elsewhere since.
         replicas=max(said["replicas"], said["named"]) if is_heard else said["named"],
-        needed=said["needed"],
+        needed=said["needed"] if is_heard else said["needed"] or unseen,
         used_bytes=said["size_bytes"],
         free_bytes=said["free_bytes"],
         disk_bytes=said.get("disk_bytes", 0),
@@ -193,6 +195,18 @@ def _node(said: dict[str, Any], kept_bytes: int) -> ObservedNode:
         disk_id=said.get("disk_id", ""),
         kept_bytes=kept_bytes,
     )
+
+
+def with_deleted_machines(observed: ObservedPool, machines: dict[str, str]) -> ObservedPool:
+    """`machines` names the deleted Nodes by the claims whose volumes they had."""
+
+    def marked(claim: ObservedClaim) -> ObservedClaim:
+        return replace(claim, deleted_machine=machines.get(claim.name, ""))
+
+    supervisors = observed.supervisors
+    if supervisors.claim is not None:
+        supervisors = replace(supervisors, claim=marked(supervisors.claim))
+    return replace(observed, claims=tuple(map(marked, observed.claims)), supervisors=supervisors)
 
 
 def with_new_templates(

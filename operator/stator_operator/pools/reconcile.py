@@ -35,6 +35,7 @@ from stator_operator.pools.reading import (
     found_cluster_id,
     lacking_of,
     observed_pool,
+    with_deleted_machines,
     with_new_templates,
 )
 from stator_operator.pools.roll_progress import awaited_deployments, unhealthy_pods, what_is_left
@@ -108,7 +109,7 @@ class PoolReconcile:
             self.wall(),
             None if found.supervisor is None else found.supervisor.pod,
         )
-        observed = self._with_losses_as_seen(key, observed)
+        observed = await self._with_machines(found, self._with_losses_as_seen(key, observed))
         found, roll = await self._roll(pool, found, observed)
         observed = replace(observed, roll_obstacle=roll.obstacle)
         before, scaled = found.body.get("status", {}), None
@@ -239,11 +240,16 @@ class PoolReconcile:
             return 0.0
         return self.clock() - self._whole_since.setdefault(pool.uid, self.clock())
 
+    async def _with_machines(self, found: PoolObservation, observed: ObservedPool) -> ObservedPool:
+        pods = (*observed.pods, *observed.supervisors.all_pods)
+        cut_off = [each.name for each in pods if each.cut_off_seconds]
+        return with_deleted_machines(observed, await self.observer.deleted_machines(found, cut_off))
+
     def _with_losses_as_seen(self, key: Key, observed: ObservedPool) -> ObservedPool:
         """Count no pod as lost for longer than this process has seen it so.
 
         `lost_seconds` compares two machines' wall clocks. If ours were ahead, a pod that only
-        restarts would seem long lost, and its volume would be deleted.
+        restarts would seem long lost, and its volume would be replaced.
         """
         before, now = self._lost_since.get(key, {}), self.clock()
         since = self._lost_since[key] = {}
@@ -271,7 +277,8 @@ class PoolReconcile:
         names = [kind_and_name(each.body) for each in actions if isinstance(each, Apply)]
         present = known | await self.observer.named(key.namespace, names, known)
         allowed = separate(actions, present)
-        outcome = await self.writer.carry_out(key, allowed.actions, present, found.supervisor)
+        supervisor = None if found.facts is None else found.supervisor
+        outcome = await self.writer.carry_out(key, allowed.actions, present, supervisor)
         done = tuple(each for each in outcome.done if not isinstance(each, Create))
         waiting = (*secrets.waiting, *wanted.waiting, *allowed.waiting, *outcome.waiting)
         return Plan(done, waiting), outcome.retemplated

@@ -159,12 +159,15 @@ def _doing(pool: Pool, plan: Plan, observed: ObservedPool) -> tuple[str, str] | 
                 return "PodsLeave", f"StatefulSet {name} is needed no more"
             case Delete("StatefulSet", name):
                 return Reason.RECORD_MOVES, f"StatefulSet {name} is needed no more"
-            case DeleteClaim(name, uid) if (
-                supervisors.epoch and supervisors.claim and uid == supervisors.claim.uid
-            ):
-                return Reason.RECORD_MOVES, f"claim {name} is needed no more"
-            case DeleteClaim(name):
-                return ("PodsLeave" if name in emptied else "VolumeReplaced"), f"claim {name}"
+            case DeleteClaim(evidence):
+                text = f"claim {evidence.claim} is deleted, because {evidence.reason}"
+                if (
+                    supervisors.epoch
+                    and supervisors.claim
+                    and evidence.uid == supervisors.claim.uid
+                ):
+                    return Reason.RECORD_MOVES, text
+                return ("PodsLeave" if evidence.claim in emptied else "VolumeReplaced"), text
             case OrphanSet(name, uid) if uid in migrating:
                 return Reason.VOLUMES_MIGRATE, f"StatefulSet {name} gets a new claim template"
             case GrowClaim() | OrphanSet():

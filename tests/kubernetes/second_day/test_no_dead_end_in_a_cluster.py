@@ -58,6 +58,7 @@ def pool(running_cluster, stator_image, tmp_path_factory):
         define_resources(kubectl)
         made = Operated(running_cluster, namespace)
         with OperatorProcess(kubectl, namespace, folder, stator_image) as made.operator:
+            made.operator.let_see_machines()
             volume = {"size": "2Gi", "storageClassName": STORAGE_CLASS}
             # With an image of its own, the pool begins with a supervisor that has a volume.
             running_cluster.tag(stator_image, image := f"{stator_image}-own")
@@ -136,16 +137,20 @@ def test_a_zone_is_exchanged_and_its_machine_is_lost_with_two_pods(pool, stator_
 
         before = pool.uids("pvc")
         cluster.lose_node(fourth)
-        # Nobody deletes the Node. Kubernetes would evict its pods like this after five minutes.
+        # The Node stays at first. Kubernetes would evict its pods like this after five minutes.
         on_it = f"--field-selector=spec.nodeName={fourth.name}"
         kubectl("delete", "pods", on_it, "--grace-period=1", "--wait=false", pool.own)
         kubectl("label", "node", third.name, f"{ZONE}=zone-4", "--overwrite")
         try:
             load.wait_for_success(60, MORE)
-            replaced = lambda: {name for name, _ in pool.uids("pvc").items() - before.items()}
-            pool.await_that(lambda: len(replaced()) == 2 and len(pool.serving()) == 6)
-        finally:
+            replaced = lambda: {name for name, _ in before.items() - pool.uids("pvc").items()}
+            pool.await_that(lambda: "default-zone-4-2" in pool.serving())
+            assert not replaced()  # They may be sound, and the spare pod has no replicas yet.
             kubectl("delete", "node", fourth.name)
+            regular = {name.removeprefix("data-") for name in before if third.zone not in name}
+            pool.await_that(lambda: len(replaced()) == 2 and pool.serving() == regular)
+        finally:
+            kubectl("delete", "node", fourth.name, "--ignore-not-found")
             kubectl("label", "node", third.name, f"{ZONE}={third.zone}", "--overwrite")
     assert replaced() == {"data-default-zone-4-0", "data-default-zone-4-1"}
     budget = ("poddisruptionbudget", naming.storage_service_name(pool.name), pool.own)

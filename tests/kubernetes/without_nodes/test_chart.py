@@ -20,7 +20,7 @@ from stator_node.clock import SystemClock
 from stator_node.engine.operations.request_metrics import CountedExecutor
 from stator_node.engine.storage_node.metrics import storage_families
 from stator_node.interfaces import Caller
-from stator_operator.install.access_rules import own_rules, served_rules
+from stator_operator.install.access_rules import machine_rules, own_rules, served_rules
 from stator_operator.metrics import Metrics
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.pod import HEALTH_PORT
@@ -163,7 +163,7 @@ def test_all_of_the_cluster_is_served_by_one_role_with_the_operators_rules(rende
     role = the_one(objects, "ClusterRole", "-operator")
     binding = the_one(objects, "ClusterRoleBinding", "-operator")
 
-    assert role["rules"] == served_rules()
+    assert role["rules"] == served_rules() + machine_rules()
     assert binding["roleRef"]["name"] == role["metadata"]["name"]
     assert (
         binding["subjects"][0]["name"]
@@ -416,7 +416,8 @@ def test_default_values_render_without_a_cluster_and_the_operator_may_find_the_z
     (subject,) = the_one(objects, "ClusterRoleBinding", "-zones")["subjects"]
     operator = the_one(objects, "Deployment")["spec"]["template"]["spec"]
     assert subject["name"] == operator["serviceAccountName"]
-    assert "nodes" not in str([each["rules"] for each in of_kind(render(values()), "ClusterRole")])
+    roles = of_kind(render(NAMESPACED), "ClusterRole")
+    assert "nodes" not in str([each["rules"] for each in roles])
 
 
 def test_the_pools_service_account_is_made_and_stays_with_the_pool(render: Any) -> None:

@@ -71,6 +71,7 @@ class Kubernetes:
         self.sets, self.pods = {}, {}  # by name
         self.claims, self.volumes, self.events = {}, {}, {}  # by the name of their pod
         self.min_available = 0
+        self.checks_volumes_first = False  # as some versions do for a local volume
         self._numbers = itertools.count()
         self._templates = []
 
@@ -105,6 +106,11 @@ class Kubernetes:
 
     def may_evict(self, pod):
         return not pod.runs or sum(each.runs for each in self.pods.values()) > self.min_available
+
+    def drain(self, machine):
+        machine.is_cordoned = True
+        for pod in [each for each in self.pods.values() if each.machine is machine]:
+            self.delete_pod(pod)
 
     def power_off(self, machine):
         if machine.down_since is None:
@@ -171,6 +177,8 @@ class Kubernetes:
     def reason_against(self, machine, name):
         """Return why the scheduler does not put the pod on this machine, or None."""
         pod, volume = self.pods[name], self.volumes.get(name)
+        if self.checks_volumes_first and volume and volume.machine not in (None, machine):
+            return ELSEWHERE
         if machine.is_cordoned:
             return "node(s) were unschedulable"
         if machine.down_since is not None:

@@ -1,13 +1,13 @@
 """The real planner at work on the model. Each action is judged by what the model knows."""
 
-from model.cluster import CLASSES, ELSEWHERE, Kubernetes, Machine, name_of, time_of, zone_of
+from model.cluster import CLASSES, ELSEWHERE, Kubernetes, Machine, time_of, zone_of
 from model.replicas import Replicas
 from samples.sample_pool import a_pool
 from stator_operator import naming
 from stator_operator.kubernetes.kinds import is_ending
 from stator_operator.pools.planning import actions
 from stator_operator.pools.planning.plan import plan
-from stator_operator.pools.reading import observed_pool
+from stator_operator.pools.reading import observed_pool, with_deleted_machines
 from stator_operator.resources.quantity import amount
 
 ZONES = ["zone-1", "zone-2", "zone-3", "zone-4"]
@@ -27,6 +27,7 @@ class OperatedPool:
         self.random, self.cluster, self.replicas = random, Kubernetes(machines, random), Replicas()
         self.spec, self.waiting, self.deleted_volumes = {}, (), []
         self.keeps_three_copies = False
+        self.sees_machines = True
         self._whole_seconds = 0
         self.change(**spec)
 
@@ -62,6 +63,9 @@ class OperatedPool:
         seen = observed_pool(
             self.pool, cluster.objects(), facts, self._whole_seconds, time_of(cluster.now)
         )
+        if self.sees_machines:
+            gone = {f"data-{it}": "machine" for it in cluster.volumes if self._lacks_machine(it)}
+            seen = with_deleted_machines(seen, gone)
         self._whole_seconds = self._whole_seconds + ROUND_SECONDS if is_whole else 0
         decided = plan(self.pool, seen)
         steps, self.waiting, self.seen = decided.actions, decided.waiting, seen
@@ -139,15 +143,15 @@ class OperatedPool:
                 nodes[node_id].is_draining = isinstance(action, actions.DrainNode)
             case actions.GiveUpNode(node_id):
                 nodes[node_id].is_given_up = True
+            case actions.DeleteClaim(evidence):
+                self._judge_deletion(name := evidence.claim.removeprefix("data-"))
+                cluster.delete(cluster.claims[name])
             case _:
                 self._change_claim(action, cluster.claims[action.name.removeprefix("data-")])
 
     def _change_claim(self, action, claim):
         annotations = claim["metadata"]["annotations"]
         match action:
-            case actions.DeleteClaim():
-                self._judge_deletion(name_of(claim).removeprefix("data-"))
-                self.cluster.delete(claim)
             case actions.GrowClaim(_, size):
                 assert amount(size) > size_of(claim)
                 if claim["status"]["phase"] == "Bound":
@@ -168,16 +172,25 @@ class OperatedPool:
         cluster.delete_pod(cluster.pods[name], at_once)
         self._listen()
 
+    def _lacks_machine(self, name):
+        return self.cluster.volumes[name].machine not in (None, *self.cluster.machines)
+
     def _judge_deletion(self, name):
+        """A volume that is gone counts as sound too, unless the operator can know better."""
         cluster = self.cluster
         if (volume := cluster.volumes.get(name)) is None:
             return
         self.deleted_volumes.append(name)
-        is_empty, pod = not self.replicas.held_by(volume.name), cluster.pods.get(name)
-        if volume.fault or (is_empty and (pod is None or self._differs(name))):
+        pod = cluster.pods.get(name)
+        is_asked = pod and naming.REPLACE_ANNOTATION in pod.body["metadata"].get("annotations", ())
+        if (
+            is_asked
+            or volume.fault == "damaged"
+            or (self.sees_machines and self._lacks_machine(name))
+        ):
             return
-        assert pod is not None, f"the volume of {name} holds data"
-        said = pod.body["status"]["conditions"][0].get("message", "")
-        assert ELSEWHERE in said, f"the volume of {name} is not the obstacle: {said}"
-        is_closed = volume.machine.is_cordoned or volume.machine.down_since is not None
-        assert is_empty or is_closed, f"the machine of {name} is only full"
+        copies = self.replicas.fewest_copies(self.replicas.heard - {volume.name})
+        assert copies == 3, f"the volume of {name} may be sound, and goes early"
+        if not (volume.fault or pod is None or self._differs(name)):
+            said = pod.body["status"]["conditions"][0].get("message", "")
+            assert ELSEWHERE in said, f"the volume of {name} is not the obstacle: {said}"

@@ -16,6 +16,7 @@ from stator_operator.kubernetes.errors import Unavailable
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.objects.services import gateway_service
 from stator_operator.pools.apply import Outcome, Writer
+from stator_operator.pools.evidence import CopiesElsewhere
 from stator_operator.pools.observation import Departure
 from stator_operator.pools.planning.actions import (
     PASSING,
@@ -128,7 +129,10 @@ def test_what_is_to_be_made_once_is_left_as_it_is() -> None:
 
 
 def test_a_claim_is_marked_grown_and_deleted_if_it_is_this_very_one() -> None:
-    actions = (MarkClaim("data-0", "c", Departure.LEAVING), DeleteClaim("data-0", "other"))
+    actions = (
+        MarkClaim("data-0", "c", Departure.LEAVING),
+        DeleteClaim(CopiesElsewhere("data-0", "other")),
+    )
     _, server = carry_out(*actions, present=(claim(),))
     (found,) = server.of("PersistentVolumeClaim")
     assert found["metadata"]["annotations"] == {"stator.dev/departure": "Leaving"}
@@ -137,7 +141,9 @@ def test_a_claim_is_marked_grown_and_deleted_if_it_is_this_very_one() -> None:
     assert outcome.waiting == []
     assert "annotations" not in server.of("PersistentVolumeClaim")[0]["metadata"]
 
-    assert carry_out(DeleteClaim("data-0", "c"), present=(claim(),))[1].objects == {}
+    assert (
+        carry_out(DeleteClaim(CopiesElsewhere("data-0", "c")), present=(claim(),))[1].objects == {}
+    )
     assert carry_out(GrowClaim("gone", "2Gi"))[0].waiting == []
 
 
@@ -205,7 +211,7 @@ def test_a_second_budget_is_named_as_the_cause() -> None:
         RestartPod("pod-0", "p"),
         RestartPod("pod-0", "p", at_once=True),
         MarkClaim("data-0", "c", Departure.LEAVING),
-        DeleteClaim("data-0", "c"),
+        DeleteClaim(CopiesElsewhere("data-0", "c")),
         OrphanSet("set", "s"),
     ],
 )

@@ -73,7 +73,9 @@ def test_a_pod_that_is_not_ready_says_why_and_can_be_replaced():
 
 
 def deleted(world):
-    return [each.name for each in plan(POOL, world).actions if isinstance(each, DeleteClaim)]
+    return [
+        each.evidence.claim for each in plan(POOL, world).actions if isinstance(each, DeleteClaim)
+    ]
 
 
 def test_a_pod_that_has_ended_on_a_damaged_file_is_named_and_gets_another_volume():

@@ -544,6 +544,9 @@ def test_an_operator_whose_clock_is_ahead_deletes_no_volume_that_was_just_lost()
             return any(it.method == "DELETE" and "claims" in it.plural for it in server.asked)
 
         await operators.until_rest()
+        server.objects["persistentvolumeclaims", "music", "data-default-zone-2-0"]["status"] = {
+            "phase": "Pending"
+        }
         operators.reconcile.wall = lambda: NOON + timedelta(hours=1)
         pod = server.objects["pods", "music", "default-zone-2-0"]
         unplaced = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}

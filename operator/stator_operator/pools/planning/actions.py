@@ -8,8 +8,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import StrEnum
+from typing import Literal
 
 from stator_operator.kubernetes.kinds import Object
+from stator_operator.pools.evidence import VolumeEvidence
 from stator_operator.pools.observation import Departure
 
 
@@ -80,10 +82,9 @@ class NotePoolKey:
 
 @dataclass(frozen=True, slots=True)
 class DeleteClaim:
-    """Delete a claim, this very one, and its volume with it as its class says."""
+    """Delete the claim that the evidence names, and its volume with it as its class says."""
 
-    name: str
-    uid: str
+    evidence: VolumeEvidence
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,9 +100,9 @@ class OrphanSet:
 
 @dataclass(frozen=True, slots=True)
 class Delete:
-    """Delete an object, this very one, with its children."""
+    """Delete an object, this very one, with its children. None of these kinds holds data."""
 
-    kind: str
+    kind: Literal["Certificate", "HorizontalPodAutoscaler", "NetworkPolicy", "Pod", "StatefulSet"]
     name: str
     uid: str
 
@@ -148,13 +149,12 @@ ObjectAction = (
     | MarkClaim
     | AnnotateClaim
     | NotePoolKey
-    | DeleteClaim
     | OrphanSet
     | Delete
     | RestartPod
 )
 NodeAction = DrainNode | KeepNode | GiveUpNode
-Action = ObjectAction | NodeAction
+Action = ObjectAction | NodeAction | DeleteClaim
 
 
 class Reason(StrEnum):

@@ -18,10 +18,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 from stator_operator import naming
+from stator_operator.pools.evidence import copies_elsewhere, lack_of_copies
 from stator_operator.pools.observation import Departure, ObservedClaim, ObservedPod, ObservedPool
 from stator_operator.pools.planning.actions import AnnotateClaim, DrainNode, MarkClaim, Plan, Reason
 from stator_operator.pools.planning.disruption import RECOVERY_SECONDS, absence, unsettled
 from stator_operator.pools.planning.replacement import replace_volume
+from stator_operator.pools.planning.spares import spares_needed
 from stator_operator.pools.planning.volumes import is_outdated, shrink_obstacle
 from stator_operator.resources.storage_pool import Pool
 
@@ -37,7 +39,7 @@ class Migration:
         self._pool, self._observed = pool, observed
         self._claim = self._next_claim()
         present = {each.zone for each in observed.sets} | {each.zone for each in observed.claims}
-        pods = {zone: pool.pods_in(zone) + self._needs_spare(zone) for zone in pool.zones}
+        pods = {zone: pool.pods_in(zone) + self._spares(zone) for zone in pool.zones}
         pods |= dict.fromkeys(sorted(present - set(pool.zones)), 0)
         self.interim = replace(pool, zones=tuple(pods), pods_by_zone=pods)
 
@@ -76,9 +78,11 @@ class Migration:
                 draft.do(MarkClaim(claim.name, claim.uid, Departure.LEAVING))
             elif undrained := [each for each in nodes if not each.is_draining]:
                 draft.do(*(DrainNode(each.node_id) for each in undrained))
-            elif not any(each.replicas for each in nodes):
-                replace_volume(claim, observed.pod_called(claim.pod_name), draft)
+            elif evidence := copies_elsewhere(claim, observed):
+                replace_volume(claim, observed.pod_called(claim.pod_name), evidence, draft)
                 return True
+            elif not any(each.replicas for each in nodes):
+                why = lack_of_copies(claim, observed)
         left = f"{len(self._outdated())} of {self._pool.pods} volumes are still to be replaced"
         draft.wait(Reason.VOLUMES_MIGRATE, f"{left}, first that of pod {claim.pod_name}: {why}")
         return False
@@ -126,24 +130,9 @@ class Migration:
         spare = first and self._observed.claim_of(self._pod_names(first.zone)[-1])
         return spare if spare and is_outdated(self._pool, spare) else first
 
-    def _needs_spare(self, zone: str) -> bool:
-        observed = self._observed
-        if self._claim is not None and self._claim.zone == zone:
-            return True
-        *regular, spare = self._pod_names(zone)
-        for pod in filter(None, map(observed.pod_called, regular)):
-            is_blocked = (pod.blocked_seconds or 0) >= self._pool.replace_after_seconds
-            if is_blocked and not observed.is_unused(pod.name):
-                return True  # Its replicas need a place before `replacement.py` deletes its volume.
-        claim = observed.claim_of(spare)
-        if claim is None or not claim.is_spare or claim.is_unprovided:
-            return False
-        return claim.departure is Departure.NONE and not all(map(self._takes_replicas, regular))
-
-    def _takes_replicas(self, pod_name: str) -> bool:
-        claim = self._observed.claim_of(pod_name)
-        stays = claim is not None and claim.departure is Departure.NONE and not claim.is_ending
-        return stays and self._observed.is_heard(pod_name)
+    def _spares(self, zone: str) -> int:
+        is_migrating = self._claim is not None and self._claim.zone == zone
+        return max(int(is_migrating), spares_needed(self._pool, zone, self._observed))
 
     def _pod_names(self, zone: str) -> list[str]:
         """Return the names of a zone's pods, and last that of its spare pod."""

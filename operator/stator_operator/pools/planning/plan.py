@@ -34,6 +34,7 @@ from stator_operator.pools.planning.replacement import plan_replacement, plan_su
 from stator_operator.pools.planning.restarts import plan_restart
 from stator_operator.pools.planning.scale_in import plan_scale_in
 from stator_operator.pools.planning.sets import is_foreign, plan_set, pods_to_have
+from stator_operator.pools.planning.spares import report_crowding
 from stator_operator.pools.planning.stuck_pods import plan_stuck_pods
 from stator_operator.pools.planning.supervisors import plan_supervisors
 from stator_operator.resources.storage_pool import Pool
@@ -69,6 +70,7 @@ def plan(pool: Pool, observed: ObservedPool) -> Plan:
         if not is_busy:
             plan_restart(interim, observed, draft)
         plan_successions(pool, observed, draft)
+        report_crowding(pool, observed, draft)
         for pod in (*observed.pods, *observed.supervisors.all_pods):
             _say_what_is_asked(pod, draft)
     return draft

@@ -15,6 +15,12 @@ from __future__ import annotations
 
 from stator_core.engine.placement.types import Configuration
 from stator_operator import naming
+from stator_operator.pools.evidence import (
+    NOBODY_ANSWERS,
+    copies_elsewhere,
+    lack_of_copies,
+    never_provided,
+)
 from stator_operator.pools.observation import Departure, ObservedClaim, ObservedNode, ObservedPool
 from stator_operator.pools.planning.actions import (
     DeleteClaim,
@@ -92,11 +98,10 @@ def _leave(pool: Pool, claim: ObservedClaim, observed: ObservedPool, draft: Plan
         draft.do(MarkClaim(claim.name, claim.uid, Departure.LEAVING))
     elif is_released(claim, observed):
         is_kept = pool.keeps_volumes and not claim.is_spare
-        if pod is None and not is_kept and not any(each.replicas for each in nodes):
-            if observed.nodes is not None:
-                draft.do(DeleteClaim(claim.name, claim.uid))
+        if pod is None and not is_kept:
+            _delete(claim, observed, draft)
     elif observed.nodes is None:
-        draft.wait(Reason.SCALE_IN_WAITS, f"pod {claim.pod_name} leaves: {_NOBODY_ANSWERS}")
+        draft.wait(Reason.SCALE_IN_WAITS, f"pod {claim.pod_name} leaves: {NOBODY_ANSWERS}")
     elif claim.departure is Departure.EMPTY:
         draft.do(MarkClaim(claim.name, claim.uid, Departure.LEAVING))  # It has been given more.
     elif nodes and nodes[0].is_heard and not nodes[0].is_draining:
@@ -110,7 +115,13 @@ def _leave(pool: Pool, claim: ObservedClaim, observed: ObservedPool, draft: Plan
         draft.do(MarkClaim(claim.name, claim.uid, Departure.EMPTY))
 
 
-_NOBODY_ANSWERS = "the supervisor does not answer"
+def _delete(claim: ObservedClaim, observed: ObservedPool, draft: Plan) -> None:
+    """The mark EMPTY is no evidence, because it tells of the past."""
+    if evidence := never_provided(claim) or copies_elsewhere(claim, observed):
+        draft.do(DeleteClaim(evidence))
+    else:
+        text = f"claim {claim.name} is kept for now: {lack_of_copies(claim, observed)}"
+        draft.wait(Reason.SCALE_IN_WAITS, text)
 
 
 def _is_unused(pool: Pool, claim: ObservedClaim, observed: ObservedPool) -> bool:
@@ -135,7 +146,7 @@ def _obstacle(
     names = ", ".join(sorted(each.pod_name for each in surplus))
     what = f"pods {names} are to leave zone {surplus[0].zone}"
     if observed.nodes is None:
-        return Reason.SCALE_IN_WAITS, f"{what}: {_NOBODY_ANSWERS}"
+        return Reason.SCALE_IN_WAITS, f"{what}: {NOBODY_ANSWERS}"
     leaving = [observed.node_of(each.pod_name) for each in surplus]
     taking = [observed.node_of(each.pod_name) for each in staying]
     held = sum(each.living_bytes for each in leaving if each is not None and each.replicas)
@@ -154,7 +165,7 @@ def _zone_obstacle(pool: Pool, zone: str, observed: ObservedPool) -> tuple[Reaso
     """
     what = f"the pods of zone {zone} are to leave"
     if observed.nodes is None:
-        return Reason.SCALE_IN_WAITS, f"{what}: {_NOBODY_ANSWERS}"
+        return Reason.SCALE_IN_WAITS, f"{what}: {NOBODY_ANSWERS}"
     taking: dict[str, list[ObservedNode]] = {}
     for other in pool.zones:
         for ordinal in range(pool.pods_in(other)):

@@ -15,6 +15,7 @@ from dataclasses import replace
 
 from stator_operator import naming
 from stator_operator.objects.stateful_set import stateful_set
+from stator_operator.pools.evidence import never_provided
 from stator_operator.pools.observation import Departure, ObservedClaim, ObservedPool, ObservedSet
 from stator_operator.pools.planning.actions import (
     AnnotateClaim,
@@ -148,8 +149,8 @@ def _follow_template(pool: Pool, zone: str, observed: ObservedPool, draft: Plan)
         if claim.zone != zone or claim.is_ending:
             continue
         is_too_large = amount(claim.size) > amount(pool.volume_size)
-        if claim.is_unprovided and (is_too_large or is_outdated(pool, claim)):
-            draft.do(DeleteClaim(claim.name, claim.uid))
+        if (evidence := never_provided(claim)) and (is_too_large or is_outdated(pool, claim)):
+            draft.do(DeleteClaim(evidence))
             if (pod := observed.pod_called(claim.pod_name)) is not None:
                 draft.do(RestartPod(pod.name, pod.uid, at_once=True))
         elif claim.predates_template and not differs(pool, claim):

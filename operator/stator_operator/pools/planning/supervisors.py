@@ -8,7 +8,7 @@ image begins with a volume too.
     StatefulSet -(an epoch)-> StatefulSet and Deployment -(one of its pods is ready)-> Deployment
 
 Invariants: the objects alone say how far it is; no Deployment is made beside a claim whose record
-has not moved; such a claim is replaced only when a storage pod's would be, and never while the
+has not moved; such a claim is replaced only on request or with its machine, and never while the
 storage pods of two zones do not serve, for the catalog is rebuilt from them.
 """
 
@@ -18,6 +18,12 @@ from dataclasses import replace
 
 from stator_operator import naming
 from stator_operator.objects.supervisor import supervisor_deployment, supervisor_set
+from stator_operator.pools.evidence import (
+    copies_elsewhere,
+    lack_of_copies,
+    never_provided,
+    unusable,
+)
 from stator_operator.pools.observation import ObservedClaim, ObservedPod, ObservedPool
 from stator_operator.pools.planning.actions import (
     Apply,
@@ -53,8 +59,8 @@ def _plan_set(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
     """The volume is temporary, so it keeps its class unless that class has not provided it."""
     found, claim = observed.supervisors, observed.supervisors.claim
     if found.set_uid is None or found.storage_class == pool.storage_class:
-        if found.set_uid is None and claim is not None and claim.is_unprovided:
-            draft.do(DeleteClaim(claim.name, claim.uid))  # The former set has left it.
+        if found.set_uid is None and claim is not None and (evidence := never_provided(claim)):
+            draft.do(DeleteClaim(evidence))  # The former set has left it.
         draft.do(Apply(supervisor_set(pool)))
     elif claim is not None and claim.is_unprovided:
         draft.do(Delete("StatefulSet", naming.supervisor_name(pool.name), found.set_uid))
@@ -75,7 +81,11 @@ def _plan_removal(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
         if found.set_uid is not None:
             draft.do(Delete("StatefulSet", naming.supervisor_name(pool.name), found.set_uid))
         if claim is not None and not claim.is_ending:
-            draft.do(DeleteClaim(claim.name, claim.uid))
+            if evidence := never_provided(claim) or copies_elsewhere(claim, observed):
+                draft.do(DeleteClaim(evidence))
+            else:
+                text = f"claim {claim.name} is kept for now: {lack_of_copies(claim, observed)}"
+                draft.wait(Reason.RECORD_MOVES, text)
         if pod is not None and pod.lost_seconds is not None:
             draft.do(RestartPod(pod.name, pod.uid, at_once=True))  # It would hold its claim.
     elif found.set_uid is not None:
@@ -93,13 +103,16 @@ def _plan_replacement(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
         return False
     if pod is None or claim is None or not _is_wanted(pool, pod, claim):
         return False
-    obstacle = _obstacle(pool, pod, observed)
-    if obstacle is not None:
-        text = f"pod {pod.name} is to get another volume: {obstacle}"
-        draft.wait(Reason.REPLACEMENT_WAITS, text)
-        return False
-    replace_volume(claim, pod, draft)
-    return True
+    if (evidence := never_provided(claim) or unusable(claim, pod, observed)) is None:
+        obstacle: str | None = (
+            "its volume may be sound, and has the only copy of the supervisor's record: bring its"
+            f" machine back, or give the volume up with `kubectl stator replace {pod.name}`"
+        )
+    elif (obstacle := _obstacle(pool, pod, observed)) is None:
+        replace_volume(claim, pod, evidence, draft)
+        return True
+    draft.wait(Reason.REPLACEMENT_WAITS, f"pod {pod.name} is to get another volume: {obstacle}")
+    return False
 
 
 def _is_stuck(pod: ObservedPod) -> bool:

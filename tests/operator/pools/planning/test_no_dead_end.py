@@ -100,6 +100,7 @@ def test_a_right_spec_leads_to_a_healthy_pool_after_any_mistakes_and_faults(seed
     right = [RIGHT | a_layout(random)]
     mistake = random.choice(WRONG) if random.random() < 0.3 else {}
     world = OperatedPool(random, random.randint(1, 2), **right[0] | mistake)
+    world.sees_machines = seed % 2 == 0
     world.run(6)
     for _ in range(random.randint(1, 8)):
         match random.choice(("fault", "fault", "fault", "mistake", "change", "change", "back")):
@@ -138,6 +139,30 @@ def test_class_size_and_zones_change_while_every_partition_keeps_three_copies(se
     world.arrive(interruptions=0.1)
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("seed", SEEDS[: len(SEEDS) // 3])
+def test_no_sound_volume_goes_early_however_long_its_machine_is_away(seed):
+    random = Random(seed)
+    volume = LOCAL | {"whenScaled": random.choice(("Retain", "Delete"))}
+    world = healthy(seed, machines_per_zone=2, podsPerZone=random.randint(1, 2), volume=volume)
+    cluster = world.cluster
+    cluster.checks_volumes_first = random.random() < 0.5
+    for _ in range(3):
+        machine = random.choice([it.machine for it in cluster.volumes.values()])
+        if random.random() < 0.5:
+            cluster.power_off(machine)
+        else:
+            cluster.drain(machine)
+        random.choice(cluster.machines).is_full = True
+        world.change(podsPerZone=random.randint(1, 2))
+        for _ in range(random.choice((5, 20, 30))):
+            world.round(interruptions=0.15)
+            assert world.replicas.fewest_copies(world.sound()) == 3
+    for machine in cluster.machines:
+        machine.down_since, machine.is_full, machine.is_cordoned = None, False, False
+    world.arrive()
+
+
 @pytest.mark.parametrize("mistake", WRONG, ids=str)
 def test_a_mistake_at_the_install_can_be_corrected(mistake):
     right = RIGHT | {"podsPerZone": 2, "volume": LOCAL, "zones": ZONES[:3]}
@@ -164,7 +189,8 @@ def test_a_machine_is_lost_with_two_pods(storage_class, deleted, is_node_deleted
     world = healthy(volume=LOCAL | {"storageClassName": storage_class})
     lose(world, world.cluster.machines[0], is_node_deleted)
     world.arrive()
-    assert len(world.deleted_volumes) == deleted
+    spares = bool(deleted) and not is_node_deleted
+    assert len(world.deleted_volumes) == deleted + spares
 
 
 def test_a_zone_that_is_away_keeps_its_volumes_and_can_be_exchanged():

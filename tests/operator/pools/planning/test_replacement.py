@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from pool_plans import Deleted
 from samples.sample_pool import a_pool, observed, outdated, with_claim, with_node, with_pod
 from scaling_world import scaling
 from stator_core.problems import Cause
@@ -24,7 +25,7 @@ from stator_operator.pools.planning.replacement import plan_replacement, plan_su
 
 POOL = a_pool()
 POD = "default-zone-2-0"
-DELETED = DeleteClaim(f"data-{POD}", f"claim-{POD}")
+DELETED = Deleted(f"data-{POD}", f"claim-{POD}")
 
 
 def doings(world: ObservedPool) -> list[Action]:
@@ -34,7 +35,7 @@ def doings(world: ObservedPool) -> list[Action]:
 def lost(seconds: float | None = 3_600.0, **pod: object) -> ObservedPool:
     """The machine of a pod is gone."""
     world = with_pod(observed(POOL, lacking=4), 1, is_ready=False, lost_seconds=seconds, **pod)
-    return with_node(world, POD, is_heard=False)
+    return with_node(with_claim(world, POD, deleted_machine="m"), POD, is_heard=False)
 
 
 def test_a_lost_pod_gets_another_volume_after_a_delay() -> None:
@@ -112,10 +113,16 @@ def test_claims_that_are_being_deleted_do_not_wait_for_each_other() -> None:
     assert doings(world) == [RestartPod(POD, f"pod-{POD}")]
 
 
-def test_a_volume_that_may_be_sound_goes_only_when_it_holds_nothing() -> None:
-    assert DELETED not in doings(lost(None, blocked_seconds=1_800.0))
-    assert DELETED in doings(with_node(lost(None, blocked_seconds=1_800.0), POD, replicas=0))
-    assert DELETED not in doings(with_node(lost(None, blocked_seconds=1_799.0), POD, replicas=0))
+@pytest.mark.parametrize("why", ["lost_seconds", "blocked_seconds"])
+def test_a_volume_that_may_be_sound_goes_only_when_all_partitions_are_whole_without_it(why):
+    held = stopped(is_ready=False, **{why: 1_800.0})
+    empty = with_node(held, POD, replicas=0)
+    whole = replace(empty, lacking=0)
+
+    assert doings(held) == doings(empty) == []
+    assert f"kubectl stator replace {POD}" in plan(POOL, held).waiting[0].message
+    assert DELETED in doings(whole)
+    assert doings(with_pod(whole, 1, **{why: 1_799.0})) == []
 
 
 def test_one_at_a_time() -> None:
@@ -168,6 +175,16 @@ def test_a_node_without_pod_and_volume_is_given_up() -> None:
     assert doings(seen) == [GiveUpNode("node-gone")]
 
 
+@pytest.mark.parametrize(
+    "pod, needed", [("default-zone-2-1", 0), ("default-zone-2-1", 1), (POD, 1)]
+)
+def test_a_node_with_data_is_not_given_up_because_kubernetes_has_forgotten_its_claim(pod, needed):
+    world = observed(POOL, lacking=1)
+    forgotten = ObservedNode("old", pod, "zone-2", is_heard=False, replicas=1, needed=needed)
+
+    assert doings(replace(world, nodes=(*world.nodes, forgotten))) == []
+
+
 DAMAGE = {"is_ready": False, "refusal": f"{Cause.FILE_DAMAGED.value}: a table file"}
 
 
@@ -202,7 +219,7 @@ def test_a_serving_pod_keeps_its_volume_while_partitions_need_it_or_another_pod_
 
 
 def test_a_silent_node_is_not_given_up_while_its_pod_or_its_volume_is_there() -> None:
-    silent = with_node(observed(POOL), POD, is_heard=False)
+    silent = with_node(observed(POOL), POD, is_heard=False, replicas=0)
     pods = tuple(each for each in silent.pods if each.name != POD)
     claims = tuple(each for each in silent.claims if each.pod_name != POD)
 
@@ -255,7 +272,7 @@ def test_a_claim_that_is_being_deleted_goes_first_and_waits_for_no_other_pod():
 def test_a_node_is_given_up_only_once():
     plan_successions(
         POOL,
-        replace(with_node(lost(), POD, is_given_up=True), pods=(), claims=()),
+        replace(with_node(lost(), POD, is_given_up=True, replicas=0), pods=(), claims=()),
         draft := Plan(),
     )
     assert not draft.actions

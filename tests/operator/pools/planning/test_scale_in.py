@@ -9,6 +9,7 @@ import pytest
 from pool_plans import applied_sets
 from samples.sample_pool import GIBIBYTE, a_pool, observed, with_claim, with_node
 from scaling_world import scaling
+from stator_operator.pools.evidence import CopiesElsewhere
 from stator_operator.pools.observation import Departure, ObservedPool
 from stator_operator.pools.planning.actions import (
     Action,
@@ -87,7 +88,9 @@ def test_an_empty_volume_is_kept_or_deleted_after_its_pod(
     away = world(Departure.EMPTY, is_draining=True, replicas=0, is_heard=False)
 
     assert doings(pool, away) == []  # its pod is still there
-    assert doings(pool, without_pod(away)) == [DeleteClaim(*each) for each in deleted]
+    assert doings(pool, without_pod(away)) == [
+        DeleteClaim(CopiesElsewhere(*each)) for each in deleted
+    ]
 
 
 def test_no_volume_is_deleted_while_nobody_says_that_it_is_empty() -> None:

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from pool_plans import Deleted
 from samples.sample_pool import a_pool, observed, with_claim, with_node, with_pod
 from stator_core.problems import Cause
 from stator_operator.pools.observation import (
@@ -30,7 +31,7 @@ POOL = a_pool()
 NAME = "default-supervisor-0"
 STEERING = ObservedPod(NAME, f"pod-{NAME}", "", is_ready=True, is_updated=True)
 CLAIM = ObservedClaim(f"data-{NAME}", "", "1Gi", uid=f"claim-{NAME}")
-DELETED = DeleteClaim(CLAIM.name, CLAIM.uid)
+DELETED = Deleted(CLAIM.name, CLAIM.uid)
 ENDED = RestartPod(NAME, STEERING.uid, at_once=True)
 
 
@@ -56,6 +57,7 @@ def lost(
 ) -> ObservedPool:
     """Its machine is gone, so nobody says how the data is."""
     found = steered(world, is_ready=False, lost_seconds=seconds, **pod)
+    found = with_supervisors(found, claim=replace(CLAIM, deleted_machine="m"))
     return replace(found, lacking=None, nodes=None)
 
 
@@ -67,6 +69,13 @@ def test_a_lost_supervisor_gets_another_volume_after_the_delay_of_storage_pods()
     assert doings(lost()) == [DELETED, ENDED]
     assert doings(lost(1_799.0)) == []
     assert doings(lost(is_ending=True)) == [DELETED, ENDED]
+
+
+def test_the_only_copy_of_the_record_outlasts_any_delay_while_its_machine_exists():
+    drained = with_supervisors(lost(), claim=CLAIM)
+
+    assert doings(drained) == []
+    assert f"kubectl stator replace {NAME}" in plan(POOL, drained).waiting[0].message
 
 
 def test_a_corrected_template_reaches_a_supervisor_that_does_not_start():
@@ -93,6 +102,7 @@ def test_it_goes_first_where_a_storage_pod_was_lost_on_the_same_machine() -> Non
     assert doings(lost(world=world)) == [DELETED, ENDED]
 
     back = with_node(steered(world), "default-zone-2-0", is_heard=False)
+    back = replace(back, claims=tuple(replace(it, deleted_machine="m") for it in back.claims))
     assert [type(each) for each in doings(back)] == [DeleteClaim, RestartPod]
     assert doings(back)[0] != DELETED
 
@@ -157,7 +167,9 @@ def test_the_volume_goes_only_with_an_epoch_and_another_supervisor_that_is_ready
 
 def test_a_machine_that_is_lost_after_the_move_does_not_hold_the_claim() -> None:
     moved = with_supervisors(lost(5.0), epoch=2, has_deployment=True, pods=(NEW,))
-    assert doings(moved) == [*REMOVED, ENDED]
+    whole = replace(observed(POOL), supervisors=moved.supervisors)
+    assert doings(whole) == [*REMOVED, ENDED]
+    assert doings(replace(whole, lacking=1)) == [REMOVED[0], ENDED]
 
 
 def test_a_supervisor_without_a_volume_is_replaced_on_request() -> None:
