@@ -268,9 +268,9 @@ def _cursors_of(state: PartitionState, description: Table, stamp: int) -> tuple[
         if index.status != "DELETING" and not description.defers_indexes
     ]
     kept = {each.name: each for each in state.cursors}
-    was_deferred = state.table.defers_indexes or LOCAL_INDEXES in kept
-    is_filled_now = description.is_being_filled and not description.defers_indexes
-    if description.local_indexes and was_deferred and is_filled_now:
+    if description.is_kept:  # Deferred indexes take no room or time before an undeletion.
+        names = [name for name in names if name in kept]
+    if _fills_local_indexes(state, description):
         names.append(LOCAL_INDEXES)
     if description.expires_by is not None:
         names.append(EXPIRIES)
@@ -284,6 +284,16 @@ def _cursors_of(state: PartitionState, description: Table, stamp: int) -> tuple[
     cursors = tuple(kept.get(name) or FeedCursor(name, stamp, start) for name in names)
     known = description, state.cursors, stamp, start
     return cursors + region_cursors(*known) + trigger_cursors(*known)
+
+
+def _fills_local_indexes(state: PartitionState, description: Table) -> bool:
+    """They are filled once a job has deferred them, and when an unfinished table is undeleted."""
+    if not description.local_indexes or description.fill is None or description.defers_indexes:
+        return False
+    is_due = state.table.defers_indexes or state.cursor(LOCAL_INDEXES) is not None
+    if description.undeletions:
+        return is_due or description.undeletions > state.table.undeletions
+    return is_due and description.is_being_filled
 
 
 def empties_expiries(before: PartitionState, after: PartitionState) -> bool:

@@ -60,7 +60,20 @@ class ClusterTableWork:
 
         # Read the table again each time: an index deleted meanwhile never gets its leaders.
         await self._until(lambda: ready.issuperset(identifiers_of(tables[table.name])))
+        if table.undeletions and table.fill is not None:
+            await self._until_indexed(table.name)
         await self._change(table.name, active)
+
+    async def _until_indexed(self, name: str) -> None:
+        """Have an undeleted table that a job left unfinished fill its indexes."""
+        descriptions = self._supervisor.descriptions
+        while (table := self._catalog.tables[name]).fill is not None:
+            reported = (each.table for each in self._view.replicas_of(table.identifier))
+            if any(each.is_served and each.table_id == table.table_id for each in reported):
+                return  # An earlier supervisor has seen the end.
+            if await descriptions.describe(table) and descriptions.has_indexed(table):
+                return
+            await self._pause()
 
     async def delete(self, table: Table) -> None:
         """Destroy the partitions that do not outlast the table, then free its name.

@@ -1,0 +1,118 @@
+"""Undeleted tables with point-in-time recovery, and those that a job never finished."""
+
+import asyncio
+
+import pytest
+
+from simulation.deleted_tables.keeping_pool import follow, in_both
+from simulation.quorum_recovery.recovery_world import INDEX, item_of
+from simulation.quorum_recovery.test_reconciliation import DEFINED, INDEXED, KEYS, SMALL_STEPS
+from support.table_bodies import attributes, index, keys
+
+pytestmark = pytest.mark.long
+
+RECOVERY = {"PointInTimeRecoveryEnabled": True, "RecoveryPeriodInDays": 7}
+WITH_LOCAL_INDEX = INDEXED | {
+    "KeySchema": keys("pk", "sk"),
+    "AttributeDefinitions": DEFINED + attributes(sk="S"),
+    "LocalSecondaryIndexes": [index("local", "pk", "g")],
+}
+
+
+async def deleted_with_recovery(pool):
+    await pool.create()
+    await pool.ask("UpdateContinuousBackups", "Music", PointInTimeRecoverySpecification=RECOVERY)
+    await pool.delete()
+
+
+@in_both
+def test_recovery_is_on_again_and_each_deletion_has_its_backup(tmp_path, nodes):
+    async def story(pool):
+        await deleted_with_recovery(pool)
+        await pool.undelete()
+        assert "InDays': 7" in str(await pool.ask("DescribeContinuousBackups", "Music"))
+        await pool.back_up()
+        await pool.ask("PutItem", "Music", Item=item_of("later"))
+        await pool.delete()
+
+        backups = (await pool.ask("ListBackups", BackupType="SYSTEM"))["BackupSummaries"]
+        restored = []
+        for name, each in zip(("First", "Second"), backups, strict=True):
+            source = {"BackupArn": each["BackupArn"]}
+            await pool.ask("RestoreTableFromBackup", TargetTableName=name, **source)
+            await pool.active(name)
+            restored.append(await pool.keys(name))
+        assert sorted(restored) == [KEYS, [*KEYS, "later"]]
+
+    follow(story, tmp_path, nodes)
+
+
+@in_both
+def test_a_restored_pool_has_the_table_that_was_undeleted_amid_a_power_cut(tmp_path, nodes):
+    async def story(pool):
+        await deleted_with_recovery(pool)
+        await pool.cut_power()
+        await pool.ask("StatorUndeleteTable", "Music", TargetTableName="Back")
+        await pool.cut_power()
+        await pool.active("Back")
+        await pool.ask("PutItem", "Back", Item=item_of("later"))
+        await pool.create("Kept")
+        await pool.delete("Kept")
+        await pool.until("LatestRestorableDateTime", "DescribeContinuousBackups", "Back")
+        await asyncio.sleep(8)
+        for each in pool.region.processes():
+            each.lose()
+        pool.region = pool.replace(pool.region)
+
+        await pool.until("COMPLETED", "StatorRestoreAll", ClientToken="all")
+
+        await pool.active("Back")
+        assert (await pool.ask("ListTables"))["TableNames"] == ["Back"]
+        assert await pool.keys("Back") == [*KEYS, "later"]
+
+    follow(story, tmp_path, nodes)
+
+
+@pytest.mark.parametrize(
+    "nodes, by_files", [(1, {}), (3, {}), (3, {"files_from_bytes": 0, "run_bytes": 100})]
+)
+def test_a_cancelled_restore_comes_back_with_its_items_and_whole_indexes(tmp_path, nodes, by_files):
+    def stored(pool):
+        return len([*pool.storing[0].store.cursor("items", b"\0\0\0\1", b"\0\0\1\0")])
+
+    async def story(pool):
+        await pool.create(attributes={"sk": {"S": "s"}}, **WITH_LOCAL_INDEX)
+        source = await pool.back_up()
+        before = stored(pool)
+        await pool.ask("RestoreTableFromBackup", TargetTableName="Half", **source)
+        while stored(pool) < before + 20:  # noqa: ASYNC110  # Nothing announces it.
+            await asyncio.sleep(0.001)
+        await pool.ask("StatorCancelRestore", "Half")
+        assert (await pool.until_kept("Half"))["Unfinished"]
+
+        assert "never finished" in await pool.undelete("Half", "Half")
+
+        indexed = [await pool.keys("Half", IndexName=it) for it in ("local", INDEX["IndexName"])]
+        assert indexed == [found := await pool.keys("Half")] * 2
+        assert 10 <= len(found) < len(KEYS)
+        await asyncio.sleep(11)  # Nobody takes it for the orphan of a job.
+        assert await pool.keys("Half") == found
+
+    follow(story, tmp_path, nodes, **SMALL_STEPS, **by_files)
+
+
+def test_a_restore_that_is_cancelled_amid_the_creation_of_its_partitions_ends(tmp_path):
+    async def story(pool):
+        await pool.create(**INDEXED)
+        source = await pool.back_up()
+        with pool.storing[0].down():
+            await pool.ask("RestoreTableFromBackup", TargetTableName="Half", **source)
+            await asyncio.sleep(0.1)
+            await pool.ask("StatorCancelRestore", "Half")
+        await pool.until_kept("Half")
+
+        await pool.undelete("Half", "Half")
+
+        assert await pool.keys("Half") == await pool.keys("Half", IndexName=INDEX["IndexName"])
+
+    follow(story, tmp_path, 3)

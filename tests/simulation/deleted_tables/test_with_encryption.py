@@ -1,0 +1,71 @@
+"""A kept table owns its data keys, but needs its key only to come back."""
+
+import asyncio
+
+import pytest
+
+from simulation.deleted_tables.keeping_pool import follow, in_both
+from simulation.product.client import Refused
+from simulation.product.outside import TABLE_KEY
+from simulation.quorum_recovery.recovery_world import INDEX
+from simulation.quorum_recovery.test_reconciliation import INDEXED, KEYS
+
+pytestmark = pytest.mark.long
+
+OWN = {"SSESpecification": {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": TABLE_KEY}}
+
+
+def key_file(pool):
+    return pool.region.outside.key_file.with_suffix(f".{TABLE_KEY}")
+
+
+def data_keys(pool):
+    return {it.name for each in pool.storing for it in each.directory.glob("keys/*")}
+
+
+@in_both
+def test_a_table_comes_back_only_with_its_rotated_key(tmp_path, nodes):
+    async def story(pool):
+        await pool.create(**OWN, **INDEXED)
+        await pool.delete()
+        pool.region.outside.rotate_keys()
+        await asyncio.sleep(5)
+        newest = key_file(pool).read_bytes().splitlines()[0]
+        for is_restarted in (False, True):
+            key_file(pool).unlink(missing_ok=True)
+            await (pool.cut_power() if is_restarted else asyncio.sleep(0))
+            with pytest.raises(Refused, match=f"key {TABLE_KEY}.*stator purge"):
+                await pool.undelete()
+        pool.region.outside.make_key(TABLE_KEY)  # Another key of that name does not help.
+        await asyncio.sleep(3)
+        with pytest.raises(Refused, match="stator purge"):
+            await pool.undelete()
+
+        key_file(pool).write_bytes(newest)
+        await pool.undelete(retry_if="stator purge")
+
+        assert await pool.keys() == await pool.keys(IndexName=INDEX["IndexName"]) == KEYS
+        pool.region.outside.make_key(TABLE_KEY)
+        await pool.until("INACCESSIBLE", "DescribeTable", "Music")
+
+    follow(story, tmp_path, nodes, features=("encryption",))
+
+
+@in_both
+def test_a_purge_removes_the_data_keys_without_the_key(tmp_path, nodes):
+    async def story(pool):
+        await pool.create("Other")
+        before = data_keys(pool)
+        await pool.create(**OWN, **INDEXED)
+        await pool.delete()
+        key_file(pool).unlink()
+        await pool.cut_power()
+        assert await pool.keys("Other") == KEYS
+        assert len(data_keys(pool) - before) == 2
+
+        await pool.ask("StatorPurgeTable", "Music")
+
+        while left := data_keys(pool) - before:
+            await pool.client.wait(f"the data keys {left} are left")
+
+    follow(story, tmp_path, nodes, features=("encryption",))
