@@ -68,7 +68,8 @@ class PolicyRequest:
     def delete(self, table: Table) -> tuple[Table, dict[str, Any]]:
         if (present := self._expected(table)) is None:
             return table, {}
-        if table.status == "DELETING":
+        # Until an undeleted table is ACTIVE, a gateway may not know the policy that forbids this.
+        if table.status == "DELETING" or table.undeletions:
             check_changeable(table)
         rest = tuple(each for each in table.policies if each is not present)
         return table.changed(policies=rest), {"RevisionId": present.revision}

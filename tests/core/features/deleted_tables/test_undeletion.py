@@ -40,6 +40,8 @@ def test_the_policies_name_the_new_table_and_stream_and_the_old_one_cannot_be_li
     assert f'"{table.arn}"' in table.policy_text(None)
     assert f'"{table.arn}/stream/{label}"' in table.policy_text(label)
     assert table.policy_of(LABEL) == OF_STREAM
+    with pytest.raises(DynamoDBError, match="being created"):
+        resource_policies.parse_delete({"ResourceArn": table.arn}).delete(table)
     with pytest.raises(ResourceNotFoundException):
         resource_policies.parse_delete({"ResourceArn": f"{table.arn}/stream/{LABEL}"}).delete(table)
 

@@ -83,6 +83,7 @@ class Permission:
     is_of_any_item: bool = False
     lookup: Lookup | None = None
     requested_region: str = ""  # where it is not that of the resource
+    missing_table: str = ""  # the name of the table that it needs, if that is not known here
     implied_by: str = ""  # It needs no Allow if one names this action, without a wildcard.
     new_name: str = ""  # The table gets it, which must end none of the caller's restrictions.
 
@@ -140,7 +141,9 @@ class TableLookup:
         table, arn = self.find(name), self.arn(name)
         resource = arn if index is None else index_arn(arn, index)
         need = Permission(f"dynamodb:{action}", resource, keys or {}, is_known=not self.is_remote)
-        if table is not None:
+        if table is None:
+            need.missing_table = name
+        else:
             need.table, need.tags, need.policy = table, table.tags, table.policy_text(None)
         return need
 

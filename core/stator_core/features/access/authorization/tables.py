@@ -72,9 +72,11 @@ def on_resource(
 ) -> Permission:
     if arn.stream_label is None:
         return table_lookup.on_table(action, arn.table_name, keys)
-    return table_lookup.on_stream(
+    need = table_lookup.on_stream(
         action, stream_arn(table_lookup.arn(arn.table_name), arn.stream_label), keys
     )
+    need.missing_table = "" if need.table else arn.table_name
+    return need
 
 
 def _create(body: Body, table_lookup: TableLookup) -> list[Permission]:

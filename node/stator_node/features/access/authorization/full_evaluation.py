@@ -2,7 +2,8 @@
 
 What is signed for another Region is evaluated here by the caller's own policies, and there by the
 table's (`links/callers.py`). What else a request touches is looked up first (`resource_lookup.py`).
-So are the policy and tags of a table that the gateway knows only from a minority of its replicas.
+So are the policy and tags of a table that the gateway knows only from a minority of its replicas,
+or not yet at all.
 """
 
 from __future__ import annotations
@@ -52,6 +53,7 @@ from stator_core.requests.transactions.actions import cancelled, reason_of
 from stator_core.services import IAM, MONITORING
 from stator_node.api.origins import connection_keys
 from stator_node.engine.operations.items import Answer
+from stator_node.engine.operations.request_tables import tables_of
 from stator_node.features.access.authorization.definitions import (
     EXPLAIN_OPERATIONS,
     POLICY_MEMBERS,
@@ -129,7 +131,8 @@ class FullEvaluation:
         # Only a table or a stream has a policy that can bind an administrator.
         asked = dict.fromkeys(it.lookup for it in needs)
         lookups = [it for it in asked if it and (caller.principal or it.kind in WITH_POLICIES)]
-        if (in_doubt := self._in_doubt(needs, caller, table_lookup)) or lookups:
+        in_doubt = self._in_doubt(needs, caller, table_lookup)
+        if in_doubt or lookups or self._unheard(operation, body, caller, needs):
             return self._tasks.start(
                 self._after(in_doubt, lookups, operation, body, caller, table_lookup, needs)
             )
@@ -177,6 +180,28 @@ class FullEvaluation:
         tables = (need.table for need in needs if need.table is not None)
         return [*{it.name: None for it in tables if self._is_in_doubt(it, caller.principal)}]
 
+    def _unheard(
+        self, operation: str, body: Body, caller: Caller, needs: list[Permission]
+    ) -> list[str]:
+        """Return the tables that a user's request may reach, though this gateway lacks them.
+
+        The supervisor has a new or undeleted table before any partition reports it.
+        """
+        if self._refresh_access is None or caller.principal is None:
+            return []
+        names = {it.missing_table: None for it in needs if it.missing_table and it.is_known}
+        return [*names] if names and not tables_of(operation, body) else []
+
+    async def _look_for(self, name: str, needs: list[Permission], caller: Caller) -> None:
+        """Give the needs of an unheard table its ARN, policy and tags. Raises DynamoDBError."""
+        (found,) = await self._found([Lookup("", TABLE, name)], caller)
+        for table in found if isinstance(found, list) else ():
+            for need in (each for each in needs if each.missing_table == name):
+                part = need.resource.partition(f":table/{name}")[2]
+                if part.startswith("/stream/"):  # A lookup lacks their policies.
+                    raise ServiceUnavailable(UNCONFIRMED.format(name))
+                need.resource, need.tags, need.policy = table.arn + part, table.tags, table.policy
+
     async def _confirm(self, name: str, needs: list[Permission], caller: Caller) -> None:
         """Give the needs of a table the catalog's policy and tags. Raises ServiceUnavailable."""
         own = [need for need in needs if need.table is not None and need.table.name == name]
@@ -218,6 +243,8 @@ class FullEvaluation:
             self._turned_away(operation, body, error)
             raise
         with self._counting(operation, body):
+            for name in self._unheard(operation, body, caller, needs):
+                await self._look_for(name, needs, caller)
             found = dict(zip(lookups, await self._found(lookups, caller), strict=True))
             needs = list(completed(needs, found, self._place.account, self._place.region))
         return await answer_to(self._authorized(operation, body, caller, table_lookup, needs))

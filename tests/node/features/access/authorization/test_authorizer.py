@@ -354,6 +354,23 @@ def test_a_policy_that_only_a_minority_has_reported_is_not_relied_on() -> None:
     assert outcome_of_get(unconfirmed_front(shut, **loose), None) == "AccessDeniedException"
 
 
+def test_the_policy_of_a_table_that_only_the_supervisor_knows_holds() -> None:
+    arn = MUSIC.arn.replace("Music", "Back").replace(REGION, "sa-east-1")
+    policies = of_table(deny(resource=arn, Principal="*"))
+    front = unconfirmed_front(MUSIC.changed(name="Back", arn=arn, policies=policies))
+
+    async def ask(operation: str, **body: Any) -> bytes:
+        return await as_pending(front.ask(user(ACCOUNT, allow()), operation, body))
+
+    assert virtual_time.run(ask("DescribeTable", TableName="Missing")) == b"{}"
+    with pytest.raises(AccessDeniedException):
+        virtual_time.run(ask("DescribeTable", TableName="Back"))
+    with pytest.raises(ServiceUnavailable):
+        virtual_time.run(
+            ask("GetResourcePolicy", ResourceArn=f"{arn}/stream/2026-01-01T00:00:00.000")
+        )
+
+
 def test_the_view_learns_a_policy_that_was_looked_up_before_a_client_does() -> None:
     """Otherwise a Deny would stop holding once a leader without it ends the doubt."""
     front = unconfirmed_front(MUSIC.changed(policies=of_table(deny(Principal="*"))))
