@@ -78,6 +78,8 @@ def notes(kept: Table, table: Table) -> Iterator[str]:
         )
     if own := [it.uuid for it in kept.triggers if not former_of_stream(kept, it.stream_label)]:
         yield f"Its triggers stay off until you create them again: {', '.join(own)}."
+    if kept.deletion.had_kinesis:
+        yield "Its Kinesis destination stays off until you enable it again."
     if table.stream:
         yield "It has a new stream. The old one keeps its ARN, and gets no more records."
     elif kept.stream:

@@ -116,6 +116,7 @@ def deletion_of(present: Table, evidence: DropEvidence, now: float, kept_seconds
         is_unfinished=present.fill is not None,
         recovery_days=present.recovery_days,
         was_replica=present.replication is not None,
+        had_kinesis=any(each.stream_label is None for each in present.triggers),
     )
 
 

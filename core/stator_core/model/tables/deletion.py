@@ -20,9 +20,10 @@ class Deletion:
     reason: str
     kept_until: float | None = None  # None: its items are not kept, or their purge has begun
     is_unfinished: bool = False  # A restore, import or copy had not given it all its items.
-    # The deletion ends both of these before the table is kept.
+    # The deletion ends these three before the table is kept.
     recovery_days: int = 0
     was_replica: bool = False
+    had_kinesis: bool = False
     is_partly_lost: bool = False  # A quorum recovery has replaced a partition by an empty one.
 
 

@@ -17,6 +17,7 @@ from support.triggers.triggering import (
     in_one_process,
     number_of,
     poisoned,
+    trigger_on,
 )
 
 
@@ -28,7 +29,7 @@ async def delete(music, name="Music"):
 
 async def ask(music, operation, **body):
     KeptTableOperations(music.role)
-    await answer_to(music.role.operations[operation](body, music.role.caller))
+    return await answer_to(music.role.operations[operation](body, music.role.caller))
 
 
 async def bring_back(music, name="Music", target="Back"):
@@ -126,3 +127,15 @@ async def test_undeleted_dead_letters_are_read_and_written_again(music):
 
     await music.has_taken(2, 4)
     assert len((await music.letters())[0]) == 2
+
+
+@in_one_process
+async def test_a_kinesis_destination_stays_off_and_the_answer_says_so(music):
+    trigger = trigger_on(music.table, "k", music.process.clock.now())
+    await music.service.save(replace(trigger, feed=replace(trigger.feed, stream_label=None)))
+    await delete(music)
+
+    assert b"Kinesis" in await ask(music, "StatorUndeleteTable", TableName="Music")
+    await asyncio.sleep(2)
+    await music.put(1)
+    await music.has_taken()
