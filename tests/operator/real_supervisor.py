@@ -32,6 +32,7 @@ from stator_node.features.operator_api.http_messages import OperatorRequest, Ref
 from stator_node.features.operator_api.requests import OperatorRequests
 from stator_node.features.operator_api.table_specs import TableSpecs
 from stator_node.features.operator_api.tables import OperatorTables
+from stator_node.features.operator_api.team_tables import TeamTables
 from stator_node.features.operator_api.triggers import OperatorTriggers
 from stator_node.pending import Pending
 from stator_operator import naming
@@ -92,6 +93,7 @@ class RealSupervisor:
         self.operations = backups | self.asks.operations()
         self.operations["UpdateContinuousBackups"] = self.wanted.update_continuous_backups
         work = ClusterTableWork(cluster.catalog, cluster.view, cluster.supervisor)
+        self.teams = TeamTables(cluster.store, cluster.catalog, cluster.tables)
         tables = OperatorTables(
             cluster.catalog,
             cluster.view,
@@ -100,6 +102,7 @@ class RealSupervisor:
             self.wanted,
             self.asks,
             clock,
+            note_deletion=self.teams.note_deletion,
         )
         of_backups = OperatorBackups(backups, archive_manager, CALLER)
         others = cluster.tables.operations() | backups  # The audit's table needs no object here.
@@ -115,6 +118,7 @@ class RealSupervisor:
             clock,
             tables,
             backups=of_backups,
+            of_features={("PUT", "teams", 1): self.teams.put},
             exports=self.exports,
             audit=audit,
             want_replicas=want_replicas,

@@ -29,14 +29,19 @@ async def sync_deleted_tables(
     if said is None or found.supervisor is None or facts["cluster_id"] != pool.cluster_id:
         return True
     seconds, purges = spec.get("keepDeletedSeconds"), said["early_purges"]
-    prefixes = sorted(each["tablePrefix"] for each in spec.get("teams", ()))
-    if not purges and (said["seconds"], said["prefixes"]) == (seconds, prefixes):
+    listed, home = spec.get("teams", ()), found.body["metadata"]["namespace"]
+    prefixes = sorted(each["tablePrefix"] for each in listed)
+    teams = {each["tablePrefix"]: each["namespace"] for each in listed if each["namespace"] != home}
+    lacks_teams = facts.get("teams", teams) != teams
+    if not (purges or lacks_teams) and (said["seconds"], said["prefixes"]) == (seconds, prefixes):
         return True
     await poster.post(found.body, (_announcement(*each) for each in purges.items()))
     members = {"prefixes": prefixes, "announced": list(purges)}
     if seconds is not None:
         members["seconds"] = seconds
     try:
+        if lacks_teams:
+            await supervisors.ask(found.supervisor, "PUT", "/v1/teams", teams)
         await supervisors.ask(found.supervisor, "PUT", "/v1/deleted-tables", members)
     except (SupervisorAway, SupervisorRefused) as error:
         logger.info("pool %s lacks its settings for deleted tables: %s", pool.name, error)

@@ -193,7 +193,7 @@ class _Change:
                 }
                 await self._api.merge_if_unchanged(changed, back)
                 raise
-        await self._tell("DELETE", desired_state(table), deletion_query(entry))
+        await self._tell("DELETE", desired_state(table), deletion_query(entry, table.namespace))
 
     async def _accept(self, body: Object, owner: str | None) -> None:
         """The object says it: so does the supervisor now."""

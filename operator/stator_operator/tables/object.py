@@ -143,11 +143,15 @@ def desired_state(table: TableObject) -> Object:
     return {"uid": table.uid, "generation": table.generation, "table": table.body}
 
 
-def deletion_query(entry: SupervisorEntry | None) -> str:
-    """Limit a DELETE to the table that was seen. Supervisors up to 0.4.0 ignore the query."""
+def deletion_query(entry: SupervisorEntry | None, namespace: str = "") -> str:
+    """Limit a DELETE to the table that was seen, and name its object's namespace.
+
+    Supervisors up to 0.4.0 ignore the query.
+    """
+    query = f"?namespace={namespace}"
     if entry is None:
-        return ""
-    return f"?table_id={entry.description['TableId'] if entry.description else ''}"
+        return query
+    return f"{query}&table_id={entry.description['TableId'] if entry.description else ''}"
 
 
 def owning_table(pool: Object) -> str | None:

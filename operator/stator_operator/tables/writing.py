@@ -82,7 +82,7 @@ async def _carry_out(
             async with sharing.admitting(found.pool, table.namespace, table.body):
                 return await tell("PUT", "tables", members)
         case DeleteTable():
-            query = deletion_query(found.observed.entry)
+            query = deletion_query(found.observed.entry, table.namespace)
             return await tell("DELETE", "tables", desired_state(table), query)
         case RemovePlaceholder(name, uid):
             await api.delete("Table", table.namespace, name, uid)

@@ -9,11 +9,17 @@ class KeepingSupervisor(FakeSupervisor):
     def __init__(self, **purges):
         super().__init__()
         self.said = {"seconds": None, "prefixes": None, "bytes_by_node": {}, "early_purges": purges}
-        self.puts = 0
+        self.puts, self.teams = 0, {}
 
     async def ask(self, address, method, path, members=None, *, seconds=0.0):
+        if path == "/v1/teams":
+            self.teams = members
+            return {}
         if path != "/v1/deleted-tables":
-            return await super().ask(address, method, path) | {"deleted_tables": self.said}
+            return await super().ask(address, method, path) | {
+                "deleted_tables": self.said,
+                "teams": self.teams,
+            }
         self.puts += 1
         if self.puts == 1:
             raise SupervisorAway("the first request is lost")
@@ -44,6 +50,7 @@ def test_the_period_changes_no_pod_and_reaches_only_a_supervisor_that_knows_it()
         await switch_to(operators, newer := KeepingSupervisor())
         await operators.once()
         assert (newer.said["seconds"], newer.said["prefixes"], newer.puts) == (0, ["red."], 2)
+        assert newer.teams == {"red.": "red"}
         assert specs() == before
 
     play(scene)

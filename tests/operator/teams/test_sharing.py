@@ -277,3 +277,20 @@ async def test_a_table_stays_with_a_namespace_that_the_operator_cannot_read(kept
 
     assert await blue.look("Table", "red.a") == "NameInUse"
     assert await blue.apply("Table", "red.b") == "Accepted"
+
+
+@with_two_teams
+async def test_an_older_table_with_the_prefix_is_not_undeleted_into_the_team(kept, red, blue):
+    set_teams(kept)
+    home, kept.cluster.tables.kept_seconds = Namespace(kept, NAMESPACE), lambda _: 600
+    for name in ("red.a", "red.b"):
+        await home.table(name, **DELETE)
+    set_teams(kept, team("red"))
+    await kept.supervisor.ask(None, "PUT", "/v1/teams", {"red.": "red"})
+    await home.delete("Table", "red.a")
+    await as_administrator(kept, "DeleteTable", TableName="red.b")
+    await kept.cluster.until(lambda: len(kept.cluster.catalog.kept()) == 2)
+
+    for table in kept.cluster.catalog.kept():
+        with pytest.raises(ValidationException, match="without any team's prefix"):
+            kept.supervisor.teams.before_undeletion(table, table)

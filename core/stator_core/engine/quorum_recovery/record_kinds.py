@@ -58,11 +58,13 @@ RECORD_KINDS: Final[dict[str, Reconciled | Setting | Harmless]] = {
     "asked": Harmless("only a spec that the operator has confirmed uses it"),
     "attribute-list": Harmless("an id follows from its names"),
     "dead-letters": Harmless("it names its table by id, and any other is refused"),
+    "deleted-by": Harmless("without it a table goes with its prefix, as its backups do"),
     "early-purge": Harmless("an Event is missed, or posted again"),
     "deletion": Harmless("its event is audited again, with the same id"),
     "key-away": Harmless("the key is tried again"),
     "past": Harmless("the missed minutes are a gap in the metrics"),
     "sizes": Harmless("each storage node keeps its own, and counts again"),
+    "teams": Harmless("the operator compares it, and sends it again"),
 }
 
 

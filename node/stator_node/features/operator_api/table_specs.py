@@ -146,8 +146,8 @@ class TableSpecs:
     def before_undeletion(self, _kept: Table, table: Table) -> list[str]:
         """Forget the name's spec, which would delete the table again or change it unasked.
 
-        A dry run loses nothing by that: no table has the name, and the operator sends the spec of
-        an existing object again. Raises ResourceInUseException, StorageFailed.
+        A later refusal loses nothing by that: no table has the name, and the operator sends the
+        spec of an existing object again. Raises ResourceInUseException, StorageFailed.
         """
         if self._asks.is_open(table.name):
             raise ResourceInUseException(

@@ -49,6 +49,7 @@ class OperatorTables:
     asks: ChangeRequests
     clock: Clock
     last_check: Callable[[Table], tuple[float, str] | None] = lambda _: None
+    note_deletion: Callable[[Table, str], None] = lambda _table, _namespace: None
 
     async def list_tables(self, request: OperatorRequest) -> Members:
         """All that there are or that are wanted; or those alone of which no object has spoken."""
@@ -92,6 +93,7 @@ class OperatorTables:
 
         The query's `table_id` is of the table that the operator saw, and empty if it saw none. A
         request that was under way during an undeletion thus leaves the undeleted table alone.
+        Its `namespace` is the object's.
         """
         members = check_members(request.members, _DELETE, frozenset({"uid"}))
         generation, table = members.get("generation", 0), members.get("table")
@@ -99,6 +101,8 @@ class OperatorTables:
         present, seen = self.catalog.visible(request.path[1]), request.query.get("table_id")
         if present is None or seen in (None, present.table_id):
             self.wanted.delete(request.path[1], spec)
+            if present is not None and (namespace := request.query.get("namespace")):
+                self.note_deletion(present, namespace)
         return self._accepted(request.path[1], members)
 
     async def list_change_requests(self, request: OperatorRequest) -> Members:

@@ -1,0 +1,76 @@
+"""Keeps a deleted table in its team: it is undeleted only under one of that team's names.
+
+    teams/prefixes          a record of the control store, version 1: {"namespaces": by prefix}
+    deleted-by/TABLE_ID     likewise: {"namespace"} of the Table object that has deleted a table
+
+A table without an object goes with its prefix. So the object's namespace is recorded before the
+object is gone. The teams are recorded too, because an undeletion must work without the operator.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stator_core.errors import ValidationException
+from stator_core.features.triggers import dead_letters
+from stator_core.json_types import Members
+from stator_core.model.tables.table import Table
+from stator_node.engine.storage.records import Record, Records
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.features.operator_api.http_messages import OperatorRequest, malformed
+from stator_node.interfaces import ItemStore
+
+PREFIXES: Final = "prefixes"
+
+
+class TeamTables:
+    """Every change raises StorageFailed."""
+
+    def __init__(self, store: ItemStore, catalog: Catalog, life: TableLifecycle) -> None:
+        self._catalog = catalog
+        self._teams = Records(store, "teams", life.storage_failed)
+        self._deleted_by = Records(store, "deleted-by", life.storage_failed)
+
+    @property
+    def namespaces(self) -> dict[str, str]:
+        """The teams by their prefixes."""
+        return dict(self._teams.get(PREFIXES, {}).get("namespaces", {}))
+
+    async def put(self, request: OperatorRequest) -> Members:
+        if not all(isinstance(each, str) for each in request.members.values()):
+            raise malformed("each member is a prefix, with the name of a namespace")
+        self._teams.save({PREFIXES: {"namespaces": request.members}})
+        return {}
+
+    def note_deletion(self, table: Table, namespace: str) -> None:
+        """Record whose the table is, and forget those that were purged or undeleted."""
+        if self._deleted_by.get(table.table_id, {}).get("namespace") == namespace:
+            return
+        left = {it.table_id for it in (*self._catalog.tables.values(), *self._catalog.kept())}
+        changes: dict[str, Record | None] = {it: None for it in self._deleted_by if it not in left}
+        changes[table.table_id] = {"namespace": namespace}
+        self._deleted_by.save(changes)
+
+    def before_undeletion(self, kept: Table, table: Table) -> list[str]:
+        """A withdrawn team's table counts as the pool's own. Raises ValidationException."""
+        recorded = self._deleted_by.get(kept.table_id)
+        owner = self._team_of(kept.name) if recorded is None else recorded["namespace"]
+        prefix = next((it for it, team in self.namespaces.items() if team == owner), None)
+        receiver = self._team_of(table.name)
+        if prefix is not None and receiver != owner:
+            raise ValidationException(
+                f"The deleted table {kept.name} belongs to the team of namespace {owner}. Undelete "
+                f"it under a name that begins with {prefix!r}."
+            )
+        if prefix is None and receiver is not None:
+            raise ValidationException(
+                f"The name {table.name} belongs to the team of namespace {receiver}, and the "
+                "deleted table does not. Undelete it under a name without any team's prefix."
+            )
+        return []
+
+    def _team_of(self, name: str) -> str | None:
+        """Dead letters go with their table."""
+        source = name.removesuffix(dead_letters.SUFFIX)
+        return next((team for it, team in self.namespaces.items() if source.startswith(it)), None)

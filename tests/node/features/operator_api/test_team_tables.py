@@ -1,0 +1,52 @@
+"""A deleted table comes back only under a name of its own team."""
+
+from contextlib import nullcontext
+from types import SimpleNamespace
+
+import pytest
+
+from stator_core.errors import ValidationException
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.features.operator_api.http_messages import OperatorRequest
+from stator_node.features.operator_api.team_tables import TeamTables
+from stator_node.memory import MemoryItemStore
+from support.access.kept_tables import kept
+from support.virtual_time import run
+
+
+def started(store):
+    return TeamTables(store, Catalog(store), SimpleNamespace(storage_failed=None))
+
+
+@pytest.mark.parametrize(
+    "name, deleted_by, target, refusal",
+    [
+        ("red.a", None, "red.b", None),
+        ("red.a", None, "blue.a", "begins with 'red.'"),
+        ("red.a", "red", "plain", "begins with 'red.'"),
+        ("plain", None, "red.a", "without any team's prefix"),
+        ("red.dead-letters", None, "red.a", "without any team's prefix"),
+        ("red.a", "home", "red.a", "without any team's prefix"),
+        ("red.a", "home", "plain", None),
+        ("red.a", "blue", "red.a", "begins with 'blue.'"),
+        ("red.a", "blue", "blue.a", None),
+        ("green.a", "green", "green.a", None),
+    ],
+)
+def test_a_successor_without_an_operator_keeps_it_in_its_team(name, deleted_by, target, refusal):
+    teams, table = started(store := MemoryItemStore()), kept(name=name)
+    run(teams.put(OperatorRequest("PUT", ("teams",), members={"red.": "red", "blue.": "blue"})))
+    if deleted_by:
+        teams.note_deletion(table, deleted_by)
+
+    with pytest.raises(ValidationException, match=refusal) if refusal else nullcontext():
+        started(store).before_undeletion(table, table.changed(name=target))
+
+
+def test_only_kept_tables_and_the_latest_stay_on_record():
+    Catalog(store := MemoryItemStore()).save_deleted(kept(table_id="1"))
+    for number in range(5):
+        started(store).note_deletion(kept(table_id=str(number)), "red")
+
+    keys = [key for key, _ in store.cursor("meta", b"deleted-by/", b"deleted-by0")]
+    assert keys == [b"deleted-by/1", b"deleted-by/4"]
