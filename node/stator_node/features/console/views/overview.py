@@ -16,6 +16,7 @@ async def overview(visit: Visit) -> web.Response:
     is_restoring = table.get("RestoreSummary", {}).get("RestoreInProgress")
     found = await parts(
         expiry=api("DescribeTimeToLive", TableName=visit.table),
+        deleted=api("StatorListDeletedTables", TableName=visit.table),
         tags=listed(api, "ListTagsOfResource", "Tags", ResourceArn=table["TableArn"]),
         **({"archive": api("StatorDescribeArchive")} if is_restoring else {}),
     )

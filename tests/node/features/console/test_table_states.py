@@ -123,3 +123,10 @@ def test_the_trigger_of_an_object_is_only_shown():
 
     assert "belongs to the Trigger object shop/new-orders" in page.text
     assert "<form" not in page.html
+
+
+def test_the_deletions_dialog_promises_only_what_the_server_has_said():
+    keeping = {"DeletedTables": [], "Notes": []}
+
+    assert "you can undelete it" in shown(overview.overview, StatorListDeletedTables=keeping).text
+    assert "may be gone for good" in shown(overview.overview).text
