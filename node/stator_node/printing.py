@@ -70,3 +70,14 @@ def table_text(head: str, rows: Sequence[Sequence[object]]) -> str:
 def counted(count: int, noun: str) -> str:
     """`1 item`, `1,200 items`."""
     return f"{count:,} {noun}{'' if count == 1 else 's'}"
+
+
+def size(count: int) -> str:
+    """Bytes as people say them: 1,536 -> 1.5 KB."""
+    if count < 1024:
+        return f"{count} B"
+    scaled, units = count / 1024, ["KB", "MB", "GB", "TB", "PB", "EB"]
+    while scaled >= 1024 and len(units) > 1:
+        scaled /= 1024
+        units.pop(0)
+    return f"{scaled:.1f} {units[0]}"

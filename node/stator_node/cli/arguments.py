@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import os
 import re
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -18,6 +19,12 @@ from stator_node import features
 from stator_node.cli import options, seed_flags
 from stator_node.cli.checks.arguments import add_check
 from stator_node.cli.command import settings_from
+from stator_node.cli.deleted_tables.arguments import (
+    PURGE_PURPOSE,
+    UNDELETE_PURPOSE,
+    add_purge,
+    add_undelete,
+)
 from stator_node.cli.local_regions import arguments_of_regions
 from stator_node.cli.settings import VerifySettings
 from stator_node.cli.templates import arguments as template_flags
@@ -340,19 +347,27 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
     transfer.add_argument("subject", metavar="PARTITION", type=_partition, help=PARTITION_NAMES)
     transfer.add_argument("node", metavar="NODE", help=NODE_NAMES)
     add_check(actions.add_parser("check", help="start a check of a table, without waiting for it"))
-    finalize = actions.add_parser("finalize", help=FINALIZE_PURPOSE)
-    finalize.add_argument(
-        "--audit", metavar="SINK", help="record it in a pool's audit: `-` or `table:NAME` (none)"
-    )
-    finalize.add_argument(
-        "--user", default="stator", metavar="NAME", help="who asks, for that record (stator)"
-    )
+    _add_audited_actions(actions.add_parser)
     for action in actions.choices.values():
         action.add_argument(
             "--folder", type=Path, default=Path("data"), help="the cluster's directory (./data)"
         )
         action.add_argument(
             "--output", choices=("table", "json"), default="table", help="the output format (table)"
+        )
+
+
+def _add_audited_actions(add_action: Callable[..., argparse.ArgumentParser]) -> None:
+    finalize = add_action("finalize", help=FINALIZE_PURPOSE)
+    add_undelete(undelete := add_action("undelete", help=UNDELETE_PURPOSE))
+    purpose = "undelete nothing, and show whether the table is ACTIVE yet"
+    undelete.add_argument("--status", action="store_true", help=purpose)
+    add_purge(purge := add_action("purge", help=PURGE_PURPOSE))
+    for action in (finalize, undelete, purge):
+        purpose = "record it in a pool's audit: `-` or `table:NAME` (none)"
+        action.add_argument("--audit", metavar="SINK", help=purpose)
+        action.add_argument(
+            "--user", default="stator", metavar="NAME", help="who asks, for that record (stator)"
         )
 
 

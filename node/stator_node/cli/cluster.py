@@ -23,6 +23,7 @@ from stator_core.problems import PartProblem
 from stator_node import machine
 from stator_node.cli.backups.listing import full_listing
 from stator_node.cli.checks.actions import checks_listing
+from stator_node.cli.deleted_tables.listing import answer_text
 from stator_node.cli.quorum_recovery import dialogue
 from stator_node.cli.settings import ClusterSettings
 from stator_node.cli.upgrade.actions import finalized
@@ -31,7 +32,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
-from stator_node.printing import aligned, duration, host_and_port
+from stator_node.printing import aligned, duration, host_and_port, size
 from stator_node.processes import cluster_file
 from stator_node.processes.cluster_file import ClusterFileRefused
 
@@ -87,6 +88,8 @@ async def _ask(settings: ClusterSettings) -> Any:
             "top": settings.top,
             "audit": settings.audit,
             "user": settings.user,
+            "table_id": settings.table_id,
+            "new_name": settings.new_name,
         }
         answer = await links.request(
             place.name,
@@ -152,6 +155,8 @@ ACTIONS = {
     "hot": Action(OperationCode.CLUSTER_HOT, lambda _, answer: hot_listing(answer)),
     "finalize": Action(OperationCode.CLUSTER_FINALIZE, lambda _, answer: finalized(answer)),
     "check": Action(OperationCode.CLUSTER_CHECK, lambda _, it: checks_listing(it["Tables"])),
+    "undelete": Action(OperationCode.CLUSTER_UNDELETE, lambda _, answer: answer_text(answer)),
+    "purge": Action(OperationCode.CLUSTER_PURGE, lambda _, answer: answer_text(answer)),
     "drain": Action(OperationCode.CLUSTER_DRAIN, _drained),
     "remove": Action(
         OperationCode.CLUSTER_REMOVE,
@@ -354,14 +359,3 @@ def _member(member: Any) -> str:
     lag = "silent" if member["lag"] is None else f"{member['lag']}"
     learning = ", learning" if member["role"] == "LEARNER" else ""
     return f"{member['zone'] or member['node_id']} ({lag}{learning})"
-
-
-def size(count: int) -> str:
-    """Bytes as people say them: 1,536 -> 1.5 KB."""
-    if count < 1024:
-        return f"{count} B"
-    scaled, units = count / 1024, ["KB", "MB", "GB", "TB", "PB", "EB"]
-    while scaled >= 1024 and len(units) > 1:
-        scaled /= 1024
-        units.pop(0)
-    return f"{scaled:.1f} {units[0]}"

@@ -130,6 +130,8 @@ COMMANDS: dict[str, Command | str] = {
         run_of("stator_node.cli.cluster"),
     ),
     "check": "stator_node.cli.checks.arguments:CHECK",
+    "undelete": "stator_node.cli.deleted_tables.arguments:UNDELETE",
+    "purge": "stator_node.cli.deleted_tables.arguments:PURGE",
     "recover": "stator_node.cli.quorum_recovery.arguments:RECOVER",
     "upgrade": "stator_node.cli.upgrade.arguments:UPGRADE",
     "archive": "stator_node.cli.backups.arguments:ARCHIVE",

@@ -39,5 +39,7 @@ class ClusterSettings:
     status: bool = False
     minutes: int | None = None
     top: int | None = None
-    audit: str | None = None  # the sink that records `finalize`
+    audit: str | None = None  # the sink that records `finalize`, `undelete` or `purge`
     user: str | None = None
+    table_id: str | None = None
+    new_name: str | None = None

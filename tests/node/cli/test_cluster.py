@@ -2,7 +2,8 @@
 
 import pytest
 
-from stator_node.cli.cluster import size, status_tables
+from stator_node.cli.cluster import status_tables
+from stator_node.printing import size
 
 NODE = {
     "zone": "a",

@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Callable
 
 from stator_core.json_types import Json
-from stator_node.cli.cluster import size
+from stator_node.printing import size
 
 BAR_CHARACTERS = 20
 RATE_SECONDS = 30.0  # the rate is of so long

@@ -18,9 +18,17 @@ from typing import Any, TextIO
 from stator_node.cli.backups.listing import full_listing
 from stator_node.cli.checks.actions import follow, show
 from stator_node.cli.kubectl.command_line import PluginSettings, parse
+from stator_node.cli.kubectl.deleted_tables import undelete_or_purge
 from stator_node.cli.kubectl.kubectl import Kubectl, KubectlFailed
 from stator_node.cli.kubectl.pool_view import NoSuchPod, describe, describe_partitions, of_table
-from stator_node.cli.kubectl.pools import NoSuchPool, ask, find_pool, find_pools, with_cluster
+from stator_node.cli.kubectl.pools import (
+    NoSuchPool,
+    ask,
+    audit_flags,
+    find_pool,
+    find_pools,
+    with_cluster,
+)
 from stator_node.cli.kubectl.recover import recover
 from stator_node.cli.kubectl.report import write_report
 from stator_node.cli.upgrade.actions import finalized
@@ -52,6 +60,8 @@ def run(settings: PluginSettings, out: TextIO) -> int:
         "transfer": _transfer,
         "finalize": _finalize,
         "recover": recover,
+        "undelete": undelete_or_purge,
+        "purge": undelete_or_purge,
         "report": _report,
         "console": _console,
     }
@@ -155,13 +165,11 @@ def _transfer(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
 
 
 def _finalize(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
-    view, flags = find_pool(kubectl, settings.pool), []
-    if (audit := view.pool.get("spec", {}).get("audit")) is not None:
-        if ask(kubectl, view, "status").get("newest_format_level", 1) >= AUDITING_LEVEL:
-            sink = f"table:{audit['table']}" if "table" in audit else "-"
-            flags = [f"--audit={sink}", f"--user={kubectl.user()}"]
-        else:
-            print("kubectl stator: this pool's release does not audit finalizing", file=sys.stderr)
+    view = find_pool(kubectl, settings.pool)
+    flags = audit_flags(kubectl, view)
+    if flags and ask(kubectl, view, "status").get("newest_format_level", 1) < AUDITING_LEVEL:
+        print("kubectl stator: this pool's release does not audit finalizing", file=sys.stderr)
+        flags = []
     out.write(finalized(ask(kubectl, view, "finalize", *flags)))
 
 

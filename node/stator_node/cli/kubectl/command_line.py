@@ -13,6 +13,13 @@ from pathlib import Path
 from stator_node.cli import console_flags
 from stator_node.cli.abbreviations import Parser
 from stator_node.cli.checks.arguments import CHECK_PURPOSE, add_check, require_table
+from stator_node.cli.deleted_tables.arguments import (
+    PURGE_PURPOSE,
+    UNDELETE_PURPOSE,
+    add_purge,
+    add_undelete,
+    check_choice,
+)
 from stator_node.cli.quorum_recovery.arguments import RECOVER_PURPOSE, add_confirmation
 from stator_node.cli.upgrade.arguments import FINALIZE_PURPOSE
 from stator_node.cli.usage.arguments import HOT_PURPOSE, add_ranking
@@ -41,6 +48,8 @@ class PluginSettings:
     no_browser: bool = False
     confirm: str | None = None
     accept_empty: bool = False
+    table_id: str | None = None
+    new_name: str | None = None
 
 
 def parse(words: list[str]) -> PluginSettings:
@@ -88,9 +97,11 @@ def parse(words: list[str]) -> PluginSettings:
     recover = actions.add_parser("recover", help=RECOVER_PURPOSE)
     add_confirmation(recover)
     actions.add_parser("finalize", help=FINALIZE_PURPOSE)
+    add_undelete(undelete := actions.add_parser("undelete", help=UNDELETE_PURPOSE))
+    add_purge(purge := actions.add_parser("purge", help=PURGE_PURPOSE))
     for action in actions.choices.values():
         _add_common(action)
-    for action in (status, partitions, backups, hot, check, recover):
+    for action in (status, partitions, backups, hot, check, recover, undelete, purge):
         action.add_argument(
             "--output",
             "-o",
@@ -101,6 +112,8 @@ def parse(words: list[str]) -> PluginSettings:
     members = vars(parsed := parser.parse_args(words))
     if parsed.action == "check":
         require_table(check, parsed)
+    if parsed.action == "undelete":
+        check_choice(undelete, parsed)
     options = _kubectl_options(members)
     return PluginSettings(kubectl_options=options, **members)
 

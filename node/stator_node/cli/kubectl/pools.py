@@ -56,11 +56,24 @@ def with_cluster(kubectl: Kubectl, view: PoolView) -> PoolView:
     return replace(view, cluster=answer, leader=leader).with_pod_names()
 
 
-def ask(kubectl: Kubectl, view: PoolView, *words: str) -> Any:
-    """What `stator cluster` says in the pool's leading supervisor. Raises KubectlFailed."""
+def ask(kubectl: Kubectl, view: PoolView, *words: str, last: str | None = None) -> Any:
+    """What `stator cluster` says in the pool's leading supervisor. Raises KubectlFailed.
+
+    `last` is an argument that may begin with a dash, as a table's name can.
+    """
     names, options = _supervisors(view)
+    if last is not None:
+        options += ["--", last]
     leader = view.leader or (names[0] if len(names) == 1 else _status(kubectl, view)[0])
     return json.loads(kubectl.execute(leader, SUPERVISOR, "stator", "cluster", *words, *options))
+
+
+def audit_flags(kubectl: Kubectl, view: PoolView) -> list[str]:
+    """Return the flags that record a command in the person's name, if the pool has an audit."""
+    if (audit := view.pool.get("spec", {}).get("audit")) is None:
+        return []
+    sink = f"table:{audit['table']}" if "table" in audit else "-"
+    return [f"--audit={sink}", f"--user={kubectl.user()}"]
 
 
 def _status(kubectl: Kubectl, view: PoolView) -> tuple[str, Object]:

@@ -78,6 +78,8 @@ class OperationCode(IntEnum):
     CLUSTER_FINALIZE = 73
     RAISE_FORMAT_LEVEL = 74  # `level_requests.py`
     QUORUM_RECOVERY = 75  # `quorum_recovery/requests.py`
+    CLUSTER_UNDELETE = 76
+    CLUSTER_PURGE = 77
     ACCOUNT = 80  # its body: `accounts/account_sync.py`
     WITH_EPOCH = 81  # its body: `system_partition/epochs.py`
     TELL_ADDRESSES = 82  # like JOIN, but removes no member

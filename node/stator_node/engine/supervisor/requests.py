@@ -56,7 +56,7 @@ LOOK_SECONDS = 0.05
 FREEZE_SECONDS_MAX = 1.0  # until a round has seen that it is frozen
 ACTIVATION_SECONDS_MAX = 3.0
 TABLE_MEMBERS = ("TableName", "TableArn", "ResourceArn")
-AUDITED_FINALIZE = "FinalizeWithAudit"  # an internal operation: {"audit": SINK, "user": NAME}
+WITH_AUDIT = "RunWithAudit"  # an internal operation: {"operation", "body", "audit", "user"}
 
 
 class NotPossible(Exception):
@@ -89,6 +89,8 @@ class SupervisorRequests:
             OperationCode.CLUSTER_CHECK: self._check,
             OperationCode.CLUSTER_HOT: self._hot,
             OperationCode.CLUSTER_FINALIZE: self._finalize,
+            OperationCode.CLUSTER_UNDELETE: self._undelete,
+            OperationCode.CLUSTER_PURGE: self._purge,
             OperationCode.CLUSTER_DRAIN: self._drain,
             OperationCode.CLUSTER_REMOVE: self._remove,
             OperationCode.CLUSTER_SPLIT: self._split,
@@ -219,14 +221,27 @@ class SupervisorRequests:
         return await self._as_client("StatorListHotKeys", body)
 
     async def _finalize(self, members: Members) -> Members:
+        return await self._audited("StatorFinalizeUpgrade", {}, members)
+
+    async def _undelete(self, members: Members) -> Members:
+        if not (body := _choice(members)):
+            return await self._as_client("StatorListDeletedTables", {})
+        if members["status"]:
+            return await self._as_client("DescribeTable", body)
+        return await self._audited("StatorUndeleteTable", body, members)
+
+    async def _purge(self, members: Members) -> Members:
+        return await self._audited("StatorPurgeTable", _choice(members), members)
+
+    async def _audited(self, operation: str, body: Members, members: Members) -> Members:
         if members.get("audit") is None:
-            return await self._as_client("StatorFinalizeUpgrade", {})
-        if AUDITED_FINALIZE not in self._tables:
+            return await self._as_client(operation, body)
+        if WITH_AUDIT not in self._tables:
             raise NotPossible(
                 "only a supervisor with --operator-port writes to an audit: use `stator upgrade "
-                "finalize`, which the gateway records"
+                "finalize`, `stator undelete` or `stator purge`, which the gateway records"
             )
-        return await self._as_client(AUDITED_FINALIZE, members)
+        return await self._as_client(WITH_AUDIT, members | {"operation": operation, "body": body})
 
     async def _as_client(self, operation: str, body: Members) -> Members:
         try:
@@ -451,3 +466,9 @@ class SupervisorRequests:
             for replica in self._view.replicas_of(partition.table_identifier)
             if replica.descriptor.partition_id == partition.partition_id
         ]
+
+
+def _choice(members: Members) -> Members:
+    """Return the members of a request about a deleted table, from a command's arguments."""
+    names = {"TableName": "subject", "TableId": "table_id", "TargetTableName": "new_name"}
+    return {name: members[given] for name, given in names.items() if members[given] is not None}

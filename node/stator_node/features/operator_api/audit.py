@@ -1,18 +1,17 @@
 """Records the requests of the operator and of `kubectl stator` that are audited like a client's.
 
-An export takes items out of the pool, and a finalized upgrade cannot be rolled back. Other changes
-of objects are not audited. A supervisor has no flags of the audit: each request names the sink.
+They are exports, finalizing an upgrade, and undeleting or purging a table. Other changes of objects
+are not audited. A supervisor has no flags of the audit: each request names the sink.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 
 import orjson
 
 from stator_core.errors import ValidationException
-from stator_core.format_level import NEWEST
 from stator_core.json_types import Members
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.access.audit.auditor import Auditor, Execute
@@ -21,10 +20,8 @@ from stator_node.features.access.audit.stage import sink_of
 from stator_node.features.access.flags import STANDARD_OUTPUT, TABLE, AuditSettings
 from stator_node.features.operator_api.backups import answer_of
 from stator_node.features.operator_api.http_messages import Refused, malformed
-from stator_node.features.upgrade.feature import finalize
-from stator_node.interfaces import Caller, Clock, Executor, Origin
+from stator_node.interfaces import ApiOperation, Caller, Clock, Executor, Origin
 from stator_node.pending import Pending, Tasks
-from stator_node.roles.control import FormatLevel
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,15 +45,17 @@ class OperatorAudit:
         caller = replace(self.caller, origin=Origin(user_agent=by))
         return await answer_of(execute(operation, body, caller))
 
-    def finalize_for(self, level: FormatLevel, command: Members, _: Caller) -> Pending[bytes]:
-        """Answer `AUDITED_FINALIZE`. A person's attempt is recorded even if it is refused."""
+    def run_command(
+        self, operations: Mapping[str, ApiOperation], command: Members, _: Caller
+    ) -> Pending[bytes]:
+        """Answer `WITH_AUDIT`. A person's attempt is recorded even if it is refused."""
 
         async def recorded() -> bytes:
             try:
                 answer = await self.run(
-                    lambda *_: self._tasks.start(finalize(level, NEWEST)),
-                    "StatorFinalizeUpgrade",
-                    {},
+                    lambda name, body, caller: operations[name](body, caller),
+                    command["operation"],
+                    command["body"],
                     sink=command["audit"],
                     by=command["user"],
                 )

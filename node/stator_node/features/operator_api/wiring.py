@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from stator_node.engine.routing.router import ClusterRouter
-from stator_node.engine.supervisor.requests import AUDITED_FINALIZE
+from stator_node.engine.supervisor.requests import WITH_AUDIT
 from stator_node.engine.transport.tls_files import for_listening
 from stator_node.engine.transport.tls_renewal import Renewal
 from stator_node.features.access.feature import Access
@@ -54,7 +54,7 @@ def serve(
     jobs = feature.find(Backups).service.jobs
     audit = OperatorAudit(router, role.catalog, role.caller, role.clock)
     role.at_stop(audit.stop)
-    role.internal[AUDITED_FINALIZE] = partial(audit.finalize_for, role.format_level)
+    role.internal[WITH_AUDIT] = partial(audit.run_command, role.operations)
     deleted = OperatorDeletedTables(role, feature.find(DeletedTables).keeping)
     handlers["PUT", "deleted-tables", 1] = deleted.put
     role.reconcilers["retention"] = deleted.reconcile
@@ -92,6 +92,7 @@ def _tables(
     specs.scale_by(ObjectScaling(feature.find(Capacity).targets))
     owners.desired = specs.desired
     role.reconcilers["table objects"] = specs.reconcile
+    role.before_undeletion.append(specs.before_undeletion)
     role.run(specs.run)
     role.operations |= changes.operations()
     role.operations["UpdateContinuousBackups"] = specs.update_continuous_backups

@@ -1,0 +1,1 @@
+"""`stator undelete` and `stator purge`: list deleted tables, bring one back, or erase it."""
