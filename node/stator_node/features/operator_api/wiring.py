@@ -27,6 +27,7 @@ from stator_node.features.operator_api.requests import Handlers, OperatorRequest
 from stator_node.features.operator_api.server import OperatorServer
 from stator_node.features.operator_api.table_specs import TableSpecs
 from stator_node.features.operator_api.tables import OperatorTables
+from stator_node.features.operator_api.team_tables import TeamTables
 from stator_node.features.operator_api.triggers import OperatorTriggers
 from stator_node.features.triggers.feature import Triggers
 from stator_node.printing import host_and_port
@@ -47,7 +48,10 @@ def serve(
     address, regions = (settings.host, own.port), feature.find(GlobalTables).service
     operations = feature.find(Backups).service.operations()
     backups = OperatorBackups(operations, feature.find(Backups).archive, role.caller)
-    tables = _tables(feature, role, data, backups, owners) if own.defines_tables else None
+    teams = TeamTables(role.store, role.catalog, role.life)
+    handlers["PUT", "teams", 1] = teams.put
+    role.before_undeletion.append(teams.before_undeletion)
+    tables = _tables(feature, role, data, backups, owners, teams) if own.defines_tables else None
     if regions is not None:
         owners.has_global_table = regions.has_object
     router = partial(ClusterRouter, data.view, data.partition_calls, role.operations)
@@ -66,7 +70,9 @@ def serve(
         {**handlers, ("POST", "deletions", 1): partial(note_volume, role.life.deletions)},
         audit,
     )
-    requests.more_facts = lambda: feature.find(EncryptionAtRest).pool_facts() | deleted.facts()
+    requests.more_facts = lambda: (
+        feature.find(EncryptionAtRest).pool_facts() | deleted.facts() | {"teams": teams.namespaces}
+    )
     server = OperatorServer(requests.answer, tls=for_listening(settings.tls))
 
     async def listen() -> None:
@@ -82,7 +88,12 @@ def serve(
 
 
 def _tables(
-    feature: Feature, role: ControlRole, data: ClusterData, backups: OperatorBackups, owners: Owners
+    feature: Feature,
+    role: ControlRole,
+    data: ClusterData,
+    backups: OperatorBackups,
+    owners: Owners,
+    teams: TeamTables,
 ) -> OperatorTables:
     """`Table` objects are the truth, so clients' changes of tables go through them."""
 
@@ -100,4 +111,6 @@ def _tables(
         regions.change_by(changes.operations())
         role.operations |= regions.operations()
     cluster = role.catalog, data.view, data.supervisor
-    return OperatorTables(*cluster, role.life.shown, specs, changes, role.clock, role.last_check)
+    return OperatorTables(
+        *cluster, role.life.shown, specs, changes, role.clock, role.last_check, teams.note_deletion
+    )
