@@ -37,6 +37,7 @@ from stator_core.services import ServiceError
 from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.recent_keys import RecentKeys, Route
+from stator_node.engine.cluster_client.undeletion_flags import NAMELESS
 from stator_node.engine.transport.frame_format import CAUGHT_UP, CURRENT, EVENTUAL, RESULT, Status
 from stator_node.engine.transport.links import Answered
 from stator_node.interfaces import Clock
@@ -67,6 +68,7 @@ UNKNOWN_OUTCOME: Final = (
     "The request may or may not have taken effect: its partition did not answer."
 )
 NO_LEADER: Final = "The partition that holds this key has no leader at this moment."
+UNDELETED: Final = "The table has been deleted and undeleted meanwhile: try again."
 _OF_A_CURRENT_REPLICA: Final = EVENTUAL | CURRENT
 # Bound once, because an enumeration's members cost a lookup each time.
 _SCAN: Final = OperationCode.SCAN
@@ -137,6 +139,7 @@ class PartitionCall(Pending[bytes]):
         "_span",
         "_tried_at",
         "_tries",
+        "_undeletions",
     )  # fmt: skip
 
     # The target of the latest try. The next try begins only when every node asked has answered.
@@ -169,6 +172,8 @@ class PartitionCall(Pending[bytes]):
         self._body = body
         self._eventual = eventual
         self._flags = _OF_A_CURRENT_REPLICA if eventual else 0
+        undeleted = partition_calls.view.undeletion_flags
+        self._undeletions = undeleted.get(identifier, 0) if undeleted else 0
         self._is_write = is_write
         self._began, self._deadline = began, began + seconds
         self._tries = 0
@@ -281,7 +286,7 @@ class PartitionCall(Pending[bytes]):
             node_id,
             self._partition.partition_id,
             self._operation,
-            self._flags,
+            self._flags | self._undeletions,
             self._body,
             seconds,
             answered,
@@ -399,7 +404,11 @@ class PartitionCall(Pending[bytes]):
             partition_calls.loop.call_later(pause * (0.5 + partition_calls.chance()), self._retry)
 
     def _retry(self) -> None:
-        self.attempt(self._calls.clock.monotonic())
+        present = self._calls.view.undeletion_flags.get(self._identifier, self._undeletions)
+        if present != self._undeletions and self._operation in NAMELESS:
+            self.fail(ServiceUnavailable(UNDELETED))
+        else:
+            self.attempt(self._calls.clock.monotonic())
 
 
 class Hedges:

@@ -45,6 +45,7 @@ from stator_node.engine.cluster_client.reports import (
     replicas_in,
     statistics_of,
 )
+from stator_node.engine.cluster_client.undeletion_flags import flags_by_identifier
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.interfaces import Clock
@@ -90,6 +91,7 @@ class ClusterView:
         self.tables: dict[str, Table] = {}
         self._newest = NewestDescriptions()
         self.deleted = self._newest.deleted  # by identifier: clients can read only their streams
+        self.undeletion_flags: dict[int, int] = {}
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
         self.unconfirmed: set[str] = set()  # tables whose description may be out of date
         self.unconfirmed_since_start: set[str] = set()  # those that some first report had
@@ -520,6 +522,7 @@ class ClusterView:
             if known is None or (leads, name_order(described)) > (known[0], name_order(known[1])):
                 by_name[described.name] = leads, described
         self.tables = {name: described for name, (_, described) in by_name.items()}
+        self.undeletion_flags = flags_by_identifier(self.tables.values())
         self.with_policies = names_with_policies(self.tables.values(), self.deleted.values())
         self._note_unconfirmed(self.tables)
 

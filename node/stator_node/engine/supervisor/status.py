@@ -17,6 +17,7 @@ from stator_core.engine.placement.types import NodeState, Receiving
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
 from stator_core.model.keys import key_format
 from stator_core.model.keys.bounds import Bound
+from stator_core.model.tables.deletion_order import deletion_order
 from stator_core.model.tables.status import DELETED, DELETED_MARK
 from stator_node.engine.cluster_client.reports import ReportedReplica, entries_behind
 from stator_node.engine.cluster_client.view import RESOURCES, ClusterView
@@ -92,10 +93,20 @@ def partitions_with(view: ClusterView, now: float, identifiers: Iterable[int]) -
 def _lines(view: ClusterView, now: float, replicas: Iterable[ReportedReplica]) -> list[Report]:
     fresh = {node.node_id for node in view.fresh()}
     reports: dict[int, list[ReportedReplica]] = {}
+    # By identifier: a lost node's last report may have a name that its table has given up since.
+    named_by: dict[int, ReportedReplica] = {}
     for each in replicas:
         reports.setdefault(each.descriptor.partition_id, []).append(each)
+        known = named_by.setdefault(each.descriptor.table_identifier, each).table
+        if each.table is not known and deletion_order(each.table) > deletion_order(known):
+            named_by[each.descriptor.table_identifier] = each
     cuts = _numbered_cuts(it.descriptor for each in reports.values() for it in each)
-    return [_partition(of_partition, view, fresh, now, cuts) for of_partition in reports.values()]
+    return [
+        _partition(
+            some, _name(named_by[some[0].descriptor.table_identifier].said), view, fresh, now, cuts
+        )
+        for some in reports.values()
+    ]
 
 
 def _numbered_cuts(descriptors: Iterable[PartitionDescriptor]) -> dict[tuple[int, Bound], int]:
@@ -167,6 +178,7 @@ def _name(replica: Report) -> str:
 
 def _partition(
     reports: list[ReportedReplica],
+    name: str,
     view: ClusterView,
     fresh: set[str],
     now: float,
@@ -185,7 +197,7 @@ def _partition(
     numbers = [cuts.get((descriptor.table_identifier, it), 0) for it in (held.low, held.high)]
     return {
         "partition_id": descriptor.partition_id,
-        "table": _name(newest),
+        "table": name,
         "range": [f"{held.start:017x}", f"{held.last_hash + 1:017x}"],
         **({"cuts": numbers} if held.is_cut_at_keys else {}),
         "range_epoch": descriptor.range_epoch,

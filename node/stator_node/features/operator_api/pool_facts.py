@@ -82,7 +82,9 @@ def pool_facts(
     named = Counter(node_id for node_id, _ in members)
     needed = Counter(node_id for node_id, line in members if is_needed(node_id, line, trusted))
     unmet = [_unmet(node_id) for node_id in sorted(named.keys() - known.keys())]
-    of_tables = [line for line in partitions if line["table"] != SYSTEM_NAME]
+    # A deleted table without a leader holds up no restart. Its nodes stay `needed`.
+    counted = [it for it in partitions if it["leader"] or not it["table"].endswith(DELETED_MARK)]
+    of_tables = [line for line in counted if line["table"] != SYSTEM_NAME]
     # Deleted tables neither keep a pool from being deleted, nor its volumes from shrinking.
     living = [line for line in partitions if not line["table"].endswith(DELETED_MARK)]
     unseen = len(_uncovered(partitions, tables))
@@ -90,7 +92,7 @@ def pool_facts(
     needed.update({each: unseen for each, state in known.items() if state not in SERVING_STATES})
 
     def count(is_so: Callable[[StatusRow], bool]) -> int:
-        return sum(map(is_so, of_tables)) + unseen or int(any(map(is_so, partitions)))
+        return sum(map(is_so, of_tables)) + unseen or int(any(map(is_so, counted)))
 
     return {
         "cluster_id": cluster_id,

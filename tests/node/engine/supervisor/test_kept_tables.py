@@ -270,3 +270,22 @@ async def test_a_kept_primary_aborts_a_late_lock_and_decides_again_once_it_is_un
         await call
 
         assert await cluster.counts() == (1, 1)
+
+
+@in_virtual_time
+async def test_a_partition_that_only_a_lost_node_reports_is_shown_under_its_tables_present_name():
+    async with with_music() as cluster:
+        await cluster.split("Music")
+        await asyncio.sleep(1)
+        await cluster.pods[0].kill()
+        await cluster.delete()
+        await cluster.undelete()
+        for pod in cluster.pods[1:]:  # As after a merge.
+            await cluster.supervisor.actions.destroy(pod.node_id, 3, pod.partitions[3].replica_id)
+        await asyncio.sleep(1)
+
+        assert [it["table"] for it in partitions_of(cluster.view, 0)] == [
+            "Back",
+            "Back",
+            "Back/by-pk",
+        ]

@@ -155,3 +155,11 @@ def test_no_volume_goes_in_reliance_on_a_hanging_or_damaged_one(cause, needed, l
 
     assert [each["needed"] for each in facts["nodes"]] == [needed, 0, needed]
     assert facts["partitions"]["lacking"] == lacking
+
+
+def test_a_kept_partition_without_a_leader_holds_up_no_restart_but_its_nodes_are_needed() -> None:
+    kept = partition(replica("n1", None), replica("n4", None)) | {"table": "Music (deleted)"}
+    facts = pool_facts("c", [], [kept | {"leader": None}], (), [])
+
+    assert facts["partitions"]["lacking"] == 0 and all(each["needed"] for each in facts["nodes"])
+    assert counts(kept, tables=())["lacking"] == 1

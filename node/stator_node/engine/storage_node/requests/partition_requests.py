@@ -48,6 +48,7 @@ from stator_core.model.tables.table import Table
 from stator_core.raft.raft import Raft
 from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
+from stator_node.engine.cluster_client.undeletion_flags import is_for_former
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.open_records import ItemsLocked, LockCheck
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -217,6 +218,10 @@ class PartitionRequests:
         if hosted.rebuilding or hosted.stopped or hosted.lacks_room or hosted.state is None:
             request.answer(Status.UNAVAILABLE, b"")
             return
+        table = hosted.state.table
+        if table.undeletion is not None and is_for_former(table, request.operation, request.flags):
+            request.answer(Status.UNAVAILABLE, b"")  # The sender then refreshes its view.
+            return
         if request.flags & EVENTUAL and request.operation in self._reads:
             if (
                 self._host.now() - hosted.current_at > AGE_MILLISECONDS_MAX
@@ -240,11 +245,11 @@ class PartitionRequests:
             request.answer(Status.UNAVAILABLE, b"")
             return
         if self.has_regions and _awaits_regions(hosted.state, request.operation):
-            request.answer(Status.UNAVAILABLE, refusal(unconfirmed(hosted.state.table.name)))
+            request.answer(Status.UNAVAILABLE, refusal(unconfirmed(table.name)))
             return
         if request.operation in self._reads:
-            if hosted.state.table.strong and not asked and request.operation in self._of_items:
-                self._catch_up(hosted, hosted.state.table, request)
+            if table.strong and not asked and request.operation in self._of_items:
+                self._catch_up(hosted, table, request)
             elif (waiting := hosted.confirm_lead()) is None:
                 self._execute(hosted, request, asked)
             else:
