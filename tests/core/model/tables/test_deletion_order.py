@@ -26,7 +26,8 @@ def test_an_undeleted_table_ranks_among_the_tables_that_were_created_around_it()
 def test_the_tags_of_format_level_3_are_these_bytes():
     deletion = (
         '{"time":1000.0,"cause":"REQUESTED","reason":"DeleteTable","kept_until":1060.0,'
-        '"is_unfinished":false,"recovery_days":0,"was_replica":false,"is_partly_lost":false}'
+        '"is_unfinished":false,"recovery_days":0,"was_replica":false,"had_kinesis":false,'
+        '"is_partly_lost":false}'
     )
     undeletion = (
         '{"count":1,"first_table_id":"first-id","former":[{"name":"Music",'
