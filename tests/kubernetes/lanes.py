@@ -17,6 +17,7 @@ LANES = {
         "test_pool_lifecycle_in_a_cluster.py",
         "test_regions_in_clusters.py",
         "test_tables_in_a_cluster.py",
+        "test_undelete_in_a_cluster.py",
     ),
     "chart": (
         "test_backups_in_a_cluster.py",

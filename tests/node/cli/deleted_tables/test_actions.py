@@ -15,6 +15,7 @@ from support.table_bodies import create_body
 GONE = Refused("not found", "ResourceNotFoundException")
 
 
+@pytest.mark.long
 def test_namesakes_are_listed_undeleted_and_purged(start_stator, capsys):
     server = start_stator("--keep-deleted-seconds=600", "--table-delay-seconds=0")
 
