@@ -1,12 +1,15 @@
 """Policies, the audit and quotas through an undeletion, with real processes."""
 
 import json
+from contextlib import ExitStack
+from urllib.request import Request, urlopen
 
 import pytest
 
+from cluster.separate import ZONES, Pods
 from support.access.access_policies import deny, document
 from support.blackbox import wait_for
-from support.global_tables.two_regions import ANN, THERE, arn_of, endpoint, is_denied
+from support.global_tables.two_regions import ANN, THERE, Endpoint, arn_of, endpoint, is_denied
 
 pytestmark = pytest.mark.long
 
@@ -80,3 +83,27 @@ def test_quotas_hold_and_a_deny_of_purging_binds_an_administrator(tmp_path):
 
         assert "LimitExceededException" in admin("StatorUndeleteTable", TableName="Music")["Error"]
         assert is_denied(admin("StatorPurgeTable", TableName="Music"))
+
+
+def test_a_gateway_of_its_own_knows_the_policy_at_once_and_the_table_stays_in_its_team(tmp_path):
+    with ExitStack() as stack:
+        stack.callback((pods := Pods(tmp_path)).end)
+        for zone in ZONES:
+            pods.start_node(zone)
+        pods.start_supervisor("--table-delay-seconds=0.5")
+        url = f"http://127.0.0.1:{pods.operator_port}/v1/teams"
+        urlopen(Request(url, b'{"red.": "red"}', method="PUT"), timeout=10).close()
+        assert pods.pool()["teams"] == {"red.": "red"}
+        server = Endpoint(pods.start_gateway(), stack)
+        admin, ann = server.admin[THERE], server.ann[THERE]
+        server.grant()
+        policy = document(deny(resource=arn_of(THERE, "red.a"), Principal={"AWS": ANN}))
+        admin.create("red.a", ResourcePolicy=policy)
+        delete(admin, "red.a")
+
+        refused = admin("StatorUndeleteTable", TableName="red.a", TargetTableName="plain")
+        assert "begins with 'red.'" in refused["Error"]
+        admin.surely("StatorUndeleteTable", TableName="red.a", TargetTableName="red.b")
+        assert is_denied(ann("GetResourcePolicy", ResourceArn=arn_of(THERE, "red.b")))
+        admin.rested("red.b")
+        assert is_denied(ann("Scan", TableName="red.b"))
