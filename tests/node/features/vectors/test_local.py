@@ -10,6 +10,7 @@ import orjson
 import pytest
 
 from stator_core.errors import InternalServerError, ValidationException
+from stator_core.model.evidence.purges import purge_requested
 from stator_node.engine.commit.group_commit import REOPEN_SECONDS
 from stator_node.engine.storage.volume import Volume
 from stator_node.features.vectors.local import LocalIndexes
@@ -30,7 +31,8 @@ class Things(Node):
         await self.create(create_body(TableName="Things", **members))
         await self.write(random_vectors(count, 4, seed=1))
         ignore = lambda _: None
-        role = SimpleNamespace(catalog=self.catalog, run=ignore, at_stop=ignore, add_metrics=ignore)
+        role = SimpleNamespace(catalog=self.catalog, at_stop=ignore, add_metrics=ignore)
+        role.run = lambda work: setattr(self, "follow_catalog", work)
         data = SimpleNamespace(commit=self.commit, folder=folder, volume=Volume(folder, reserve))
         indexes = LocalIndexes(role, data, 1 << 30)
         self._search = Searches(self.catalog.serving, indexes.find)
@@ -152,3 +154,28 @@ def test_no_graph_is_saved_in_the_reserve_of_the_disk(reserve, tmp_path):
     virtual_hosts.run(story())
 
     assert (tmp_path / "vectors").exists() == (reserve == 0)
+
+
+@pytest.mark.usefixtures("early_graphs")
+def test_the_graph_of_a_kept_table_stays_until_its_purge(tmp_path):
+    def graphs():
+        return [each for each in tmp_path.glob("vectors/**/*") if each.is_file()]
+
+    async def story():
+        node = await Things().begin(110, tmp_path, VectorIndexes=[INDEX])
+        following = asyncio.create_task(node.follow_catalog())
+        node.life.kept_seconds = lambda _: 60
+        await node.check()
+        await asyncio.sleep(3)
+        await node.call("DeleteTable", TableName="Things")
+        await asyncio.sleep(3)
+        assert graphs()
+
+        (kept,) = node.catalog.kept()
+        node.life.purge(kept, purge_requested(kept))
+        await asyncio.sleep(3)
+
+        assert not graphs()
+        following.cancel()
+
+    virtual_hosts.run(story())
