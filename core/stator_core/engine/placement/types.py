@@ -29,6 +29,7 @@ from typing import Final, Literal
 
 from stator_core.engine.partitions.descriptor import Epochs, PartitionDescriptor
 from stator_core.limits import PARTITION_READ_UNITS_PER_SECOND, PARTITION_WRITE_UNITS_PER_SECOND
+from stator_core.model.evidence.base import Evidence
 from stator_core.model.keys.bounds import Bound
 
 GIBIBYTE: Final = 1_073_741_824
@@ -286,13 +287,17 @@ class DeletePartition:
 
 
 @dataclass(frozen=True, slots=True)
-class DeleteStray:
+class DeleteStray(Evidence):
     """Throw away a replica that its group removed while the node was unavailable."""
 
     partition_id: int
     table_identifier: int
     node_id: str
     replica_id: int
+
+    @property
+    def reason(self) -> str:
+        return "newer partitions hold all its keys, each with a leader and a sound majority"
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,6 +30,7 @@ from stator_core.engine.placement.types import (
     SplitPartition,
     TransferLeader,
 )
+from stator_core.model.evidence.replicas import DeletionRecorded, ReplicaEmpty
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
@@ -73,9 +74,9 @@ class ClusterActions:
         )
         return all(taken)
 
-    async def delete(self, action: DeletePartition, table_id: str) -> bool:
+    async def delete(self, action: DeletePartition, evidence: DeletionRecorded) -> bool:
         """Have every node destroy its replica, unless that belongs to another table."""
-        body = orjson.dumps({"replica_id": ANY_REPLICA, "table_id": table_id})
+        body = orjson.dumps({"replica_id": ANY_REPLICA, "table_id": evidence.first_table_id})
         # The planner does not see a replica without a state, and later nothing shows whose it was.
         with_empty = [
             node.node_id
@@ -123,9 +124,9 @@ class ClusterActions:
             case TransferLeader(partition_id=partition_id, term=term, to_node_id=node_id):
                 members = {"node_id": node_id, "term": term}
                 return await self._ask_leader(partition_id, OperationCode.TRANSFER_LEADER, members)
-            case DeleteStray(partition_id=partition_id, node_id=node_id, replica_id=stray):
+            case DeleteStray(node_id=node_id):
                 # Only up to this replica id: the node may have become a member again meanwhile.
-                return await self.destroy(node_id, partition_id, stray)
+                return await self.destroy(node_id, action)
 
     async def go_on(self, step: merge_steps.Step) -> bool:
         """Ask for the next step of a merge."""
@@ -166,10 +167,11 @@ class ClusterActions:
         code = OperationCode.TELL_ADDRESSES
         await asyncio.gather(*(self.ask(node_id, 0, code, body) for node_id in fresh))
 
-    async def destroy(self, node_id: str, partition_id: int, replica_id: int) -> bool:
+    async def destroy(self, node_id: str, evidence: DeleteStray | ReplicaEmpty) -> bool:
         """Have a node destroy its replica of the partition, unless that has a greater id."""
-        body = orjson.dumps({"replica_id": replica_id})
-        return await self.ask(node_id, partition_id, OperationCode.DESTROY_REPLICA, body)
+        condition = {"only_if_empty": True} if isinstance(evidence, ReplicaEmpty) else {}
+        body = orjson.dumps({"replica_id": evidence.replica_id, **condition})
+        return await self.ask(node_id, evidence.partition_id, OperationCode.DESTROY_REPLICA, body)
 
     async def ask(
         self,

@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Final
 
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
+from stator_core.model.evidence.replicas import replica_empty
 from stator_node.engine.cluster_client.reports import holds_everywhere, identifiers_of
 from stator_node.engine.cluster_client.view import REPORT_AGE_SECONDS_MAX, ClusterView
 from stator_node.engine.supervisor.actions import ClusterActions
@@ -55,5 +56,8 @@ class EmptyReplicas:
                 and descriptor.replica(replica_id) is None
                 and replica_id < descriptor.next_replica_id
             )
-            if was_removed or partition_id in gone:
-                await self._actions.destroy(node_id, partition_id, replica_id)
+            is_held = partition_id in gone
+            if evidence := replica_empty(
+                partition_id, replica_id, was_removed=was_removed, is_range_held=is_held
+            ):
+                await self._actions.destroy(node_id, evidence)

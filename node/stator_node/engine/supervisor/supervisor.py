@@ -43,6 +43,7 @@ from stator_core.engine.placement.types import (
 )
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.format_level import FIRST
+from stator_core.model.evidence.replicas import deletion_recorded
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.deletion_order import Stage, stage_of
 from stator_core.model.tables.table import Table
@@ -345,7 +346,9 @@ class Supervisor:
         if table.identifier not in record.leaving:
             partition_calls = PartitionCalls(self._view, self._clock, lambda: 0.5)
             await unless_locked(
-                deleted_tables.until_settled(partition_calls, table, self.descriptions.describe),
+                deleted_tables.until_settled(
+                    partition_calls, table, self.descriptions.describe, self._catalog
+                ),
                 partial(deleted_tables.is_locked_and_unneeded, self._view, self._catalog, table),
                 f"the partitions of table {table.name} are not told of its deletion",
             )
@@ -462,8 +465,9 @@ class Supervisor:
                 )
                 taken = await self.actions.create(action, described)
         elif isinstance(action, DeletePartition):
-            table_id = self._table_id(action.table_identifier)
-            taken = table_id is not None and await self.actions.delete(action, table_id)
+            number, deleted = action.table_identifier, self._record.deleted
+            evidence = deletion_recorded(number, self._table(number), deleted.get(number))
+            taken = evidence is not None and await self.actions.delete(action, evidence)
         else:
             taken = await self.actions.execute(action)  # type: ignore[arg-type]  # _begin filters
         if taken:

@@ -8,6 +8,7 @@ A kept table is not gone: its locks end as their decisions say, so it comes back
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections import Counter
 from collections.abc import Awaitable, Callable, Container
 
@@ -25,19 +26,28 @@ from stator_node.engine.cluster_client.view import TRANSACTIONS, ClusterView
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions import fan_out
 
+logger = logging.getLogger(__name__)
+
+FOR_NODES = (
+    "absent nodes may hold the outcome of a transaction that also wrote to another table. "
+    "Bring them back, or run `stator recover`"
+)
 ANSWER_SECONDS = 1.0
 LOOK_SECONDS = 0.05
-# How long to wait for a partition that cannot be asked. Then its decisions count as lost.
+# How long to wait for a partition that cannot be asked. By then, each lock that needs it has asked.
 AWAY_SECONDS_MAX = 300.0
 LOST_SECONDS_MAX = 2.0
 
 
 async def until_settled(
-    partition_calls: PartitionCalls, table: Table, describe: Callable[[Table], Awaitable[bool]]
+    partition_calls: PartitionCalls,
+    table: Table,
+    describe: Callable[[Table], Awaitable[bool]],
+    catalog: Catalog,
 ) -> None:
     """Notify the partitions of a table that it is DELETING, and wait until no decision is open."""
     view, clock = partition_calls.view, partition_calls.clock
-    heard_at = clock.monotonic()
+    heard_at, has_warned = clock.monotonic(), False
     while True:
         settled: bool | None = await describe(table) or None
         if view.all_know_transactions():
@@ -45,17 +55,37 @@ async def until_settled(
         if settled is not None:
             heard_at = clock.monotonic()
         patience = LOST_SECONDS_MAX if _is_lost(view, table.identifier) else AWAY_SECONDS_MAX
-        if settled or clock.monotonic() - heard_at > patience:
+        is_overdue = clock.monotonic() - heard_at > patience
+        if settled or (is_overdue and not _may_return_for_a_lock(view, catalog, table)):
             return
-        await asyncio.sleep(LOOK_SECONDS)
+        if is_overdue and not has_warned:
+            logger.warning("the deletion of table %s waits: %s", table.name, FOR_NODES)
+        has_warned = is_overdue
+        await asyncio.sleep(ANSWER_SECONDS if is_overdue else LOOK_SECONDS)
+
+
+def _may_return_for_a_lock(view: ClusterView, catalog: Catalog, table: Table) -> bool:
+    """Return whether a silent node may hold a decision that another table's lock needs.
+
+    Only a partition's leader reports such a lock. A kept table keeps its decisions.
+    """
+    if table.is_kept or len(view.fresh()) == len(view.nodes):
+        return False
+    others = (each for each in catalog.tables.values() if each.is_served)
+    return _is_missed(view, table) or not all(
+        cover_all_hashes(leader.descriptor.range for leader in view.leaders_of(each.identifier))
+        for each in others
+    )
+
+
+def _is_missed(view: ClusterView, table: Table) -> bool:
+    missed = (node.report.get(TRANSACTIONS, {}).get("missed", ()) for node in view.fresh())
+    return any(table.identifier in each for each in missed)
 
 
 def is_locked_and_unneeded(view: ClusterView, catalog: Catalog, table: Table) -> bool:
     """Return whether a table cannot be asked without its key, and no node's lock waits for it."""
-    missed = (node.report.get(TRANSACTIONS, {}).get("missed", ()) for node in view.fresh())
-    return catalog.missing_keys.is_locked(table) and all(
-        table.identifier not in it for it in missed
-    )
+    return catalog.missing_keys.is_locked(table) and not _is_missed(view, table)
 
 
 def _is_lost(view: ClusterView, identifier: int) -> bool:

@@ -18,6 +18,7 @@ from stator_core.engine.placement.types import (
     SplitPartition,
     TransferLeader,
 )
+from stator_core.model.evidence.replicas import DeletionRecorded, ReplicaEmpty
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.actions import ACTION_SECONDS_MAX, ClusterActions
@@ -139,7 +140,9 @@ def test_every_node_of_a_new_partition_is_asked_and_all_must_take_it(steered: St
 def test_a_deleted_partition_goes_from_every_node_whatever_replica_it_has(
     steered: Steered,
 ) -> None:
-    assert run(steered.actions.delete(DeletePartition(7, 1, NODES), music().table_id))
+    assert run(
+        steered.actions.delete(DeletePartition(7, 1, NODES), DeletionRecorded(music().table_id))
+    )
 
     assert [asked.node_id for asked in steered.links.asked] == list(NODES)
     for asked in steered.links.asked:
@@ -186,3 +189,9 @@ def test_a_redirect_is_not_done_but_teaches_who_leads(steered: Steered) -> None:
 
     assert not run(steered.actions.execute(RemoveReplica(7, 1, EPOCHS, 2)))
     assert steered.view.leader(partition(TABLE, 7)) == "n3"
+
+
+def test_an_empty_replica_goes_only_if_its_node_finds_it_so(steered: Steered) -> None:
+    run(steered.actions.destroy("n3", ReplicaEmpty(7, 3)))
+
+    assert steered.links.asked[0].members == {"replica_id": 3, "only_if_empty": True}

@@ -14,8 +14,8 @@ class Actions:
     def __init__(self):
         self.destroyed = []
 
-    async def destroy(self, *replica):
-        self.destroyed.append(replica)
+    async def destroy(self, node_id, evidence):
+        self.destroyed.append((node_id, evidence.partition_id, evidence.replica_id))
 
 
 def destroyed(partition_id, replica_id, times=(0,), led_to=HASH_SPACE):

@@ -140,6 +140,9 @@ def test_a_table_that_only_does_not_answer_is_not_called_gone():
     assert [each.members for each in view.links.asked] == [[2, 3]]
 
 
+NO_OTHERS = SimpleNamespace(tables={})
+
+
 def calls_to(partitions, answer, copies=3, heard=3):
     calls = ScriptedCalls(answer)
     calls.view.partitions_of = lambda _, start, end: [
@@ -148,7 +151,8 @@ def calls_to(partitions, answer, copies=3, heard=3):
     calls.view.replicas_of = lambda _: (
         [SimpleNamespace(descriptor=it) for it in partitions] * copies
     )
-    calls.view.nodes, calls.view.fresh = "abc", lambda: "abc"[:heard]
+    calls.view.nodes = [SimpleNamespace(report={}) for _ in range(3)]
+    calls.view.fresh = lambda: calls.view.nodes[:heard]
     return calls
 
 
@@ -170,7 +174,9 @@ async def test_a_silent_partition_is_given_up_early_only_if_its_majority_is_sure
         copies,
         heard,
     )
-    await asyncio.wait_for(until_settled(calls, music(), lambda _: asyncio.sleep(0, True)), 9)
+    await asyncio.wait_for(
+        until_settled(calls, music(), lambda _: asyncio.sleep(0, True), NO_OTHERS), 9
+    )
     assert calls.clock.monotonic() == pytest.approx(4 + patience, abs=0.2)
 
 
@@ -182,7 +188,7 @@ async def test_beside_a_node_without_transactions_only_the_description_is_waited
     calls = calls_to([], no_leader)
     calls.view.all_know_transactions = lambda: False
     await asyncio.wait_for(
-        until_settled(calls, music(), lambda _: asyncio.sleep(0, is_described)), 9
+        until_settled(calls, music(), lambda _: asyncio.sleep(0, is_described), NO_OTHERS), 9
     )
     assert calls.clock.monotonic() == pytest.approx(seconds, abs=0.2)
 
@@ -205,5 +211,26 @@ async def test_a_table_is_lost_if_a_range_is_missing_or_has_only_half_of_its_vot
     partitions, copies
 ):
     calls = calls_to(partitions, no_leader, copies)
-    await asyncio.wait_for(until_settled(calls, music(), lambda _: asyncio.sleep(0, True)), 3)
+    await asyncio.wait_for(
+        until_settled(calls, music(), lambda _: asyncio.sleep(0, True), NO_OTHERS), 3
+    )
     assert calls.clock.monotonic() > LOST_SECONDS_MAX
+
+
+@pytest.mark.parametrize("missed, led", [([1], [LOWER, UPPER]), ([], [LOWER])])
+@in_virtual_time
+async def test_no_time_gives_up_a_decision_that_a_lock_may_need(monkeypatch, caplog, missed, led):
+    monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 1)
+    calls, catalog = calls_to([LOWER, UPPER], no_leader, heard=1), Catalog(MemoryItemStore())
+    catalog.tables["other"] = music(2).changed(status="ACTIVE")
+    calls.view.nodes[0].report = {TRANSACTIONS: {"missed": missed}}
+    calls.view.leaders_of = lambda _: [SimpleNamespace(descriptor=each) for each in led]
+    waiting = asyncio.create_task(
+        until_settled(calls, music(1), lambda _: asyncio.sleep(0, True), catalog)
+    )
+
+    await asyncio.sleep(20)
+    assert not waiting.done() and caplog.text.count("stator recover") == 1
+
+    calls.view.nodes[0].report, led = {}, [LOWER, UPPER]
+    await asyncio.wait_for(waiting, 3)
