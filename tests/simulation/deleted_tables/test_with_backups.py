@@ -6,7 +6,13 @@ import pytest
 
 from simulation.deleted_tables.keeping_pool import follow, in_both
 from simulation.quorum_recovery.recovery_world import INDEX, item_of
-from simulation.quorum_recovery.test_reconciliation import DEFINED, INDEXED, KEYS, SMALL_STEPS
+from simulation.quorum_recovery.test_reconciliation import (
+    DEFINED,
+    DEFINITION,
+    INDEXED,
+    KEYS,
+    SMALL_STEPS,
+)
 from support.table_bodies import attributes, index, keys
 
 pytestmark = pytest.mark.long
@@ -114,5 +120,22 @@ def test_a_restore_that_is_cancelled_amid_the_creation_of_its_partitions_ends(tm
         await pool.undelete("Half", "Half")
 
         assert await pool.keys("Half") == await pool.keys("Half", IndexName=INDEX["IndexName"])
+
+    follow(story, tmp_path, 3)
+
+
+def test_a_table_that_never_got_a_partition_is_not_kept(tmp_path):
+    async def story(pool):
+        await pool.create()
+        made = {"InputFormat": "DYNAMODB_JSON", "S3BucketSource": pool.upload()}
+        made["TableCreationParameters"] = DEFINITION | {"TableName": "Half"}
+        begun = (await pool.ask("ImportTable", **made))["ImportTableDescription"]
+        await asyncio.sleep(0.03)  # Its size is known then, but the planner has had no round.
+
+        await pool.ask("StatorCancelImport", ImportArn=begun["ImportArn"])
+
+        await pool.until("['Music']", "ListTables")
+        kept = (await pool.ask("StatorListDeletedTables"))["DeletedTables"]
+        assert pool.holders("Half") or not kept
 
     follow(story, tmp_path, 3)

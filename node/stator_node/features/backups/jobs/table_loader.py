@@ -147,10 +147,16 @@ class TableLoader:
                         job.failure = f"{job.failure}; {KEPT}"
                     return  # `clear_orphans` makes it ACTIVE.
                 if evidence := self._evidence(table, job):
-                    self._lifecycle.drop(table, evidence)
+                    self._drop(table, evidence)
                 else:
                     job.waits_for = FOR_EVIDENCE
             await asyncio.sleep(LOOK_SECONDS)
+
+    def _drop(self, table: Table, evidence: DropEvidence) -> None:
+        """A table that never got a partition is recorded so, since there is nothing to keep."""
+        if table.fill is not None and table.fill.partitions and self._workers.is_gone(table):
+            self._lifecycle.save(table := table.changed(fill=replace(table.fill, partitions=0)))
+        self._lifecycle.drop(table, evidence)
 
     def _evidence(self, table: Table, job: FillJob | None) -> DropEvidence | None:
         reported, all_answer = self._workers.reported(table), self._workers.all_answer(table)
@@ -179,7 +185,7 @@ class TableLoader:
         is_unchanged = self._catalog.tables.get(table.name) == table
         if (is_idle or table.defers_indexes) and is_unchanged:
             if evidence := self._evidence(table, None):
-                self._lifecycle.drop(table, evidence)
+                self._drop(table, evidence)
 
     async def _end_filling(self, table: Table, amend: Callable[[Table], Table]) -> None:
         """Take the next step of a table that gets no more items. Raises DynamoDBError."""
