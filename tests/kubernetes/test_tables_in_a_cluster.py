@@ -19,6 +19,7 @@ from gateways import AnyCluster
 from operators import OperatorProcess, define_resources
 from pools import POOL, STORAGE, ZONES, Pool
 from resource_changes import an_object
+from stator_operator.objects.stateful_set import FOLDER
 from support.blackbox import surely, wait_for, wait_until_active
 from support.monitoring.traced_cluster import written
 from support.service_clients import client_of
@@ -375,10 +376,15 @@ def test_two_namespaces_have_tables_of_one_name_one_of_them_with_storage_of_its_
             if taker:
                 a_write_is_traced_to_the_disk(there, taker)
         other.kubectl("delete", "table", "films", other.own)
-        assert other.kubectl.items("storagepools", other.own) == []
+        is_kept = 'jsonpath={.status.conditions[?(@.type=="Progressing")].reason}=TableKept'
+        other.kubectl.wait(is_kept, "storagepool/films", other.own)
+        with other.client() as there:
+            assert there.list_tables()["TableNames"] == []
+        words = ("stator", "cluster", "purge", "Films", "--folder", FOLDER)
+        other.kubectl("exec", other.supervisor(), other.own, "--", *words)
 
         def nothing_is_left() -> bool | None:
-            left = other.kubectl.items("pods,persistentvolumeclaims", other.own)
+            left = other.kubectl.items("storagepools,pods,persistentvolumeclaims", other.own)
             return True if left == [] else None
 
         wait_for(nothing_is_left, "pods and volumes are gone", 120)

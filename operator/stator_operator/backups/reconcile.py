@@ -6,6 +6,7 @@ reconcile may be broken off anywhere and begin again in another process.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable
 from datetime import datetime
 
@@ -18,6 +19,13 @@ from stator_operator.backups import (
     scheduled_plan,
 )
 from stator_operator.backups.context import ReconcileContext
+from stator_operator.backups.evidence import (
+    BackupObjectEvidence,
+    backup_object_deleted,
+    beyond_history,
+    has_failed,
+    never_completed,
+)
 from stator_operator.backups.object_reconcile import ObjectReconcile
 from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, succeeded
 from stator_operator.kubernetes.kinds import Object, is_ending
@@ -25,6 +33,8 @@ from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.supervisor_client import path_of
 from stator_operator.resources.storage_pool import audit_sink
 from stator_operator.teams.shares import NO_ACCESS
+
+logger = logging.getLogger(__name__)
 
 
 def concerned(body: Object) -> Iterable[Key]:
@@ -69,21 +79,38 @@ async def _backup(context: ReconcileContext, body: Object, _: datetime) -> Outco
 
 async def _let_go(context: ReconcileContext, body: Object) -> None:
     if body["kind"] == "Backup":
-        if backup_plan.takes_backup_along(body):
-            await _delete_from_store(context, body)
+        if evidence := backup_object_deleted(body):
+            await drop_backup(context, body, evidence)
         await context.set_finalizer(body, backup_plan.FINALIZER, holds=False)
 
 
-async def _delete_from_store(context: ReconcileContext, backup: Object) -> None:
+async def drop_backup(
+    context: ReconcileContext, backup: Object, evidence: BackupObjectEvidence
+) -> None:
     """Where no pool is left to delete it, as in a namespace that goes, it stays."""
-    arn = backup_plan.arn_of(backup)
+    assert evidence.arn == backup_plan.arn_of(backup)
+    if await _run_on(context, backup, "DeleteBackup") is not None:
+        logger.info("backup %s is deleted, because %s", evidence.arn, evidence.reason)
+
+
+async def _is_available(context: ReconcileContext, backup: Object) -> bool:
+    found = await _run_on(context, backup, "DescribeBackup")
+    return found is not None and found["BackupDetails"]["BackupStatus"] == "AVAILABLE"
+
+
+async def _run_on(context: ReconcileContext, backup: Object, operation: str) -> Object | None:
+    """Return the answer's BackupDescription, or None if no pool within reach has the backup."""
+    if (arn := backup_plan.arn_of(backup)) is None:
+        return None
     try:
-        if arn is not None:
-            await context.run(backup["status"]["pool"], "DeleteBackup", {"BackupArn": arn})
+        answer = await context.run(backup["status"]["pool"], operation, {"BackupArn": arn})
     except Blocked as held:
         is_out_of_reach = held.reason in ("PoolUnknown", "NoArchive", *NO_ACCESS)
         if not is_out_of_reach and held.error != "BackupNotFoundException":
             raise
+        return None
+    description: Object = answer["BackupDescription"]
+    return description
 
 
 async def _scheduled_backup(context: ReconcileContext, body: Object, now: datetime) -> Outcome:
@@ -93,14 +120,28 @@ async def _scheduled_backup(context: ReconcileContext, body: Object, now: dateti
     await context.pool(await context.pool_of(body["spec"]["tableName"]))
     if plan.make is not None:
         await context.make(plan.make)
-    for backup in plan.delete:
-        try:
-            await _delete_from_store(context, backup)
-        except Blocked as held:
-            conditions = (*plan.outcome.conditions, held.condition("Accepted"))
-            return Outcome(conditions, plan.outcome.fields, HELD_SECONDS)
-        await context.delete(backup)
+    try:
+        if plan.delete:
+            await _prune(context, plan, body["spec"]["history"])
+    except Blocked as held:
+        conditions = (*plan.outcome.conditions, held.condition("Accepted"))
+        return Outcome(conditions, plan.outcome.fields, HELD_SECONDS)
     return plan.outcome
+
+
+async def _prune(
+    context: ReconcileContext, plan: scheduled_plan.ScheduledPlan, history: int
+) -> None:
+    newer = [it["status"]["backupArn"] for it in plan.kept if await _is_available(context, it)]
+    for backup in plan.delete:
+        evidence: BackupObjectEvidence | None
+        if has_failed(backup):
+            evidence = never_completed(backup, is_available=await _is_available(context, backup))
+        else:
+            evidence = beyond_history(backup, history, newer)
+        if evidence is not None:
+            await drop_backup(context, backup, evidence)
+            await context.delete(backup)
 
 
 async def _scheduled_export(context: ReconcileContext, body: Object, now: datetime) -> Outcome:

@@ -13,6 +13,7 @@ from datetime import datetime
 from typing import Final
 
 from stator_operator.backups.backup_plan import is_gone
+from stator_operator.backups.evidence import has_failed
 from stator_operator.backups.outcome import Outcome, succeeded
 from stator_operator.backups.schedule import (
     check_not_in_future,
@@ -32,7 +33,8 @@ FAILURES_KEPT = 3
 @dataclass(frozen=True, slots=True)
 class ScheduledPlan:
     make: Object | None
-    delete: list[Object]
+    delete: list[Object]  # by their statuses, which `evidence.py` has yet to confirm
+    kept: list[Object]  # the newest good ones
     outcome: Outcome
 
 
@@ -47,7 +49,7 @@ def plan(body: Object, labelled: list[Object], now: datetime) -> ScheduledPlan:
     ]
     ended = [each for each in own if succeeded(each) is not None]
     good = sorted(filter(succeeded, ended), key=_time)
-    failed = [each for each in ended if not succeeded(each) and not is_gone(each)]
+    failed = [each for each in ended if has_failed(each)]
     fields: Object = {"nextScheduleTime": times.following, "lastBackup": None}
     if good:
         fields |= {"lastBackup": _name(good[-1]), "lastSuccessfulTime": _time(good[-1])}
@@ -65,7 +67,9 @@ def plan(body: Object, labelled: list[Object], now: datetime) -> ScheduledPlan:
     if len(good) >= spec["history"]:
         oldest_kept = _time(good[-spec["history"]])
         delete += [each for each in ended if is_gone(each) and _time(each) < oldest_kept]
-    return ScheduledPlan(make, delete, Outcome(conditions, fields, times.seconds))
+    return ScheduledPlan(
+        make, delete, good[-spec["history"] :], Outcome(conditions, fields, times.seconds)
+    )
 
 
 def _as_it_ended(backup: Object) -> Condition:

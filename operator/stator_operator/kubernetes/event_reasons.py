@@ -70,6 +70,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "SetIsEnding": "Normal",
     "PodsEnd": "Normal",
     "PodsLeave": "Normal",
+    "TableKept": "Normal",
     "ScaleInWaits": "Normal",
     "VolumeReplaced": "Warning",
     "ReplacementWaits": "Warning",

@@ -66,6 +66,8 @@ def lack_of_copies(claim: ObservedClaim, observed: ObservedPool) -> str | None:
         return "its node may still be given replicas"
     if observed.lacking:
         return f"{observed.lacking} partitions lack a replica"
+    if observed.unseen_kept:
+        return f"the deleted table {observed.unseen_kept[0]} lacks replicas, and is not purged yet"
     holders = {each.node_id for each in observed.nodes if each.replicas}
     for problem in observed.problems or ():
         if problem.cause == Cause.FILE_DAMAGED.value and problem.node_id in holders:

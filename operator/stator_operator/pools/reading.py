@@ -118,6 +118,7 @@ def observed_pool(
         leaderless=None if own_facts is None else own_facts["partitions"].get("leaderless"),
         excluded_pods=frozenset((own_facts or {}).get("excluded_pods", ())),
         largest_partition_bytes=(own_facts or {}).get("largest_partition_bytes", 0),
+        unseen_kept=tuple((own_facts or {}).get("unseen_kept", ())),
         problems=_problems(own_facts or {}),
     )
 

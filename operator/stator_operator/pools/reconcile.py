@@ -23,6 +23,7 @@ from stator_operator.pools.deleted_tables import sync_deleted_tables
 from stator_operator.pools.finalizing import finalize
 from stator_operator.pools.health import HEALTHY
 from stator_operator.pools.issuer_change import certificate_objects, certificates_of
+from stator_operator.pools.left_pools import end_if_empty, left_by
 from stator_operator.pools.observation import ObservedPod, ObservedPool
 from stator_operator.pools.observe import Observer, PoolObservation
 from stator_operator.pools.planning.actions import Apply, Create, Plan, Reason, Waiting
@@ -110,6 +111,21 @@ class PoolReconcile:
             None if found.supervisor is None else found.supervisor.pod,
         )
         observed = await self._with_machines(found, self._with_losses_as_seen(key, observed))
+        stays = None
+        if (table_name := left_by(found.body)) and not pool.is_in_maintenance:
+            if (stays := await end_if_empty(table_name, found, observed, self.writer)) is None:
+                return None
+        return await self._converge(key, pool, found, observed, stays)
+
+    async def _converge(
+        self,
+        key: Key,
+        pool: Pool,
+        found: PoolObservation,
+        observed: ObservedPool,
+        stays: Waiting | None,
+    ) -> float | None:
+        """Plan, apply and write the status. `stays`: why the pool outlasts its deleted Table."""
         found, roll = await self._roll(pool, found, observed)
         observed = replace(observed, roll_obstacle=roll.obstacle)
         before, scaled = found.body.get("status", {}), None
@@ -137,6 +153,8 @@ class PoolReconcile:
         supervisors = self.observer.supervisors
         is_told = await sync_deleted_tables(pool, found, supervisors, self.status_writer.poster)
         finalized = await finalize(pool, found, supervisors, done, is_upgrading=bool(upgrading))
+        if stays is not None:
+            done.wait_for(stays)
         now = time_text(self.wall())
         status = pool_status(pool, observed, done, before, now, scaled, (*upgrading, *finalized))
         await self.status_writer.write(found.body, status)

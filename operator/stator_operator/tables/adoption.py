@@ -16,6 +16,7 @@ from stator_core.json_types import Members
 from stator_operator import naming
 from stator_operator.kubernetes.errors import Conflict, Refused
 from stator_operator.kubernetes.kinds import Object
+from stator_operator.pools.left_pools import left_by
 from stator_operator.tables.change_handler import create_first
 from stator_operator.tables.change_plan import table_bodies
 from stator_operator.tables.object import PLACEHOLDER_ANNOTATIONS, owning_table
@@ -57,6 +58,8 @@ class TableAdoption:
             return
         if entry["name"].startswith(SCRATCH_PREFIX):
             return
+        if entry.get("undeleted") and left_by(pool):
+            return  # An object that names this pool would keep out the Table with `storage`.
         sharing, shares = self.observer.sharing, shares_of(pool)
         namespace = (await sharing.shares(pool) if shares.teams else shares).owner(entry["name"])
         is_wanted = namespace in (shares.pool[0], asked_by)

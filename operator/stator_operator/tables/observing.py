@@ -14,6 +14,7 @@ from stator_core.features.triggers import dead_letters
 from stator_operator.kubernetes.errors import Unavailable
 from stator_operator.kubernetes.kinds import Object, PoolName
 from stator_operator.kubernetes.work_queue import Key
+from stator_operator.pools.left_pools import left_by
 from stator_operator.pools.observe import Observer
 from stator_operator.pools.planning.actions import Waiting
 from stator_operator.pools.supervisor_client import (
@@ -129,6 +130,7 @@ class TableObserver:
             lodgers,
             refusal,
             self.sharing.credentials.get(table.pool_name, {}).get(table.namespace),
+            is_pool_left=pool is not None and left_by(pool) is not None,
         )
         return TableObservation(body, pool, supervisor, observed)
 

@@ -16,6 +16,12 @@ from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.pools.planning.actions import Apply, Waiting
 from stator_operator.resources.custom_resource import controller_reference
+from stator_operator.tables.evidence import (
+    BackupsFollowTable,
+    TableObjectDeleted,
+    backups_follow_table,
+    table_object_deleted,
+)
 from stator_operator.tables.object import FINALIZER, SupervisorEntry, TableObject, creation_order
 
 
@@ -38,6 +44,7 @@ class ObservedTable:
     lodgers: tuple[str, ...] = ()
     refusal: Waiting | None = None
     credentials: Condition | None = None
+    is_pool_left: bool = False  # by an earlier Table: see `pools/left_pools.py`
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,24 +65,24 @@ class PutTable:
 class DeleteTable:
     """Tell the supervisor that table and items are to go."""
 
+    evidence: TableObjectDeleted
+
 
 @dataclass(frozen=True, slots=True)
 class DeleteBackups:
     """Delete the backups of a table that is gone. Those of other tables of its name stay."""
 
-    table_id: str
+    evidence: BackupsFollowTable
 
 
 @dataclass(frozen=True, slots=True)
-class DeletePool:
-    """Delete the pool of the table's own: its pods end."""
-
-    uid: str
+class LeavePool:
+    """Stop owning the table's own pool, which goes by itself when it keeps the table no longer."""
 
 
 @dataclass(frozen=True, slots=True)
-class DeleteVolumes:
-    """Delete the claims of the table's own pool: Kubernetes keeps each until its pod has ended."""
+class TakePool:
+    """Become the owner of the pool that an earlier Table of this name has left."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,8 +100,8 @@ Action = (
     | PutTable
     | DeleteTable
     | DeleteBackups
-    | DeletePool
-    | DeleteVolumes
+    | LeavePool
+    | TakePool
 )
 
 
@@ -120,7 +127,9 @@ def plan(observed: ObservedTable) -> TablePlan:
     actions: list[Action] = []
     has_pool = observed.pool_uid is not None
     if table.storage is not None:
-        if has_pool and observed.pool_owner != table.uid:
+        if observed.is_pool_left:
+            actions.append(TakePool())
+        elif has_pool and observed.pool_owner != table.uid:
             return TablePlan(waiting=_pool_taken(table))
         actions.append(Apply(own_pool(table)))
     elif observed.pool_owner:
@@ -170,22 +179,18 @@ def _ending(observed: ObservedTable) -> TablePlan:
         return go
     if entry is None:
         return TablePlan(waiting=supervisor_away(table.pool))
-    if table.is_known_to_supervisor(entry):
+    if evidence := table_object_deleted(table, entry):
         items_go = Waiting("ItemsGo", "the table's items are being deleted")
-        return TablePlan((DeleteTable(),), items_go)
+        return TablePlan((DeleteTable(evidence),), items_go)
     # The table is gone, or it never was this object's.
-    backups: tuple[Action, ...] = ()
-    if table.deletes_backups and table.table_id is not None:
-        if entry.description is None or entry.description["TableId"] != table.table_id:
-            backups = (DeleteBackups(table.table_id),)
+    of_backups = backups_follow_table(table, entry)
+    backups = () if of_backups is None else (DeleteBackups(of_backups),)
     # A table that is still there is not this object's, so the volumes that hold it must stay.
     if table.storage is None or entry.description is not None:
         return TablePlan((*backups, *go.actions))
     if observed.lodgers:
         return TablePlan(waiting=_pool_in_use(observed))
-    # In one go, while it is seen that nothing else lies there.
-    pool_goes = Waiting("ItemsGo", f"pool {table.pool} is being deleted")
-    return TablePlan((*backups, DeleteVolumes(), DeletePool(observed.pool_uid)), pool_goes)
+    return TablePlan((*backups, LeavePool(), *go.actions))
 
 
 def _first(observed: ObservedTable) -> TableObject | None:

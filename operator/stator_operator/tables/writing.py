@@ -7,13 +7,17 @@ ApiError that says nothing of the object itself goes through.
 
 from __future__ import annotations
 
+import logging
+
 from stator_operator import naming
 from stator_operator.kubernetes.errors import Refused, WebhookFails
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.pools.apply import CLAIM, Writer, write_refused
+from stator_operator.pools.apply import Writer, write_refused
 from stator_operator.pools.planning.actions import Apply, Waiting
 from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused, path_of
+from stator_operator.resources.custom_resource import controller_reference
+from stator_operator.tables.evidence import BackupsFollowTable, TableObjectDeleted
 from stator_operator.tables.object import (
     SupervisorEntry,
     deletion_query,
@@ -24,17 +28,19 @@ from stator_operator.tables.observing import TableObservation
 from stator_operator.tables.plan import (
     Action,
     DeleteBackups,
-    DeletePool,
     DeleteTable,
-    DeleteVolumes,
+    LeavePool,
     PutTable,
     RemovePlaceholder,
     SetFinalizers,
     TablePlan,
+    TakePool,
     supervisor_away,
 )
 from stator_operator.teams.shares import NotAllowed
 from stator_operator.teams.sharing import Sharing
+
+logger = logging.getLogger(__name__)
 
 
 async def carry_out(
@@ -65,12 +71,6 @@ async def _carry_out(
 ) -> Object | None:
     """Return the supervisor's answer, if it was asked."""
     api, table = writer.api, found.observed.table
-
-    async def tell(method: str, collection: str, members: Object, query: str = "") -> Object:
-        assert found.supervisor is not None
-        path = path_of(collection, table.table_name) + query
-        return await writer.supervisors.ask(found.supervisor, method, path, members)
-
     match action:
         case PutTable(replaces):
             members = desired_state(table)
@@ -80,21 +80,56 @@ async def _carry_out(
                 members["ask"] = table.change_request_id
             assert found.pool is not None
             async with sharing.admitting(found.pool, table.namespace, table.body):
-                return await tell("PUT", "tables", members)
-        case DeleteTable():
-            query = deletion_query(found.observed.entry, table.namespace)
-            return await tell("DELETE", "tables", desired_state(table), query)
+                return await _tell(writer, found, "PUT", "tables", members)
+        case DeleteTable(evidence):
+            return await drop_table(writer, found, evidence)
         case RemovePlaceholder(name, uid):
             await api.delete("Table", table.namespace, name, uid)
-        case DeleteBackups(table_id):
-            return await tell("DELETE", "backups", {"table_id": table_id})
+        case DeleteBackups(of_backups):
+            await drop_backups(writer, found, of_backups)
         case SetFinalizers(finalizers):
             await api.merge_if_unchanged(found.body, {"metadata": {"finalizers": list(finalizers)}})
-        case DeletePool(uid):
-            await api.delete("StoragePool", table.namespace, table.pool, uid)
-        case DeleteVolumes():
-            labels = naming.selector_text(naming.pool_selector(table.pool))
-            for claim in await api.items(CLAIM, table.namespace, labels):
-                name, uid = claim["metadata"]["name"], claim["metadata"]["uid"]
-                await api.delete(CLAIM, table.namespace, name, uid)
+        case LeavePool():
+            await _set_pool_owners(writer, found, [], left_by=table.table_name)
+        case TakePool():
+            owner = controller_reference("Table", table.name, table.uid)
+            await _set_pool_owners(writer, found, [owner], left_by=None)
     return None
+
+
+async def drop_table(
+    writer: Writer, found: TableObservation, evidence: TableObjectDeleted
+) -> Object:
+    table = found.observed.table
+    logger.debug("table %s is to be deleted, because %s", table.table_name, evidence.reason)
+    query = deletion_query(found.observed.entry, table.namespace)
+    return await _tell(writer, found, "DELETE", "tables", desired_state(table), query)
+
+
+async def drop_backups(
+    writer: Writer, found: TableObservation, evidence: BackupsFollowTable
+) -> None:
+    await _tell(writer, found, "DELETE", "backups", {"table_id": evidence.table_id})
+    name = found.observed.table.table_name
+    logger.warning("the backups of table %s are deleted, because %s", name, evidence.reason)
+
+
+async def _tell(
+    writer: Writer,
+    found: TableObservation,
+    method: str,
+    collection: str,
+    members: Object,
+    query: str = "",
+) -> Object:
+    assert found.supervisor is not None
+    path = path_of(collection, found.observed.table.table_name) + query
+    return await writer.supervisors.ask(found.supervisor, method, path, members)
+
+
+async def _set_pool_owners(
+    writer: Writer, found: TableObservation, owners: list[Object], *, left_by: str | None
+) -> None:
+    assert found.pool is not None
+    metadata = {"ownerReferences": owners, "annotations": {naming.LEFT_BY_ANNOTATION: left_by}}
+    await writer.api.merge_if_unchanged(found.pool, {"metadata": metadata})

@@ -262,6 +262,22 @@ def test_a_schedule_keeps_its_history_and_is_overdue_while_the_store_is_away():
     play(scene, archive=True)
 
 
+def test_a_newer_backup_that_only_its_status_vouches_for_pushes_no_backup_out():
+    async def scene(kept):
+        await music(kept)
+        put(kept, "ScheduledBackup")
+        names = [f"one-202611{day}030000" for day in (20, 21, 22)]
+        for name in names:
+            kept.now += timedelta(days=name != names[0])
+            await kept.look("ScheduledBackup")
+            status = await kept.until_succeeded("Backup", name)
+        await kept.client("DeleteBackup", BackupArn=status["backupArn"])
+        await kept.look("ScheduledBackup")
+        assert await stored(kept) == names[:2]
+
+    play(scene, archive=True)
+
+
 def test_every_object_that_waits_for_the_store_gives_the_cause_itself():
     async def scene(kept):
         await music(kept, pointInTimeRecovery=WEEK)

@@ -30,6 +30,7 @@ UNMET = ObservedNode("unmet", "", "", is_heard=False, replicas=1)
         replace(REBUILT, nodes=(*REBUILT.nodes, UNMET)),
         replace(REBUILT, lacking=None),
         replace(REBUILT, lacking=1),
+        replace(REBUILT, unseen_kept=("Music",)),
         replace(REBUILT, problems=(DAMAGE,)),
     ],
 )

@@ -16,17 +16,18 @@ from samples.sample_table import (
     with_metadata,
 )
 from stator_operator.pools.planning.actions import Apply
+from stator_operator.tables.evidence import TableObjectDeleted
 from stator_operator.tables.object import FINALIZER
 from stator_operator.tables.plan import (
-    DeletePool,
     DeleteTable,
-    DeleteVolumes,
+    LeavePool,
     PutTable,
     SetFinalizers,
     TablePlan,
     plan,
 )
 
+DROP = DeleteTable(TableObjectDeleted("music"))
 OLDER = a_table(with_metadata(table_body("older", "u-0"), creationTimestamp="2026-11-20T09:00:00Z"))
 YOUNGER = a_table(
     with_metadata(table_body("newer", "u-2"), creationTimestamp="2026-11-20T11:00:00Z")
@@ -117,11 +118,10 @@ OWN = ending(table_body(pool=None, storage=STORAGE, deletionPolicy="Delete"))
 GONE = an_entry(description=None, object=None)
 
 
-def test_storage_of_its_own_goes_after_the_items_and_before_the_object() -> None:
-    assert plan(observed(OWN, pool_owner="u-1")).actions == (DeleteTable(),)
+def test_storage_of_its_own_is_left_after_the_items_and_before_the_object_goes() -> None:
+    assert plan(observed(OWN, pool_owner="u-1")).actions == (DROP,)
     planned = plan(observed(OWN, pool_owner="u-1", entry=GONE))
-    assert planned.actions == (DeleteVolumes(), DeletePool("u-pool"))
-    assert reason(planned) == "ItemsGo"
+    assert planned == TablePlan((LeavePool(), SetFinalizers(())))
     planned = plan(observed(OWN, pool_uid=None, entry=None))
     assert planned == TablePlan((SetFinalizers(()),))
 
@@ -161,7 +161,7 @@ def test_an_object_that_takes_items_along_is_held_before_its_table_is_made() -> 
 def test_items_go_before_the_object_and_then_it_is_let_go() -> None:
     body = ending(KEPT, "of.somebody/else")
     planned = plan(observed(body))
-    assert (planned.actions, reason(planned)) == ((DeleteTable(),), "ItemsGo")
+    assert (planned.actions, reason(planned)) == ((DROP,), "ItemsGo")
 
     gone = an_entry(description=None, object=None)
     assert plan(observed(body, entry=gone)) == TablePlan((SetFinalizers(("of.somebody/else",)),))
@@ -182,7 +182,7 @@ def test_items_go_though_the_supervisor_has_lost_its_record_meanwhile() -> None:
     of_another = {**deleted, "status": {"tableId": "id-0"}}
     assert plan(observed(of_another, entry=entry)).actions == (SetFinalizers(()),)
     its_own = {**deleted, "status": {"tableId": "id-1"}}
-    assert plan(observed(its_own, entry=entry)).actions == (DeleteTable(),)
+    assert plan(observed(its_own, entry=entry)).actions == (DROP,)
     assert plan(observed(its_own, entry=NOBODYS)).actions == (SetFinalizers(()),)
 
 

@@ -200,7 +200,7 @@ def test_a_protected_table_stays_and_its_object_says_what_to_change() -> None:
     play(scene)
 
 
-def test_a_table_with_storage_has_a_pool_and_takes_it_and_its_volumes_along() -> None:
+def test_a_table_with_storage_has_a_pool_and_leaves_it_to_end_by_itself() -> None:
     async def scene(kept: Kept) -> None:
         storage = pool_body()["spec"]
         kept.put_table(pool=None, storage=storage, deletionPolicy="Delete")
@@ -208,9 +208,6 @@ def test_a_table_with_storage_has_a_pool_and_takes_it_and_its_volumes_along() ->
         pool = kept.server.objects["storagepools", NAMESPACE, "music"]
         assert pool["metadata"]["ownerReferences"][0]["kind"] == "Table"
         kept.put_supervisor("music")
-        claim = {"name": "data-music-a-0", "namespace": NAMESPACE}
-        claim["labels"] = naming.labels("music", naming.STORAGE)  # type: ignore[assignment]
-        kept.server.put({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": claim})
         await kept.until_rest()
         assert kept.object()["status"]["podsPerZone"] == 1
         assert kept.condition("Reconciling")[1] == "PoolChanges"
@@ -218,8 +215,9 @@ def test_a_table_with_storage_has_a_pool_and_takes_it_and_its_volumes_along() ->
         await delete(kept)
         await kept.until(lambda: kept.server.of("Table") == [])
         assert kept.cluster.catalog.tables == {}
-        assert [each["metadata"]["name"] for each in kept.server.of("StoragePool")] == ["default"]
-        assert kept.server.of("PersistentVolumeClaim") == []
+        left = kept.server.objects["storagepools", NAMESPACE, "music"]["metadata"]
+        assert left["ownerReferences"] == []
+        assert left["annotations"] == {naming.LEFT_BY_ANNOTATION: "Music"}
 
     play(scene)
 

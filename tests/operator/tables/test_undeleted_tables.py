@@ -75,7 +75,7 @@ async def music_later(kept):
 async def test_neither_a_recorded_deletion_nor_a_late_request_deletes_it_again(kept, before):
     found = await kept.observer.table(MUSIC)
     late = plan(found.observed)
-    assert late.actions == (DeleteTable(),)
+    assert list(map(type, late.actions)) == [DeleteTable]
     await kept.reconcile(MUSIC)
     while not kept.cluster.catalog.kept():  # noqa: ASYNC110  # before the specs' next look
         await asyncio.sleep(0.001)

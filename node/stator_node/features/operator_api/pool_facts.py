@@ -152,6 +152,12 @@ def _unmet(node_id: str) -> StatusRow:
     }
 
 
+def is_all_seen(partitions: list[StatusRow]) -> bool:
+    """Whether each key of these partitions' table is in one that has a leader."""
+    led = [line for line in partitions if line["leader"] is not None]
+    return bool(led) and not _uncovered(led, [led[0]["table"]])
+
+
 def _uncovered(partitions: list[StatusRow], tables: Iterable[str]) -> list[str]:
     """The tables that have keys which no partition is seen to hold."""
     ranges: dict[str, list[tuple[Place, Place]]] = {}

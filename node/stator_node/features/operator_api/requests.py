@@ -5,6 +5,7 @@
     GET     /v1/partitions      every partition: range, leader, replicas, sizes; the nodes
     GET     /v1/tables          every table: what it is, its object, how far the object's spec is
                                 (?owner=nobody: those alone of which no object has ever spoken)
+                                and "kept", the names of any that can be undeleted
     GET     /v1/tables/TABLE    one of them
     PUT     /v1/tables/TABLE    {"uid", "generation", "table"}: its object wants it to be so
     DELETE  /v1/tables/TABLE    {"uid", "generation", "table"}: its object wants it to go, with all
@@ -104,6 +105,7 @@ class OperatorRequests:
         self._senders = senders
         self._tasks = Tasks()
         self._backups = backups
+        self._tables = tables
         self._want_replicas = want_replicas
         self._cluster_id = cluster_id
         self._view = view
@@ -178,6 +180,8 @@ class OperatorRequests:
         control = {"epoch": epoch, "supervisor": self._view.links.hello.sender_id}
         facts = {"gateways": gateways, "control": control, **archive, **self.more_facts()}
         facts["excluded_pods"] = self._excluded_pods
+        if self._tables is not None and (unseen := self._tables.unseen_kept()):
+            facts["unseen_kept"] = unseen
         facts |= {"format_level": self._supervisor.level.number, "newest_format_level": NEWEST}
         # These never get their copies back, so they would hold up every restart for ever.
         deleted = self._supervisor.deleted_partitions()

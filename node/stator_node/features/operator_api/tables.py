@@ -17,6 +17,7 @@ from stator_core.model.tables.description import TableStatistics, description
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import status as cluster_status
+from stator_node.engine.supervisor.deleted_tables import keyless_tables
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.operator_api.change_requests import REFUSALS, ChangeRequests
@@ -25,7 +26,7 @@ from stator_node.features.operator_api.http_messages import (
     check_members,
     malformed,
 )
-from stator_node.features.operator_api.pool_facts import is_lacking
+from stator_node.features.operator_api.pool_facts import is_all_seen, is_lacking
 from stator_node.features.operator_api.table_specs import TableSpec, TableSpecs
 from stator_node.interfaces import Clock
 from stator_node.scheduler import running_scheduler
@@ -60,7 +61,19 @@ class OperatorTables:
         wanted = set(self.wanted.names())
         names = names - wanted if owner == NOBODY else names | wanted
         counts = self._partition_counts(None) if names else {}
-        return {"tables": [self._entry(name, counts) for name in sorted(names)]}
+        listed: Members = {"tables": [self._entry(name, counts) for name in sorted(names)]}
+        kept = sorted({each.name for each in self.catalog.deleted.values() if each.is_kept})
+        return listed | {"kept": kept} if kept else listed
+
+    def unseen_kept(self) -> list[str]:
+        """Name the kept tables with a part that no leader reports. `lacking` leaves them out."""
+        keyless, now = keyless_tables(self.catalog), self.clock.now()
+        return [
+            table.name
+            for table in self.catalog.kept()
+            if table.identifier not in keyless
+            if not is_all_seen(cluster_status.partitions_with(self.view, now, (table.identifier,)))
+        ]
 
     async def get(self, request: OperatorRequest) -> Members:
         """One table. It need not be there."""

@@ -178,6 +178,7 @@ class Reason(StrEnum):
     # These end when a person who asked for them says so.
     MAINTENANCE = "Maintenance"
     POD_FENCED = "PodFenced"
+    TABLE_KEPT = "TableKept"
     # These a person must change.
     ACCESS_KEYS_MISSING = "AccessKeysMissing"
     BUDGETS_OVERLAP = "BudgetsOverlap"
@@ -216,7 +217,7 @@ PASSING = frozenset(
         Reason.VOLUMES_MIGRATE,
     }
 )
-ASKED_FOR = frozenset({Reason.MAINTENANCE, Reason.POD_FENCED})
+ASKED_FOR = frozenset({Reason.MAINTENANCE, Reason.POD_FENCED, Reason.TABLE_KEPT})
 
 
 @dataclass(frozen=True, slots=True)

@@ -89,7 +89,7 @@ def plan_successions(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
             continue
         pod, claim = observed.pod_called(node.pod), observed.claim_of(node.pod)
         successor = observed.node_of(node.pod)  # If it answers, then from another volume.
-        has_left = pod is None and claim is None and not node.replicas
+        has_left = pod is None and claim is None and not (node.replicas or observed.unseen_kept)
         if has_left or (successor is not None and successor.is_heard):
             draft.do(GiveUpNode(node.node_id))
 

@@ -106,7 +106,7 @@ def _plan_replacement(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
     if (evidence := never_provided(claim) or unusable(claim, pod, observed)) is None:
         obstacle: str | None = (
             "its volume may be sound, and has the only copy of the supervisor's record: bring its"
-            f" machine back, or give the volume up with `kubectl stator replace {pod.name}`"
+            f" machine back, or give the volume up by deleting claim {claim.name}"
         )
     elif (obstacle := _obstacle(pool, pod, observed)) is None:
         replace_volume(claim, pod, evidence, draft)

@@ -75,7 +75,7 @@ def test_the_only_copy_of_the_record_outlasts_any_delay_while_its_machine_exists
     drained = with_supervisors(lost(), claim=CLAIM)
 
     assert doings(drained) == []
-    assert f"kubectl stator replace {NAME}" in plan(POOL, drained).waiting[0].message
+    assert f"deleting claim {CLAIM.name}" in plan(POOL, drained).waiting[0].message
 
 
 def test_a_corrected_template_reaches_a_supervisor_that_does_not_start():
