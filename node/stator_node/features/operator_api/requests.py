@@ -20,6 +20,7 @@
                                 ?audit=SINK&object=NAME has it recorded; 0.4.0 ignores that query
     PUT     /v1/deleted-tables  {"seconds", "prefixes", "announced"}: the pool's period, its teams,
                                 and the early purges of /v1/pool that have their Events
+    PUT     /v1/teams           {PREFIX: NAMESPACE}: whose names an undeleted table may take
     POST    /v1/operations/NAME an operation of `jobs/service.py`, with its request and answer
     DELETE  /v1/backups/TABLE   {"table_id"}: the backups of that table are to go
     GET     /v1/exports/TABLE?token=T  the time, how far back it can be exported, the export of T
