@@ -529,7 +529,7 @@ def from_json(stored: dict[str, Any]) -> Table:
 
 def _undeletion(stored: dict[str, Any]) -> Undeletion:
     former = tuple(FormerTable(**each) for each in stored["former"])
-    return Undeletion(**stored | {"former": former})
+    return Undeletion(stored["count"], stored["first_table_id"], former, stored["name_order"])
 
 
 def _attributes(stored: list[dict[str, Any]]) -> tuple[KeyAttribute, ...]:

@@ -1,6 +1,6 @@
 """The last partitions of a deleted table go only when it is purged and its streams have ended."""
 
-from stator_core.model.evidence.ended_streams import streams_expired, streams_trimmed
+from stator_core.model.feeds.ended_streams import streams_expired, streams_trimmed
 from stator_core.model.feeds.stream_shards import closed, opened
 from stator_core.model.tables.deleted import table_purged
 from support.deleted_tables.kept_tables import kept
