@@ -107,3 +107,13 @@ def test_a_plan_tells_whether_any_partition_lacks_a_good_copy() -> None:
     assert lacks()
     world.fail("b1")
     assert lacks(), "without a leader too"
+
+
+def test_a_living_table_is_repaired_before_a_kept_one() -> None:
+    world = World(SIX)
+    world.table("a1 b1", is_deleted=True)
+    world.table("a1 b1", identifier=2)
+
+    actions = plan(world.specification(), world.observation(), world.now)
+
+    assert [each.table_identifier for each in actions if isinstance(each, AddLearner)] == [2, 1]

@@ -11,6 +11,7 @@ from stator_core.model.formats.transaction_format import LOCK
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.catching_up import until_caught_up
 from stator_node.engine.supervisor.deleted_tables import AWAITED
+from stator_node.engine.supervisor.maintenance import WHOLE
 from stator_node.engine.supervisor.status import partitions_of
 from stator_node.engine.transactions.lock_resolver import GONE_SECONDS
 from stator_node.interfaces import StorageFailed
@@ -289,3 +290,17 @@ async def test_a_partition_that_only_a_lost_node_reports_is_shown_under_its_tabl
             "Back",
             "Back/by-pk",
         ]
+
+
+@in_virtual_time
+async def test_a_scrub_repairs_a_kept_table_and_its_index():
+    async with with_music() as cluster:
+        await cluster.delete()
+        damaged = cluster.pods[0]
+        first, *_, last = (key for key, _ in damaged.store.cursor("items", b"", b"\xff"))
+        damaged.store.write([("items", first, None), ("items", last, None)], sync=True)
+
+        for each in (1, 2):
+            await cluster.ask(cluster.leader(each).node_id, each, OperationCode.SCRUB, WHOLE)
+
+        await cluster.until(lambda: stored_at(damaged) == 2 * len(KEYS))

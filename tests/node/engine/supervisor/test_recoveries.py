@@ -14,6 +14,7 @@ from stator_node.engine.supervisor.old_record import NotYet
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
+from support.deleted_tables.kept_tables import kept
 from support.engine.partition_states import table_of
 
 OF_SYSTEM = Recovery("id", 7, 1_000.0, "ann", losses=(TableLoss(SYSTEM_NAME, SYSTEM_NAME, 900.0),))
@@ -24,7 +25,9 @@ def view_of(*, is_silent=False):
     node = SimpleNamespace(node_id="n1", replicas={})
     links = SimpleNamespace(hello=SimpleNamespace(excluded=()), format_level=1)
     fresh = [] if is_silent else [node]
-    return SimpleNamespace(nodes={"n1": node}, fresh=lambda: fresh, links=links)
+    return SimpleNamespace(
+        nodes={"n1": node}, fresh=lambda: fresh, links=links, replicas_of=lambda _: []
+    )
 
 
 def test_a_silent_node_is_waited_for_five_minutes_if_a_recovered_partition_has_no_leader():
@@ -120,3 +123,15 @@ def test_a_table_and_a_tag_that_the_system_replica_has_missed_are_kept():
         (rewind,) = told
         assert rewind.includes_records
         assert rewind.lost_writes == rewind.unconfirmed == {"Missed", "Music"}
+
+
+@pytest.mark.parametrize("is_silent, count", [(False, 0), (True, 110)])
+def test_kept_tables_without_replicas_end_only_if_all_nodes_say_so(is_silent, count):
+    store = FailingStore()
+    catalog = Catalog(store)
+    for number in range(3, 113):
+        catalog.save_deleted(kept(table_of(number)))
+
+    recoveries.take_over(store, view_of(is_silent=is_silent), [OF_SYSTEM], recoveries.OwnCopy())
+
+    assert len(Catalog(store).kept()) == count
