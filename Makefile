@@ -80,7 +80,8 @@ setup: .venv/installed-development # install the product and everything its test
 
 test: setup ## the quick tests: five minutes, with Python alone
 	EXAMPLES=$(or $(EXAMPLES),20) $(BIN)/python -P tests/support/shards.py $(WORKERS) $(PYTEST_OPTIONS) \
-		-m "not long" tests --ignore=tests/cluster --ignore=tests/differential --ignore=tests/test_tidy.py
+		-m "not long" tests --ignore=tests/cluster --ignore=tests/differential --ignore=tests/test_tidy.py \
+		--ignore=tests/test_deletions.py
 
 test-long: test-long-seeds test-long-processes ## simulations and clusters of processes (THOROUGH=0: those that CI runs)
 
@@ -122,7 +123,7 @@ check: setup ## style, types, import rules and tidiness
 	$(BIN)/mypy
 	for each in $(LATER_PYTHONS); do $(BIN)/mypy --python-version $$each core node || exit; done
 	$(BIN)/lint-imports --no-cache
-	$(PYTEST) tests/test_tidy.py
+	$(PYTEST) tests/test_tidy.py tests/test_deletions.py
 
 format: setup ## format the source as `make check` wants it
 	$(BIN)/ruff check --fix-only .

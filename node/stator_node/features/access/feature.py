@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
     from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.features.access.manifests.file_watcher import AccessFiles
-    from stator_node.roles.control import ClusterData, ControlRole
+    from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
 
 
@@ -88,13 +88,16 @@ class Access(Feature):
         role.internal[LOOK_UP] = role.deferred.before(resources.look_up)  # They add finders.
         role.listeners[MESSAGE] = resources.receive
         role.deferred.add(partial(_guard_kept_tables, role, account), ())
-        # A supervisor does not know whether its gateways have an audit.
-        if not isinstance(role.settings, LocalSettings) or access_of(role.settings).audit:
+
+    def local_control(self, role: ControlRole, data: LocalData) -> None:
+        self.control(role)
+        if access_of(role.settings).audit is not None:
             _keep_deletions(role)
 
     def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
         self.control(role)
         role.run(self.account.keep_secret)
+        _keep_deletions(role)  # A supervisor does not know whether its gateways have an audit.
 
     def cluster_gateway(self, role: GatewayRole, calls: PartitionCalls) -> None:
         from stator_node.features.access.wiring import fetched_account

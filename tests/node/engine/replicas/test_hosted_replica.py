@@ -273,20 +273,18 @@ def test_a_follower_defers_no_entry_that_changes_the_partition() -> None:
     virtual_hosts.run(run())
 
 
-def test_a_replica_that_is_destroyed_fails_its_waiting_reads_at_once() -> None:
-    async def run() -> None:
-        async with SmallCluster() as cluster:
-            await cluster.create_table()
-            pod = cluster.leader()
-            hosted = pod.partitions[1]
-            hosted.raft.state.lease_until = LONG_AGO
-            waiting = hosted.confirm_lead()
+@virtual_hosts.in_virtual_time
+async def test_a_replica_that_is_destroyed_fails_its_waiting_reads_at_once() -> None:
+    async with SmallCluster() as cluster:
+        await cluster.create_table()
+        pod = cluster.leader()
+        hosted = pod.partitions[1]
+        hosted.raft.state.lease_until = LONG_AGO
+        waiting = hosted.confirm_lead()
 
-            pod.node.host.lifecycle.destroy(SupervisorOrdered(1, hosted.replica_id), lambda: None)
+        pod.node.host.lifecycle.destroy(SupervisorOrdered(1, hosted.replica_id), lambda: None)
 
-            assert isinstance(waiting.error, NotLeading)
-
-    virtual_hosts.run(run())
+        assert isinstance(waiting.error, NotLeading)
 
 
 @on_lone_pod
