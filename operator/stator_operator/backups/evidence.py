@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from stator_core.model.evidence.base import Evidence
+from stator_core.evidence import Evidence
 from stator_operator.backups.backup_plan import arn_of, is_gone, takes_backup_along
 from stator_operator.backups.outcome import succeeded
 from stator_operator.kubernetes.kinds import Object, is_ending

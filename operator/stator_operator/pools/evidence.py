@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from stator_core.model.evidence.base import Evidence
+from stator_core.evidence import Evidence
 from stator_core.problems import NODE_EXCLUDED, Cause
 from stator_operator.pools.observation import ObservedClaim, ObservedPod, ObservedPool
 

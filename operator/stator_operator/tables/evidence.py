@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from stator_core.model.evidence.base import Evidence
+from stator_core.evidence import Evidence
 from stator_operator.tables.object import SupervisorEntry, TableObject
 
 

@@ -28,8 +28,8 @@ from enum import Enum
 from typing import Final, Literal
 
 from stator_core.engine.partitions.descriptor import Epochs, PartitionDescriptor
+from stator_core.evidence import Evidence
 from stator_core.limits import PARTITION_READ_UNITS_PER_SECOND, PARTITION_WRITE_UNITS_PER_SECOND
-from stator_core.model.evidence.base import Evidence
 from stator_core.model.keys.bounds import Bound
 
 GIBIBYTE: Final = 1_073_741_824

@@ -6,10 +6,10 @@ from collections.abc import Container, Iterable
 from dataclasses import dataclass
 from typing import Final, Protocol
 
+from stator_core.evidence import Evidence
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.timelines import RetainedPoint
 from stator_core.features.backups.requests.backup import Backup, among
-from stator_core.model.evidence.base import Evidence
 
 HIDDEN_SECONDS: Final = 86_400  # before an expired backup is removed: the clock may have jumped
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from stator_core.model.evidence.base import Evidence
+from stator_core.evidence import Evidence
 from stator_core.model.evidence.tables import Requester
 from stator_core.model.tables.table import Table
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from stator_core.model.evidence.base import Evidence, NoEvidence
+from stator_core.evidence import Evidence, NoEvidence
 from stator_core.model.tables.table import Table
 
 

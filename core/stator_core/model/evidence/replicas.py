@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from stator_core.model.evidence.base import Evidence
+from stator_core.evidence import Evidence
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import ClassVar, Literal
 
-from stator_core.model.evidence.base import Evidence, NoEvidence
+from stator_core.evidence import Evidence, NoEvidence
 from stator_core.model.tables.deletion import Cause, Deletion
 from stator_core.model.tables.status import check_unprotected, is_of_rehearsal
 from stator_core.model.tables.table import Table

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from stator_core.evidence import Evidence
 from stator_core.limits import STREAM_RETENTION_SECONDS
-from stator_core.model.evidence.base import Evidence
 from stator_core.model.feeds.deleted_tables import have_expired
 from stator_core.model.feeds.stream import horizon_at
 from stator_core.model.feeds.stream_shards import Shards

@@ -22,7 +22,7 @@ from typing import Any, Final, NamedTuple
 
 from xxhash import xxh3_64_digest
 
-from stator_core.model.evidence.base import Evidence
+from stator_core.evidence import Evidence
 from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.formats.item_format import shown_key
 from stator_core.model.replicas.time_to_live import is_written_since

@@ -6,8 +6,8 @@ import logging
 from collections.abc import Callable
 from typing import Literal
 
+from stator_core.evidence import Evidence
 from stator_core.json_types import Members
-from stator_core.model.evidence.base import Evidence
 from stator_core.model.tables.table import Table
 
 logger = logging.getLogger(__name__)

@@ -22,11 +22,11 @@ from typing import Any, Protocol
 import orjson
 
 from stator_core.errors import LimitExceededException
+from stator_core.evidence import NoEvidence
 from stator_core.features.capacity.strict import change_limits, quotas
 from stator_core.features.capacity.strict.rules import EASY, Rules
 from stator_core.format_level import NEWEST
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX, TABLES_MAX
-from stator_core.model.evidence.base import NoEvidence
 from stator_core.model.evidence.indexes import (
     IndexDeletionRequested,
     dropped_indexes,

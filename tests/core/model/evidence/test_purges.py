@@ -2,8 +2,8 @@
 
 import pytest
 
+from stator_core.evidence import NoEvidence
 from stator_core.model.evidence import purges
-from stator_core.model.evidence.base import NoEvidence
 from stator_core.model.tables.deletion import Deletion
 from support.table_bodies import NOW, active, create_body
 

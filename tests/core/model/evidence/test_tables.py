@@ -3,8 +3,8 @@
 import pytest
 
 from stator_core.errors import ValidationException
+from stator_core.evidence import NoEvidence
 from stator_core.model.evidence import tables as evidence
-from stator_core.model.evidence.base import NoEvidence
 from stator_core.model.tables.status import SCRATCH
 from stator_core.model.tables.table import Fill
 from support.table_bodies import NOW, active, create_body

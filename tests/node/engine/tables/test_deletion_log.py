@@ -2,7 +2,7 @@
 
 import pytest
 
-from stator_core.model.evidence.base import NoEvidence
+from stator_core.evidence import NoEvidence
 from stator_core.model.evidence.purges import purge_requested
 from support.one_node import Node
 from support.table_bodies import attributes, create_body, index

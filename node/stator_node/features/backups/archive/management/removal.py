@@ -11,9 +11,9 @@ import logging
 import math
 from collections.abc import Sequence
 
+from stator_core.evidence import NoEvidence
 from stator_core.features.backups.archive import objects, retention
 from stator_core.features.backups.evidence import ObjectEvidence, OutsideWindows
-from stator_core.model.evidence.base import NoEvidence
 from stator_node import machine
 from stator_node.engine.object_store.bucket import Objects, StoreFailed
 from stator_node.features.backups.archive.management.record import ArchiveRecord

@@ -2,7 +2,7 @@
 
 import pytest
 
-from stator_core.model.evidence.base import Evidence
+from stator_core.evidence import Evidence
 
 
 def test_a_kind_must_give_its_own_reason():
