@@ -304,7 +304,8 @@ async def test_dead_letters_get_an_object_even_in_a_tables_own_pool_and_go_with_
     assert [it["name"] for it in own["ownerReferences"]] == ["music"]
     await shop.kept.until_rest(own["name"])
     await shop.kept.api.delete("Table", NAMESPACE, "music", shop.kept.object()["metadata"]["uid"])
-    await shop.kept.until(lambda: len(shop.server.of("StoragePool")) == 1)
+    pools = lambda: [each["metadata"] for each in shop.server.of("StoragePool")]
+    await shop.kept.until(lambda: not any(each.get("ownerReferences") for each in pools()))
     taking.cancel()
 
 
