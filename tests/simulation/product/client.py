@@ -70,6 +70,7 @@ class Client:
         self._idle = defaultdict(list)
         self.waiting = {}  # by task: when and why it last waited
         self.unserved = []
+        self.unanswered = []  # the requests under way
         self.first_used = {}  # by table: when one of its items was first asked for
 
     async def once(self, region, operation, body, *, gateway=None, port=HTTP_PORT, **signing):
@@ -186,11 +187,14 @@ class Client:
             tables = set(re.findall(r"table\d+", request.decode()))
             self.unserved.append(Unserved(gateway, operation, tables, began, run.now, status, text))
 
+        self.unanswered.append(request)
         try:
             status, content = await self._exchange(gateway, port, request)
         except Failed as error:
             note(None, str(error))
             raise
+        finally:
+            self.unanswered.remove(request)
         is_small = operation in OF_ONE_ITEM and len(request) + len(content) < SMALL_BYTES
         if status >= 500:
             note(status, content.decode())

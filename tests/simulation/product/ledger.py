@@ -145,6 +145,7 @@ class Copy:
     serves: bool = False
     is_lost: bool = False  # or given up
     is_leaving: bool = False
+    is_returning: bool = False  # from the request to undelete it, until it is ACTIVE
     arn: str = ""
     table_id: str = ""
     streams: dict[str, Stream] = field(default_factory=dict)
@@ -184,6 +185,41 @@ class Copy:
         return self.described
 
 
+def indexes_of(described):
+    kinds = "GlobalSecondaryIndexes", "LocalSecondaryIndexes", "VectorIndexes"
+    return {each["IndexName"] for kind in kinds for each in described.get(kind, ())}
+
+
+@dataclass(eq=False)
+class Kept:
+    """A deleted table, with the indexes and the open streams that it had just before.
+
+    `undeletion` and `purge` last from the first such request until its answer.
+    """
+
+    copy: Copy
+    deletion: Period
+    indexes: set[str]
+    streams: list[str]
+    is_taken: bool = False  # by a step
+    purge: Period | None = None
+    undeletion: Period | None = None
+    target: str = ""  # the name under which it is undeleted
+    became: Copy | None = None
+
+    @classmethod
+    def of(cls, copy):
+        """Call it before the deletion is asked for."""
+        streams = [arn for arn, each in copy.streams.items() if each.period.ended == inf]
+        return cls(copy, Period(copy.region.run.now), indexes_of(copy.described), streams)
+
+    def note_gone(self):
+        run = self.copy.region.run
+        self.deletion.ended = min(run.now, self.copy.gone_at)
+        if not self.copy.is_lost:  # Otherwise nobody has seen it go.
+            run.kept.append(self)
+
+
 @dataclass(eq=False, repr=False)
 class Table:
     """Hot keys are used only at `home`, or anywhere if it is strong, so they have one history.
@@ -203,6 +239,7 @@ class Table:
     writes: dict[str, list[Write]] = field(default_factory=lambda: defaultdict(list))
     sightings: list[Sighting] = field(default_factory=list)
     expiring: list[Expiring] = field(default_factory=list)
+    dropped_indexes: set[str] = field(default_factory=set)  # whose deletion was ever asked for
     # By setting. Two changes of one setting do not overlap, or nobody would know which holds.
     changing: dict[str, asyncio.Lock] = field(default_factory=lambda: defaultdict(asyncio.Lock))
 

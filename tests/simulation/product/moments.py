@@ -35,7 +35,8 @@ PROBES = {
 }
 # The others are announced: "restart" by the keeper, "fill" by the step that sees one begin,
 # "upload" and "delivery" by what they reach, "record" by the disk of a control role, and "fault" by
-# the run. Steps also announce that a strong table is "joining", or a replica "leaving".
+# the run. Steps also announce that a strong table is "joining", or a replica "leaving", and the
+# requests for a "purge" and an "undeletion". The answer to the latter begins the table's "return".
 REPEATED = ("record", "upload", "files", "move")  # Steps aim at one of the first few times.
 REPEATS_MAX = 5
 

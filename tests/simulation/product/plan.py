@@ -18,6 +18,7 @@ from simulation.product.steps import (  # noqa: F401  # They register their kind
     cluster,
     deleted,
     faults,
+    kept,
     lost_regions,
     quorum,
     regions,
@@ -92,6 +93,7 @@ SWITCHES = {
 }
 ANY_TIME = ("prepare", "commit", "record")
 OF_ONE_PROCESS = ("fill", "restart", "record", "upload", "delivery", "joining", "leaving")
+OF_ONE_PROCESS += ("undeletion", "return", "purge")
 
 
 class Step(NamedTuple):

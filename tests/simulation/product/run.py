@@ -115,6 +115,7 @@ class Run(logging.Handler):
         self.histories = defaultdict(list)  # by Region
         self.focus = None  # the copy that the last step has chosen
         self.strong_tables = []  # that span three Regions, or are about to
+        self.kept = []  # the tables that steps have deleted, whether or not they are still kept
         self.has_clients = True
         self.disasters = Disasters(self)
         self.recoveries = []  # from the loss of two copies
@@ -180,6 +181,9 @@ class Run(logging.Handler):
         self._tasks[task] = None
         return task
 
+    def begin_step(self, kind, seed):
+        return self.start(self._take(Step(kind, seed)))
+
     def restarted(self, process):
         self.note(f"{process} starts")
         self.moments.announce("restart", process)
@@ -230,7 +234,7 @@ class Run(logging.Handler):
             await tables.create_table(scene)
             for feature, kind in FIRST_STEPS.items():
                 if feature in self.plan.features:
-                    self.start(self._take(Step(kind, self.plan.seed)))
+                    self.begin_step(kind, self.plan.seed)
                     await asyncio.sleep(0.5)
             await self._take_steps()
             while len(self._tasks) > 1:  # noqa: ASYNC110  # They may start further ones.

@@ -10,7 +10,7 @@ from simulation.promise import PromiseBroken
 
 CHANGES = re.compile(
     "(Stator)?(Create|Update|Delete|Put|Tag|Restore|Export|Import|Start|Enable|Disable|Register"
-    "|Deregister|Recover|Finalize)(?!Item)"
+    "|Deregister|Recover|Finalize|Undelete|Purge)(?!Item)"
 )
 
 

@@ -4,10 +4,11 @@ import asyncio
 import contextlib
 
 from simulation.product.client import Refused
-from simulation.product.judge import copies
+from simulation.product.judge import copies, kept
 from simulation.product.judge.copies import NotYet
 from simulation.product.ledger import Copy
 from simulation.product.steps import access, backups, deleted, tables
+from simulation.product.steps.cluster import skip_time
 from simulation.promise import PromiseBroken
 from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_node.health import Phase
@@ -68,6 +69,7 @@ async def lost_keys_do_no_harm(run, eventually):
             if run.now > until:
                 raise PromiseBroken(f"a deleted table keeps nodes unready: {unready}")
             await asyncio.sleep(1)
+        await kept.none_returns_without_its_key(run, region)
     for copy in run.copies():
         copy.export = None  # An incremental export spans at most a day.
     for node in run.world.nodes.values():
@@ -75,6 +77,7 @@ async def lost_keys_do_no_harm(run, eventually):
     await asyncio.sleep(STEP_SECONDS)
     run.allow_time()
     for region in regions:
+        skip_time(region, region.kept_seconds)  # A step of the clocks alone purges nothing.
         await eventually(run, _keyless_tables_are_gone, region)
         run.counts["keyless table removed"] += 1
 
@@ -82,6 +85,8 @@ async def lost_keys_do_no_harm(run, eventually):
 async def _keyless_tables_are_gone(run, region):
     names = {each.table.name for each in region.keyless}
     ids = {each.table_id for each in region.keyless}
+    if not ids.isdisjoint(await region.kept_tables()):
+        raise NotYet(f"a table without its key is not purged: {names} in {region}")
     for process in region.processes("node"):
         if any(it.state and it.state.table.table_id in ids for it in process.replicas):
             raise NotYet(f"a table without its key is not removed: {names} on {process}")

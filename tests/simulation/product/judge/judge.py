@@ -17,10 +17,12 @@ from simulation.product.judge import (
     deleted,
     endings,
     history,
+    kept,
     teardown,
 )
 from simulation.product.steps import backups
 from simulation.product.steps.cluster import HOUR, skip_time
+from simulation.product.steps.kept import bring_back_the_rest
 from simulation.product.workload import insist
 from simulation.promise import PromiseBroken
 
@@ -36,6 +38,11 @@ async def pass_judgement(scene):
     await deleted.delete_revived(run)
     for region in run.regions:
         await _eventually(run, endings.tables_are_active, region)
+        await kept.the_list_is_right(run, region)
+    await bring_back_the_rest(scene)
+    for region in run.regions:
+        await _eventually(run, endings.tables_are_active, region)
+        await _eventually(run, kept.none_outlasts_its_period, region)
     for copy in run.copies():
         items = await _eventually(run, _copies_are_equal, copy)
         copy.table.saw_all("the final state", copy, items, inf, inf)

@@ -24,8 +24,25 @@ def emptied_at(copy):
     return max((it for it in times if it < copy.deleted_at), default=-inf)
 
 
+def plans_since(region, moment):
+    return [it.since for it in region.run.recoveries if it.pool is region and it.ended > moment]
+
+
+def may_be_forgotten(region, period):
+    """Whether a disaster may have taken the record of what was done in this period."""
+    plans = plans_since(region, period.began)
+    return region.is_lost or any(records_kept_until(it) < period.ended for it in plans)
+
+
+def closed_at(copy):
+    """Return the time after which its streams get no record, even if it is undeleted."""
+    may_live = may_be_forgotten(copy.region, Period(copy.deleted_at, copy.gone_at))
+    return inf if may_live else copy.gone_at + CLOCK_SECONDS
+
+
 def accept(run, recovery):
     listed = [it for each in run.recoveries for it in each.copies]
+    listed += [each.copy for each in run.kept]
     for copy in [it for table in run.tables for it in table.copies + table.deleted] + listed:
         if copy.region is recovery.pool:
             _forget_later_records(copy, recovery.since)

@@ -1,6 +1,7 @@
 """Steps that take a user's access away, and try whether that holds."""
 
 import asyncio
+import contextlib
 import json
 from functools import partial
 
@@ -67,7 +68,7 @@ def _is_in_force(copy, denial):
     """A stream's Deny outlasts the stream's end and its table's."""
     if any(each is denial for each in copy.stream_denials.values()):
         return copy.serves or copy in copy.table.deleted
-    return copy.serves and copy.denial is denial
+    return (copy.serves or copy.is_returning) and copy.denial is denial
 
 
 async def try_everywhere(run, copy):
@@ -110,6 +111,37 @@ async def _watch(run, copy, denial, gateway, user):
             denial.gateways.add(gateway)
         run.start(_try(run, copy, denial, gateway))
         await run.client.wait(f"{gateway} reaches no supervisor")
+
+
+@contextlib.contextmanager
+def denied_from_the_start(old, new):
+    """Try a deleted table's Deny on the table that it becomes, all through its undeletion."""
+    run, new.is_returning = new.region.run, True
+
+    async def keep_trying():
+        pause = 0.002
+        while new.is_returning:
+            run.start(try_everywhere(run, new))
+            await asyncio.sleep(pause := min(1.0, 1.3 * pause))
+
+    if denial := old.denial:
+        new.arn = old.arn.removesuffix(old.table.name) + new.table.name
+        new.denial = denial._replace(gateways={*denial.gateways}, requests=_of_table(new))
+        run.start(keep_trying())
+        run.counts["Deny undeleted"] += 1
+    try:
+        yield
+    finally:
+        new.is_returning = False
+
+
+async def deny_new_stream(scene, kept, new):
+    """Demand of an undeleted table's stream the Deny of the one that was on at the deletion."""
+    for denial in filter(None, map(kept.copy.stream_denials.get, kept.streams)):
+        if stream := await tables.note_stream(new):
+            requests = await _of_stream(scene, new, stream.arn)
+            gateways = {*denial.gateways}
+            new.stream_denials[stream.arn] = denial._replace(gateways=gateways, requests=requests)
 
 
 async def _new_user(scene, region):

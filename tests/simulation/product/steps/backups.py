@@ -259,8 +259,8 @@ def _upload(scene, region, table, keys):
     return value, made
 
 
-@operation(causes=JOB, weight=0.5)
-async def import_table(scene):
+async def begin_import(scene):
+    """Return the new table, the import's ARN, and the items of its file."""
     table = tables.new_table(scene, region := scene.region())
     value, made = _upload(scene, region, table, table.cold)
     definition = tables.definition(scene, table, may_have_local_index=False)
@@ -272,7 +272,13 @@ async def import_table(scene):
         InputFormat="DYNAMODB_JSON",
         TableCreationParameters={"TableName": table.name, **definition},
     )
-    arn = answer["ImportTableDescription"]["ImportArn"]
+    return table, answer["ImportTableDescription"]["ImportArn"], made
+
+
+@operation(causes=JOB, weight=0.5)
+async def import_table(scene):
+    table, arn, made = await begin_import(scene)
+    region = table.home
     scene.run.moments.announce("fill", scene.one_of(region.processes()))
     await _finished(scene, region, "DescribeImport", "ImportStatus", ImportArn=arn)
     with must_end_well(region):

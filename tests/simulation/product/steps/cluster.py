@@ -87,7 +87,8 @@ async def drain(scene):
 
 @operation("format_level", causes=("record", "description"), weight=3)
 async def finalize_upgrade(scene):
-    await scene.client.call(scene.region(), "StatorFinalizeUpgrade")
+    await scene.client.call(region := scene.region(), "StatorFinalizeUpgrade")
+    region.keeps_since = min(region.keeps_since, scene.run.now)
 
 
 def skip_time(region, seconds):

@@ -6,7 +6,7 @@ from math import inf
 
 from simulation.product.client import Refused
 from simulation.product.judge import active_indexes, rewound
-from simulation.product.ledger import Copy
+from simulation.product.ledger import Copy, Kept, Period
 from simulation.product.steps import access, backups, tables
 from simulation.product.steps.kinds import fault, operation
 from simulation.promise import PromiseBroken
@@ -47,12 +47,8 @@ def leaves_streams(run, copy):
 
 def is_kept_whole(run, copy):
     """Whether its last state must be restorable: no recovery has gone back into its deletion."""
-    plans = [
-        it.since for it in run.recoveries if it.pool is copy.region and it.ended > copy.deleted_at
-    ]
-    return leaves_streams(run, copy) and all(
-        copy.gone_at < rewound.records_kept_until(it) for it in plans
-    )
+    deletion = Period(copy.deleted_at, copy.gone_at)
+    return leaves_streams(run, copy) and not rewound.may_be_forgotten(copy.region, deletion)
 
 
 async def restore_last_state(scene, copy):
@@ -67,19 +63,26 @@ async def restore_last_state(scene, copy):
         backups.saw_state("a deleted table", copy, found, copy.deleted_at, copy.gone_at)
 
 
-@operation(causes=tables.CHANGE)
-async def delete_table(scene):
-    """The next table takes its name, unless a request to this one may still arrive."""
+async def delete_one(scene):
+    """Delete a table of one Region, and return it."""
     if scene.maybe():
         await access.deny_stream(scene, await tables.without_replicas(scene))
     await active_indexes.read_all(scene.run, await tables.without_replicas(scene))
-    run, copy = scene.run, await tables.without_replicas(scene)
+    copy = await tables.without_replicas(scene)
     table, copy.serves = copy.table, False
-    had_recovery = copy.has_recovery
+    had_recovery, kept = copy.has_recovery, Kept.of(copy)
     await delete(copy)
     table.deleted.append(copy)
     if had_recovery and copy.has_recovery and scene.maybe():
         await restore_last_state(scene, copy)
+    kept.note_gone()
+    return table
+
+
+@operation(causes=tables.CHANGE)
+async def delete_table(scene):
+    """The next table takes its name, unless a request to this one may still arrive."""
+    run, table = scene.run, await delete_one(scene)
     is_alone = len(run.under_way) == 1 and run.is_calm_since(run.now - 10)
     if is_alone and all(it.ended < inf for writes in table.writes.values() for it in writes):
         run.free_names.append(table.name)

@@ -63,8 +63,23 @@ async def _end_of_time_to_live(scene, pool):
     return copy.table.name, switch_off
 
 
+async def _end_of_a_kept_table(scene, pool):
+    """The survivor misses an undeletion or a purge, and perhaps the deletion before it."""
+    name = scene.copy(lambda it: it.region is pool).table.name
+
+    async def take(kind):
+        await asyncio.wait([scene.run.begin_step(kind, scene.chance.randrange(10_000))], timeout=15)
+        await asyncio.sleep(scene.one_of((0, 2, 7)))
+
+    if scene.maybe(0.7):
+        await take("delete_table")
+    kind = "undelete_table" if scene.maybe(0.8) else "purge_table"
+    return SYSTEM_NAME if scene.maybe() else name, partial(take, kind)
+
+
 MISSED = {
     "missed job": _end_of_a_job,
     "missed backfill": _end_of_a_backfill,
     "missed time to live": _end_of_time_to_live,
+    "missed undeletion": _end_of_a_kept_table,
 }

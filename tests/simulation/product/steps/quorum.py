@@ -36,6 +36,8 @@ OF_RECORDS = (
     "deny_stream",
     "destroy_key",
     "delete_table",
+    "undelete_table",
+    "purge_table",
 )
 
 
@@ -212,6 +214,8 @@ async def _go_on_with(scene, recovery, old):
             and created_at < recovery.since.get(SYSTEM_NAME, inf) - DOUBTFUL_SECONDS
         ):
             raise PromiseBroken(f"a recovery has lost a table: {old}")
+        for kept in [each for each in run.kept if each.became is old]:  # It must be kept again.
+            kept.became, kept.is_taken = None, False
         return
     since = min(run.now, recovery.since.get(table.name, -inf) - DOUBTFUL_SECONDS)
     copy, found = await backups.when_active(scene, table, pool, table.name)

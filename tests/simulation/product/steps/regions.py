@@ -6,7 +6,7 @@ import itertools
 import re
 
 from simulation.product.client import Refused
-from simulation.product.ledger import Copy
+from simulation.product.ledger import Copy, Kept
 from simulation.product.steps import tables
 from simulation.product.steps.kinds import fault, operation
 from simulation.product.workload import Request, insist
@@ -122,6 +122,7 @@ async def remove_replica(scene):
     if not leaving.serves:  # The product deletes only a replica that is ACTIVE.
         asked, leaving = leaving, tables.any_replica(scene, leaving.table)
     leaving.serves, leaving.is_leaving = False, True
+    kept = Kept.of(leaving)
     scene.run.start(_write_until_closed(scene, leaving))
     with contextlib.suppress(Refused):  # The replica's state says what has come of it.
         if is_direct or not asked.serves:
@@ -131,6 +132,7 @@ async def remove_replica(scene):
             await tables.when_free(asked, "UpdateTable", about=leaving, **body)
         scene.run.moments.announce("leaving", scene.one_of(asked.region.processes()))
     await _until_left(scene, leaving, asked)
+    kept.note_gone()
 
 
 async def _write_until_closed(scene, copy):

@@ -5,7 +5,7 @@ import contextlib
 from math import inf
 
 from simulation.product.client import Refused
-from simulation.product.ledger import Copy
+from simulation.product.ledger import Copy, Kept
 from simulation.product.steps import tables
 from simulation.product.steps.kinds import operation
 from simulation.product.steps.regions import (
@@ -54,10 +54,12 @@ async def _end(scene, table):
         body["GlobalTableWitnessUpdates"] = updates("Delete", *witnesses)
     for each in table.copies:
         each.serves, each.is_leaving = False, each is not kept
+    deleted = [*map(Kept.of, leaving)]
     await tables.when_free(kept, "UpdateTable", done_if="", **body)
     run.moments.announce("leaving", scene.one_of(scene.one_of(run.regions).processes()))
-    for each in leaving:
-        await tables.until_gone(each)
+    for each in deleted:
+        await tables.until_gone(each.copy)
+        each.note_gone()
     await until_joined(scene, kept)
 
 

@@ -145,6 +145,7 @@ async def change_index(scene):
     there = (await copy.describe()).get("GlobalSecondaryIndexes", ())
     if any(each["KeySchema"] == _key_schema(keys) or scene.maybe(0.2) for each in there):
         change = {"Delete": {"IndexName": scene.one_of(there)["IndexName"]}}
+        copy.table.dropped_indexes.add(change["Delete"]["IndexName"])
         await active_indexes.read_index(scene.run, copy, change["Delete"]["IndexName"])
     else:
         change = {"Create": _index(scene, keys)}
@@ -163,6 +164,7 @@ async def change_vector_index(scene):
     change = {"Create": vector_index(distance="EUCLIDEAN", Projection=PROJECTIONS[2])}
     if (await copy.describe()).get("VectorIndexes"):
         change = {"Delete": {"IndexName": "near"}}
+        copy.table.dropped_indexes.add("near")
     await copy.call("UpdateTable", VectorIndexUpdates=[change])
     await until_active(copy)
 
