@@ -97,5 +97,8 @@ AREAS = {
         node/features/cache/reads node/features/cache/subscri* node/features/cache/writes""",
         "core/features/cache/test_* node/features/cache/test_*",
     ),
-    "pool": Area("operator/pools/planning/*", "operator/pools/planning/test_*"),
+    "pool": Area(
+        "operator/pools/planning/* operator/pools/evidence",
+        "operator/pools/planning/test_* operator/pools/test_evidence",
+    ),
 }
