@@ -171,7 +171,7 @@ class NodeWorkers(Workers):
 
     def is_gone(self, table: Table) -> bool:
         view = self.view
-        return len(view.fresh()) == len(view.nodes) and not view.replicas_of(table.identifier)
+        return 0 < len(view.fresh()) == len(view.nodes) and not view.replicas_of(table.identifier)
 
     def _assignment(self, job: AnyJob, task: Task) -> _Assignment:
         return _Assignment(self, job, task)
