@@ -93,6 +93,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "Scaled": "Normal",
     "Active": "Normal",
     "ItemsGo": "Normal",
+    "Deleting": "Normal",
     "PoolStarts": "Normal",
     # A pool that sizes itself. The first three are decisions, the others reasons of conditions.
     "ScaledOut": "Normal",
