@@ -84,6 +84,20 @@ def is_led(view: ClusterView, identifier: int) -> bool:
     return holds_everywhere(view.leaders_of(identifier), lambda _: True)
 
 
+def is_half_created(view: ClusterView, table: Table) -> bool:
+    """Return whether the nodes say that a job's table has never served, and lacks a partition.
+
+    Its deletion ends the creation of partitions, so it could never be undeleted.
+    """
+    if not table.is_being_filled or not view.hears_enough_pods():
+        return False
+    parts = [view.replicas_of(identifier) for identifier in identifiers_of(table)]
+    gaps = (
+        gap for some in parts for gap in gaps_between(sorted(it.descriptor.range for it in some))
+    )
+    return any(gaps) and all(each.table.is_being_filled for some in parts for each in some)
+
+
 def check_whole(kept: Table, view: ClusterView) -> None:
     """Raise ResourceInUseException unless a majority of each partition's replicas is there."""
     if any(stage_of(each.table) is Stage.PURGED for each in view.replicas_of(kept.identifier)):

@@ -188,6 +188,7 @@ class TableLifecycle:
         self.check_vectors: Callable[[], None] = lambda: None
         self.format_level: Callable[[], int] = lambda: NEWEST
         self.kept_seconds: Callable[[Cause], int] = lambda _: 0
+        self.is_half_created: Callable[[Table], bool] = lambda _: False  # and so is not kept
         self.statistics = work.statistics
         self.storage_failed = work.storage_failed
 
@@ -270,7 +271,8 @@ class TableLifecycle:
             return
         dropped = table_dropped(present, table, evidence)
         if self.format_level() >= KEPT_TABLES_FORMAT_LEVEL:
-            now, seconds = self._clock.now(), self.kept_seconds(evidence.cause)
+            now = self._clock.now()
+            seconds = 0 if self.is_half_created(present) else self.kept_seconds(evidence.cause)
             dropped = dropped.changed(deletion=deletion_of(present, evidence, now, seconds))
         self.deletions.of_table("TableDropped", table, evidence)
         self._store(dropped)

@@ -8,15 +8,17 @@ import pytest
 from stator_core.engine.placement.types import MergePartitions
 from stator_core.errors import ResourceInUseException, ResourceNotFoundException
 from stator_core.model.formats.transaction_format import LOCK
+from stator_core.model.tables.table import Fill
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.catching_up import until_caught_up
-from stator_node.engine.supervisor.deleted_tables import AWAITED
+from stator_node.engine.supervisor.deleted_tables import AWAITED, is_half_created
 from stator_node.engine.supervisor.maintenance import WHOLE
 from stator_node.engine.supervisor.status import partitions_of
 from stator_node.engine.transactions.lock_resolver import GONE_SECONDS
 from stator_node.interfaces import StorageFailed
 from support.deleted_tables.kept_tables import KeepingCluster
 from support.engine.lost_leaders import lose_leader
+from support.engine.scripted_links import NODES, music, partition, polled_view, replica, reports
 from support.engine.two_tables import AWAY, BOTH, HOME
 from support.table_bodies import index
 from support.virtual_hosts import in_virtual_time
@@ -304,3 +306,20 @@ async def test_a_scrub_repairs_a_kept_table_and_its_index():
             await cluster.ask(cluster.leader(each).node_id, each, OperationCode.SCRUB, WHOLE)
 
         await cluster.until(lambda: stored_at(damaged) == 2 * len(KEYS))
+
+
+FILLING = music().changed(status="CREATING", fill=Fill(partitions=2))
+
+
+@pytest.mark.parametrize(
+    "reported, start, zones, is_so",
+    [(FILLING, 9, 2, True), (FILLING, 0, 3, False), (FILLING, 9, 1, False), (music(), 9, 3, False)],
+    ids=["a gap", "whole", "two zones are silent", "it has served"],
+)
+@in_virtual_time
+async def test_only_the_nodes_word_makes_a_jobs_table_half_created(reported, start, zones, is_so):
+    view, held = await polled_view(), replica(reported, partition(reported, 1, start))
+    view.links.answer = reports({each: [held] for each in NODES[:zones]})
+    await view.poll()
+
+    assert is_half_created(view, FILLING) == is_so
