@@ -89,7 +89,8 @@ class Process:
         words = [f"--{name}" if it is True else f"--{name}={it}" for name, it in flags if it]
         if self.command in ("local", "supervisor"):
             words += [f"--function={name}=http://functions.invalid/{name}" for name in FUNCTIONS]
-            words.append(f"--keep-deleted-seconds={self.region.kept_seconds}")
+            if "metered" not in self.region.run.plan.features:  # That runs older commits too.
+                words.append(f"--keep-deleted-seconds={self.region.kept_seconds}")
             words.append("--kinesis-endpoint=https://kinesis.invalid")
             words.append(f"--kinesis-credentials={self.region.outside.key_file.parent}")
         return commands.parse([self.command, *words])
