@@ -64,7 +64,7 @@ FIXES = {
     "deleted-key-keeps-nodes-unready": Fix(
         "keeps nodes unready",
         (*POOL, "encryption", ">destroy_key"),
-        [("storage_node/catching_up.py", "if not (hosted.partition_id in", "if True or (0 in")],
+        [("storage_node/catching_up.py", "if is_awaited(hosted)", "if True")],
     ),
     "restore-by-name-is-outdated": Fix(
         "gives an old state",

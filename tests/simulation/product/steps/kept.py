@@ -173,9 +173,9 @@ async def bring_back(scene, kept):
 
 
 async def bring_back_the_rest(scene):
-    """The judge repeats every unfinished undeletion, and undeletes half of the other tables."""
+    """The judge ends each undeletion, and takes half of the other tables: all after a recovery."""
     for kept in _available(scene.run):
-        if kept.undeletion or scene.maybe():
+        if kept.undeletion or scene.run.recoveries or scene.maybe():
             with contextlib.suppress(Refused):
                 await bring_back(scene, kept)
             scene.run.allow_time()
