@@ -48,7 +48,8 @@ GUARDED = {
         ),
     ),
     "request": Guarded(  # Stator must not pass for a client.
-        r"'Delete(Table|Backup)'|\w*\.delete_(table|backup)|(\w*\.)?(\w+_)?(deletion|purge)_requested",
+        r"'Delete(Table|Backup)'|\w*\.delete_(table|backup)"
+        r"|(\w*\.)?(\w+_)?(deletion|purge)_requested",
         ("stator_operator/backups/reconcile drop_backup",),
         (
             # These answer, judge or count a request.
