@@ -159,7 +159,7 @@ class Ledger:
     def _count_present(self) -> None:
         for partition in self.view.partitions.values():
             if partition.partition_id not in self.view.led and partition.leader is not None:
-                continue  # A newer partition holds its hashes: it is about to vanish.
+                continue  # A newer partition holds its hashes, or its table serves nobody.
             descriptor = partition.descriptor
             incoming = None if descriptor.joint is None else descriptor.joint.incoming
             for replica in descriptor.replicas:

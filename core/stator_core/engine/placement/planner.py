@@ -36,11 +36,15 @@ from stator_core.engine.placement.types import (
     Specification,
     SplitPartition,
 )
-from stator_core.engine.placement.view import ClusterView
+from stator_core.engine.placement.view import ClusterView, majority
 
 KEYLESS = (
-    "its table is deleted and its key is gone: it stays while it is kept, "
-    "and until its stream expires"
+    "its table is deleted and its key is gone: it cannot move, and stays until the table is "
+    "purged (`stator purge`) and its stream has expired"
+)
+NO_MAJORITY = (
+    "its table is deleted, and it cannot move without a majority: bring its nodes back, or give "
+    "up a kept table with `stator purge`"
 )
 
 
@@ -110,6 +114,9 @@ def _plan_tables(tables: TableRules, specification: Specification) -> None:
             ledger.skip(partition.subject, KEYLESS)
         elif partition.descriptor.table_identifier not in known:
             ledger.skip(partition.subject, "its table is unknown: it is left alone")
+        elif (table := view.table_of(partition)) and table.is_deleted and table.status == "ACTIVE":
+            if len(partition.members) < majority(len(partition.descriptor.voters)):
+                ledger.skip(partition.subject, NO_MAJORITY)
 
 
 def _copies_lacking(view: ClusterView) -> dict[int, int]:

@@ -204,7 +204,10 @@ class ClusterView:
         return maps
 
     def _led(self) -> dict[int, Partition]:
-        """Partitions with a leader and a range that nothing newer contradicts."""
+        """Partitions with a leader and a range that nothing newer contradicts.
+
+        No rule moves those of a keyless or unknown table, so nothing may wait for them either.
+        """
         current = {
             descriptor.partition_id
             for partition_map in self.maps.values()
@@ -213,7 +216,7 @@ class ClusterView:
         return {
             key: partition
             for key, partition in self.partitions.items()
-            if partition.leader is not None and key in current
+            if partition.leader is not None and key in current and self.table_of(partition)
         }
 
     def table_of(self, partition: Partition) -> TableSpecification | None:

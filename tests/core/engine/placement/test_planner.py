@@ -7,6 +7,7 @@ from dataclasses import replace
 from stator_core.engine.placement.planner import decide
 from stator_core.engine.placement.types import (
     AddLearner,
+    Configuration,
     CreatePartition,
     SplitPartition,
     TableSpecification,
@@ -117,3 +118,46 @@ def test_a_living_table_is_repaired_before_a_kept_one() -> None:
     actions = plan(world.specification(), world.observation(), world.now)
 
     assert [each.table_identifier for each in actions if isinstance(each, AddLearner)] == [2, 1]
+
+
+def without_key(world: World, identifier: int):
+    """Return the decision while this deleted table lacks its key."""
+    others = tuple(each for key, each in world.tables.items() if key != identifier)
+    wanted = replace(world.specification(), tables=others, keyless_tables=frozenset({identifier}))
+    return decide(wanted, world.observation(), world.now)
+
+
+def test_the_leader_of_a_keyless_table_holds_up_no_other_tables_drain() -> None:
+    world = World(SIX)
+    world.table("a1 b1 c1")
+    world.table("b1 a1 c1", identifier=2)
+    world.machines["a1"].is_draining = True
+
+    decision = without_key(world, 1)
+
+    assert [(type(it), it.table_identifier) for it in decision.actions] == [(AddLearner, 2)]
+    assert any("stator purge" in each.text for each in decision.reasons)
+
+
+def test_the_unfinished_copy_of_a_keyless_table_holds_up_no_repair() -> None:
+    world = World(SIX, Configuration(moves_per_node_max=1))
+    world.table("a1 b1")
+    (copy,) = plan(world.specification(), world.observation(), world.now)
+    world.add(copy)
+    world.table("a1 b1", identifier=2)
+
+    actions = without_key(world, 1).actions
+
+    assert [each.table_identifier for each in actions if isinstance(each, AddLearner)] == [2]
+
+
+def test_a_kept_table_without_a_majority_says_how_to_end_the_wait() -> None:
+    world = World(SIX)
+    world.table("a1 b1 c1", is_deleted=True)
+    world.table("a1 b1 c1", identifier=2)
+    world.fail("a1", seconds_ago=60)
+    world.fail("b1", seconds_ago=60)
+
+    reasons = explain(world.specification(), world.observation(), world.now)
+
+    assert [it.subject for it in reasons if "stator purge" in it.text] == ["partition 1 of Table1"]
