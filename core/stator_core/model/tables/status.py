@@ -168,6 +168,12 @@ def table_deleting(table: Table) -> Table:
     return table.changed(status=TABLE_TRANSITIONS[table.status, "deletion begun"])
 
 
+def table_in(name: str) -> str:
+    """Return the table in a partition's name. A kept index is not that of the name's next owner."""
+    table, _, index = name.partition("/")
+    return table + DELETED_MARK if index.endswith(DELETED_MARK) else table
+
+
 def awaits_table_active(table: Table) -> bool:
     """True while `table_active` has something to finish."""
     return (

@@ -11,6 +11,7 @@ import ipaddress
 from dataclasses import dataclass, replace
 from typing import Any
 
+from stator_core.model.tables.status import table_in
 from stator_node.cli.cluster import partition_tables, status_tables
 from stator_node.printing import aligned
 
@@ -102,7 +103,7 @@ def describe_partitions(view: PoolView, table: str | None) -> str:
 
 def of_table(cluster: Object, table: str | None) -> Object:
     """The supervisor's answer with the partitions of one table and its indexes, or all."""
-    wanted = [it for it in cluster["partitions"] if table in (None, it["table"].partition("/")[0])]
+    wanted = [it for it in cluster["partitions"] if table in (None, table_in(it["table"]))]
     return {**cluster, "partitions": wanted}
 
 

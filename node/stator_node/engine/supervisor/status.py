@@ -18,7 +18,7 @@ from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTE
 from stator_core.model.keys import key_format
 from stator_core.model.keys.bounds import Bound
 from stator_core.model.tables.deletion_order import deletion_order
-from stator_core.model.tables.status import DELETED, DELETED_MARK
+from stator_core.model.tables.status import DELETED, DELETED_MARK, table_in
 from stator_node.engine.cluster_client.reports import ReportedReplica, entries_behind
 from stator_node.engine.cluster_client.view import RESOURCES, ClusterView
 from stator_node.printing import host_and_port
@@ -69,7 +69,7 @@ def partitions_of(view: ClusterView, now: float, table: str | None = None) -> li
         for partition_id, replica in node.replicas.items()
         if replica.table.identifier in named or (table is None and partition_id != SYSTEM_PARTITION)
     )
-    lines = [it for it in _lines(view, now, replicas) if table in (None, _table_in(it["table"]))]
+    lines = [it for it in _lines(view, now, replicas) if table in (None, table_in(it["table"]))]
     return sorted(lines, key=lambda line: (line["table"], line["range"], line.get("cuts", [])))
 
 
@@ -77,12 +77,6 @@ def _ever_named(view: ClusterView, name: str) -> set[int]:
     """A replica that has missed an undeletion has another name than its peers."""
     tables = (each.table for node in view.nodes.values() for each in node.replicas.values())
     return {each.identifier for each in tables if each.name == name}
-
-
-def _table_in(name: str) -> str:
-    """Return the table of a line. A kept index does not belong to its name's next owner."""
-    table, _, index = name.partition("/")
-    return table + DELETED_MARK if index.endswith(DELETED_MARK) else table
 
 
 def partitions_with(view: ClusterView, now: float, identifiers: Iterable[int]) -> list[Report]:

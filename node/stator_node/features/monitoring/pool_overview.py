@@ -20,7 +20,7 @@ from stator_core.engine.placement.types import NodeState
 from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.json_types import Members
-from stator_core.model.tables.status import DELETED, DELETED_MARK
+from stator_core.model.tables.status import DELETED, DELETED_MARK, table_in
 from stator_core.problems import PartProblem
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
@@ -122,7 +122,7 @@ class PoolOverview:
         partitions = await self._partitions({it["NodeId"] for it in nodes if it["Answers"]})
         by_table: dict[str, list[Partition]] = {}
         for each in partitions:
-            by_table.setdefault(each.name.partition("/")[0], []).append(each)
+            by_table.setdefault(table_in(each.name), []).append(each)
         by_table.pop("", None)
         tables = []
         for name, own in sorted(by_table.items()):

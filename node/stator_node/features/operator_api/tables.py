@@ -14,6 +14,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.features.operator_api.specs import desired_table
 from stator_core.json_types import Members
 from stator_core.model.tables.description import TableStatistics, description
+from stator_core.model.tables.status import table_in
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import status as cluster_status
@@ -174,7 +175,7 @@ class OperatorTables:
         states = {node: state.name for node, state in self.supervisor.membership.states().items()}
         counts: dict[str, Members] = {}
         for line in self._partitions(table):
-            name = line["table"].partition("/")[0]
+            name = table_in(line["table"])
             of_table = counts.setdefault(name, {"total": 0, "leaderless": 0, "lacking": 0})
             of_table["total"] += 1
             of_table["leaderless"] += line["leader"] is None

@@ -113,3 +113,10 @@ def test_programs_get_it_all(view: PoolView) -> None:
     assert told["cluster"]["nodes"][0]["pod"] == "default-a-0"
     assert told["pods"][0]["restarts"] == 2
     assert (told["pool"], told["namespace"], told["reason"]) == ("default", "music", None)
+
+
+def test_a_kept_index_is_not_shown_with_the_next_table_of_its_name() -> None:
+    lines = [{"table": "Music/ByYear"}, {"table": "Music/ByYear (deleted)"}]
+
+    assert of_table({"partitions": lines}, "Music")["partitions"] == lines[:1]
+    assert of_table({"partitions": lines}, "Music (deleted)")["partitions"] == lines[1:]

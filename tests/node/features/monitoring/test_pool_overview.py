@@ -62,6 +62,17 @@ def test_a_table_that_is_being_deleted_is_no_trouble():
     assert described(pool)["Troubled"] == []
 
 
+def test_a_kept_index_does_not_count_for_the_next_table_of_its_name():
+    pool = SurveyedPool(tables=1, partitions=1)
+    living = pool.view.nodes["z1-0"].replicas[100]
+    index = replace(living.descriptor, partition_id=7, table_name="table-00/ByYear")
+    pool.hold(living.table.changed(status="DELETED"), index)
+
+    counts = {each["TableName"]: each["PartitionCount"] for each in described(pool)["Tables"]}
+
+    assert counts == {"table-00": 1, "table-00 (deleted)": 1}
+
+
 def test_a_table_s_partitions_come_in_pages_by_hash():
     pool = SurveyedPool(tables=2, partitions=PAGE + 1)
 
