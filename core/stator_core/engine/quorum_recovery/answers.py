@@ -58,6 +58,7 @@ def of_recovery(recovery: Recovery, epoch: int) -> Json:
         "ConfirmedBy": recovery.confirmed_by,
         "LostNodes": [*map(_node, recovery.lost_nodes)],
         "Tables": [{"Name": it.name, "MissingSince": it.since or None} for it in recovery.losses],
+        "DamagedTables": sorted({each.table_name for each in recovery.damaged_items}),
     }
 
 
@@ -67,6 +68,10 @@ def of_result(recovery: Recovery, plan: Plan) -> Json:
         "DoubtfulItems": [
             {"TableName": each.table_name, "Key": each.key, "Transaction": each.transaction}
             for each in recovery.doubtful_items
+        ],
+        "DamagedItems": [
+            {"TableName": each.table_name, "Key": each.key, "LoggedAs": each.logged_as}
+            for each in recovery.damaged_items
         ],
         "Partitions": [*map(_partition, plan.losses)],
         "Warnings": [*_warnings(plan.losses)],

@@ -17,6 +17,8 @@ RECOVERIES_KEPT: Final = 4
 # Every process must support this format level, finalized or not. Older ones reconcile nothing.
 RECOVERY_FORMAT_LEVEL: Final = 3
 DOUBTFUL_ITEMS_MAX: Final = 100
+# A survivor gives up no more. Beyond that the fault may be in the reader, and not in the items.
+DAMAGED_ITEMS_MAX: Final = 100
 # Losses go by name. This follows that of a table or index that is kept, or has a successor.
 OF_DELETED: Final = " (deleted)"
 # The lost replicas may have counted further than the survivors know. So terms, epochs and
@@ -47,13 +49,21 @@ class DoubtfulItem(NamedTuple):
     transaction: str
 
 
+class DamagedItem(NamedTuple):
+    """An item that was given up, because its only surviving copy could not be read."""
+
+    table_name: str
+    key: str  # as that of a `DoubtfulItem`
+    logged_as: str
+
+
 @dataclass(frozen=True)
 class Recovery:
     """One recovery. It is finished once a node has reached `epoch`, which deposes the supervisor.
 
     `is_audited`: it was asked for through a gateway, whose audit has therefore seen it.
     `by_identifier` has the times of `losses` again, since a deleted table may change its name.
-    Release 0.4.0 ignores it.
+    Release 0.4.0 ignores it, and `damaged_items`, which a survivor may add after the end.
     """
 
     plan_id: str
@@ -65,6 +75,7 @@ class Recovery:
     losses: tuple[TableLoss, ...] = ()
     doubtful_items: tuple[DoubtfulItem, ...] = ()
     by_identifier: tuple[tuple[int, float], ...] = ()
+    damaged_items: tuple[DamagedItem, ...] = ()
 
     @property
     def includes_system(self) -> bool:
@@ -76,6 +87,7 @@ class Recovery:
         losses: Iterable[TableLoss] = (),
         doubtful_items: Iterable[DoubtfulItem] = (),
         by_identifier: Iterable[tuple[int, float]] = (),
+        damaged_items: Iterable[DamagedItem] = (),
     ) -> Recovery:
         """Add what a later round has found. A table keeps the earliest time of its partitions."""
         nodes = {each.node_id: each for each in (*lost_nodes, *self.lost_nodes)}
@@ -87,13 +99,15 @@ class Recovery:
             losses=tuple(sorted({each.name: each for each in latest_first}.values())),
             doubtful_items=tuple(items[:DOUBTFUL_ITEMS_MAX]),
             by_identifier=tuple(earliest_times((*self.by_identifier, *by_identifier)).items()),
+            damaged_items=tuple(sorted({*self.damaged_items, *damaged_items})),
         )
 
     def to_json(self) -> dict[str, Any]:
-        lists = ("lost_nodes", "losses", "doubtful_items")
+        lists = ("lost_nodes", "losses", "doubtful_items", "damaged_items")
         listed = {name: [each._asdict() for each in getattr(self, name)] for name in lists}
         members = {"version": VERSION, **vars(self), **listed}
-        return {name: each for name, each in members.items() if each or name != "by_identifier"}
+        optional = ("by_identifier", "damaged_items")
+        return {name: each for name, each in members.items() if each or name not in optional}
 
     @classmethod
     def from_json(cls, members: Mapping[str, Any]) -> Recovery:
@@ -109,6 +123,7 @@ class Recovery:
             tuple(TableLoss(**each) for each in members["losses"]),
             tuple(DoubtfulItem(**each) for each in members["doubtful_items"]),
             tuple((key, since) for key, since in members.get("by_identifier", ())),
+            tuple(DamagedItem(**each) for each in members.get("damaged_items", ())),
         )
 
 
@@ -139,6 +154,10 @@ def merged(copies: Iterable[Recovery]) -> tuple[Recovery, ...]:
     for each in copies:
         if (known := by_epoch.setdefault(each.epoch, each)) != each:
             by_epoch[each.epoch] = known.extended(
-                each.lost_nodes, each.losses, each.doubtful_items, each.by_identifier
+                each.lost_nodes,
+                each.losses,
+                each.doubtful_items,
+                each.by_identifier,
+                each.damaged_items,
             )
     return tuple(by_epoch[epoch] for epoch in sorted(by_epoch)[-RECOVERIES_KEPT:])

@@ -74,6 +74,12 @@ def result_text(result: Json) -> str:
             "their old values, though other items of those transactions may have been written:\n"
             + aligned([("TABLE", "KEY", "TRANSACTION"), *items])
         )
+    if damaged := result.get("DamagedItems"):
+        items = [(it["TableName"], it["Key"] or "(withheld)", it["LoggedAs"]) for it in damaged]
+        parts.append(
+            "These items were given up, because their only copy was damaged. Put them again:\n"
+            + aligned([("TABLE", "KEY", "LOGGED AS"), *items])
+        )
     parts += _partitions(result, "These partitions still do not serve:")
     if any(each["Name"] == SYSTEM_NAME for each in result["Tables"]):
         parts.append(
@@ -93,6 +99,9 @@ def summary(recovery: Json, tables_max: int = TABLES_IN_STATUS) -> str:
     lines += [f"{name}: {note}" for name, note in recovery.get("Notes", {}).items()]
     if len(lines) > tables_max:
         lines[tables_max:] = [f"and {len(lines) - tables_max} more, which --output json lists"]
+    if damaged := ", ".join(recovery.get("DamagedTables", ())):
+        command = f"`stator recover --confirm {recovery['PlanId']}`"
+        lines.append(f"{damaged}: damaged items were given up, which {command} lists")
     return (
         f"Quorum recovery {recovery['PlanId']} was confirmed at "
         f"{time_text(recovery['ConfirmedAt'])} by {recovery['ConfirmedBy']}.\n"

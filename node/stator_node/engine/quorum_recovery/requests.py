@@ -17,14 +17,17 @@ import orjson
 
 from stator_core.engine.quorum_recovery import record
 from stator_core.engine.quorum_recovery.record import (
+    DAMAGED_ITEMS_MAX,
     RECOVERIES_KEY,
     RECOVERY_FORMAT_LEVEL,
+    DamagedItem,
     Recovery,
 )
 from stator_core.engine.quorum_recovery.survey import Survey, is_being_created, keyspace_of
 from stator_core.model.formats import item_format
 from stator_node.engine.cluster_client.members import ClusterMembers
 from stator_node.engine.quorum_recovery import steps, surveying
+from stator_node.engine.quorum_recovery.damaged_items import DamagedItems
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.transport.contacts import SILENT_SWEEPS_MAX
 from stator_node.engine.transport.frame_format import Status
@@ -54,13 +57,18 @@ class RecoveryRequests:
         self._recoveries: tuple[Recovery, ...] = ()
         self._reached_at: dict[str, float] = {}
         self._stepping = asyncio.Lock()
-        self.tasks = Tasks()
+        self._tasks = Tasks()
+        self._damaged = DamagedItems(host, self._record_damaged)
         self.lost_strong_groups: set[str] = set()  # whose logs or items have gone back in time
         if (stored := host.store.get_from("meta", RECOVERIES_KEY)) is not None:
             content = record.decode(stored)
             self._remember(*map(Recovery.from_json, content["recoveries"]))
             self._excluded.add(content["excluded"])
         self._excluded.listen(lambda _: self._write())
+
+    def stop(self) -> None:
+        self._tasks.cancel()
+        self._damaged.stop()
 
     def note_reached(self, node_ids: list[str]) -> None:
         """Note that a gateway or supervisor reaches these nodes, which this one does not."""
@@ -74,8 +82,9 @@ class RecoveryRequests:
             "recoveries": self._list,
             "store": self._store,
             "step": self._step,
+            "has_items": self._has_items,
         }
-        self.tasks.start(self._answer(request, handlers[question](argument)))
+        self._tasks.start(self._answer(request, handlers[question](argument)))
 
     async def _answer(self, request: Request, work: Awaitable[object]) -> None:
         try:
@@ -134,9 +143,24 @@ class RecoveryRequests:
                 raise ValueError("no recovery is under way")
             await steps.take(self._host, steps.from_json(members))
 
+    async def _has_items(self, partition_id: int) -> bool:
+        hosted = self._host.partitions.get(partition_id)
+        return hosted is not None and hosted.state is not None and not hosted.rebuilding
+
+    async def _record_damaged(self, items: list[DamagedItem]) -> bool:
+        recovery = self._recoveries[-1].extended(damaged_items=items)
+        if len(recovery.damaged_items) > DAMAGED_ITEMS_MAX:
+            return False
+        self._remember(recovery)
+        self._write()
+        await self._host.sync.durable()
+        return True
+
     def _remember(self, *recoveries: Recovery) -> None:
         self._recoveries = record.merged((*self._recoveries, *recoveries))
         self.lost_strong_groups.update(it.strong_group for of in recoveries for it in of.losses)
+        if recoveries:
+            self._host.snapshot_resources.removes_damage = self._damaged.take_on
 
     def _write(self) -> None:
         recoveries = [each.to_json() for each in self._recoveries]

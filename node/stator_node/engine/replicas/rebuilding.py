@@ -39,6 +39,7 @@ RESIGN_PAUSE_SECONDS = 0.25, 30.0  # the first and the longest
 @dataclass(slots=True)
 class _Waiting:
     task: asyncio.Task[None]
+    replica_id: int  # A quorum recovery changes it.
     pauses: Iterator[float]  # between resignations: two damaged replicas would only hold elections
     resign_at: float = 0.0
     would_be_copied: bool = False  # RocksDB reads the damaged bytes without an error
@@ -53,16 +54,20 @@ class DamagedReplicas:
 
     def add(self, hosted: HostedReplica, damage: Exception) -> None:
         """Leave the lead to a peer, which can read the items, and rebuild when that is safe."""
+        if self._resources.removes_damage(hosted, damage):
+            return
         if (waiting := self.waiting.get(hosted)) is None:
             task = periodic.start(self._rebuild, hosted)
             task.add_done_callback(lambda _: self.waiting.pop(hosted))
-            waiting = self.waiting[hosted] = _Waiting(task, doubling_pauses(*RESIGN_PAUSE_SECONDS))
+            pauses = doubling_pauses(*RESIGN_PAUSE_SECONDS)
+            waiting = self.waiting[hosted] = _Waiting(task, hosted.replica_id, pauses)
         waiting.would_be_copied |= not isinstance(damage, StorageFailed)
         self._resign(hosted, waiting)
 
     def has_damaged_item(self, hosted: HostedReplica) -> bool:
         """Return whether the replica is known to hold an item with a wrong checksum."""
-        return (waiting := self.waiting.get(hosted)) is not None and waiting.would_be_copied
+        waiting = self.waiting.get(hosted)
+        return bool(waiting and waiting.would_be_copied and waiting.replica_id == hosted.replica_id)
 
     def declines_snapshot(self, hosted: HostedReplica) -> bool:
         """Return whether a peer must give the snapshot, because this one would spread damage.

@@ -15,6 +15,7 @@ from typing import Any
 
 from xxhash import xxh3_64
 
+from stator_core.model.formats import item_format
 from stator_node.engine.storage.worker.range_walks import Entries
 
 DIGESTS_MAJORITY = 2
@@ -29,6 +30,7 @@ class Scrubbed:
 
     index: int
     digest: str
+    is_damaged: bool = False  # An entry has a wrong checksum. Releases up to 0.4.0 do not say.
 
 
 class Digest:
@@ -48,17 +50,41 @@ class Digest:
         return self._digest.hexdigest()
 
 
+class CheckedDigest:
+    """A fold that returns the digest, and whether an entry has a wrong checksum."""
+
+    def __init__(self) -> None:
+        self._digest, self._is_damaged = Digest(), False
+
+    def add(self, entries: Entries) -> None:
+        self._digest.add(entries)
+        try:
+            item_format.check_all("indexes", entries)  # This family's rule allows for counters.
+        except item_format.Damaged:
+            self._is_damaged = True
+
+    def result(self) -> tuple[str, bool]:
+        return self._digest.result(), self._is_damaged
+
+
 def outvoted(reports: Sequence[dict[str, Any]]) -> Iterable[int]:
     """Return the ids of the replicas whose digest differs from the majority's.
 
     `reports` are those of one partition. The result is empty unless at least three have digests,
     all of one index, and a majority agrees. Otherwise nobody can say who is right.
+
+    Wrong checksums count before majorities, because a snapshot of the last copy may have doubled
+    them. Such replicas are returned one for each scrub, so that the partition keeps its quorum.
     """
     scrubbed = [report for report in reports if report.get("scrubbed") is not None]
     if len(scrubbed) < DIGESTS_MAJORITY + 1:
         return ()
     if len({report["scrubbed"]["index"] for report in scrubbed}) != 1:
         return ()
+    damaged = {it["scrubbed"]["digest"] for it in scrubbed if it["scrubbed"].get("is_damaged")}
+    wrong = [it["replica_id"] for it in scrubbed if it["scrubbed"]["digest"] in damaged]
+    if 0 < len(wrong) < len(scrubbed):
+        return [min(wrong)]
     ((winner, count),) = Counter(report["scrubbed"]["digest"] for report in scrubbed).most_common(1)
     if 2 * count <= len(scrubbed):
         return ()

@@ -16,9 +16,11 @@ from stator_core.raft.raft import Raft
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
-from stator_node.engine.replicas.scrub_comparison import WITHOUT_MINUTES, Digest, Scrubbed
+from stator_node.engine.replicas.scrub_comparison import WITHOUT_MINUTES, CheckedDigest, Scrubbed
 from stator_node.engine.storage.worker.range_walks import RangeJob, Walked, Walker
 from stator_node.interfaces import StorageFailed
+
+_Scan = asyncio.Task[Walked[tuple[str, bool]]]
 
 
 class Sizes(Protocol):
@@ -36,7 +38,7 @@ class Scrubbing:
         self._walker = walker
         self._sizes = sizes
         self._host = host
-        self._scrubs: dict[HostedReplica, list[asyncio.Task[Walked[str]]]] = {}
+        self._scrubs: dict[HostedReplica, list[_Scan]] = {}
 
     def apply(self, partition: HostedReplica, _stamp: int, body: bytes, batch: Batch) -> bool:
         """A `context.Applier`."""
@@ -53,7 +55,7 @@ class Scrubbing:
         if body == WITHOUT_MINUTES:
             others = (each for each in records.Section if each is not records.Section.MINUTES)
             ranges = [("items", *records.bounds(each)) for each in others]
-        job = RangeJob(Digest, ranges, self._sizes.size_bytes(partition))
+        job = RangeJob(CheckedDigest, ranges, self._sizes.size_bytes(partition))
         task = self._walker.still(job, partition.partition_id)
         running = self._scrubs.setdefault(partition, [])
         for superseded in running[1:]:
@@ -61,9 +63,7 @@ class Scrubbing:
         running.append(task)
         task.add_done_callback(partial(self._walked, partition, partition.raft))
 
-    def _walked(
-        self, partition: HostedReplica, raft: Raft, task: asyncio.Task[Walked[str]]
-    ) -> None:
+    def _walked(self, partition: HostedReplica, raft: Raft, task: _Scan) -> None:
         self._scrubs[partition].remove(task)
         if not self._scrubs[partition]:
             del self._scrubs[partition]
@@ -78,5 +78,5 @@ class Scrubbing:
             self._host.repair(partition, error)
         else:
             if partition.scrubbed is None or partition.scrubbed.index < walked.applied:
-                partition.scrubbed = Scrubbed(walked.applied, walked.value)
+                partition.scrubbed = Scrubbed(walked.applied, *walked.value)
                 self._host.keep_time(partition)  # Reports examine the replicas that have worked.

@@ -28,6 +28,8 @@ class SnapshotResources:
         # decline: then no better copy is left. See `rebuilding.py`.
         self.has_damaged_item: Callable[[HostedReplica], bool] = lambda _: False
         self.declines: Callable[[HostedReplica], bool] = lambda _: False
+        # The survivor of a quorum recovery has no peer to be rebuilt from: `damaged_items.py`.
+        self.removes_damage: Callable[[HostedReplica, Exception], bool] = lambda *_: False
         self.clients = Clients(host.served)
         is_scarce = partial(scheduler_of(host.loop).is_scarce_for, self.clients)
         self.limit = ByteLimit(host.loop.time, is_scarce)

@@ -259,7 +259,7 @@ class Node:
         )
         requests.register({OperationCode.QUORUM_RECOVERY: recoveries.receive})
         requests.on_reached.append(recoveries.note_reached)
-        self.background.append(when_cancelled(recoveries.tasks.cancel))
+        self.background.append(when_cancelled(recoveries.stop))
         excluded.listen(self._note_excluded)
         for node_id in excluded:
             self._note_excluded(node_id)

@@ -106,17 +106,28 @@ def excluded_nodes(store: ItemStore) -> dict[str, str]:
     return {it.node_id: it.pod for each in read(store) for it in each.recovery.lost_nodes}
 
 
-def status(store: ItemStore, epoch: int, now: float) -> list[dict[str, Any]]:
+async def on_nodes(view: ClusterView) -> Sequence[Recovery]:
+    return (await stored_recoveries(view))[0] if view.links.hello.excluded else ()
+
+
+def status(
+    store: ItemStore, epoch: int, now: float, stored: Sequence[Recovery] = ()
+) -> list[dict[str, Any]]:
+    """`stored` are the nodes' records, which also have the items that were given up since."""
+    damaged = {each.epoch: each.damaged_items for each in stored}
+
+    def completed(recovery: Recovery) -> Recovery:
+        return recovery.extended(damaged_items=damaged.get(recovery.epoch, ()))
+
     return [
-        answers.of_recovery(each.recovery, epoch) | {"Notes": each.notes}
+        answers.of_recovery(completed(each.recovery), epoch) | {"Notes": each.notes}
         for each in read(store)
         if now - each.recovery.confirmed_at < SHOWN_SECONDS
     ]
 
 
-async def unfinished(view: ClusterView) -> list[str]:
+def unfinished(view: ClusterView, recoveries: Sequence[Recovery]) -> list[str]:
     """Return a sentence for the status, if a recovery has begun and not ended."""
-    recoveries = (await stored_recoveries(view))[0] if view.links.hello.excluded else ()
     return [UNFINISHED] if any(each.epoch > view.epoch for each in recoveries) else []
 
 

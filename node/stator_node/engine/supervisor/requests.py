@@ -180,7 +180,8 @@ class SupervisorRequests:
     # The commands.
 
     async def _status(self, _: Members) -> Members:
-        unfinished = await recoveries.unfinished(self._view)
+        stored = await recoveries.on_nodes(self._view)
+        unfinished = recoveries.unfinished(self._view, stored)
         states = self._supervisor.membership.states()
         leadership = self._supervisor.leadership
         reasons = *self._supervisor.awaited_nodes(), *self._supervisor.reasons
@@ -198,7 +199,9 @@ class SupervisorRequests:
             "under_replicated_seconds": self._supervisor.lacking_copies.seconds,
             "supervisor": self._view.links.hello.sender_id,
             "epoch": leadership.epoch,
-            "recoveries": recoveries.status(leadership.store, leadership.epoch, self._clock.now()),
+            "recoveries": recoveries.status(
+                leadership.store, leadership.epoch, self._clock.now(), stored
+            ),
             "reasons": unfinished + [f"{each.subject}: {each.text}" for each in reasons],
         }
 

@@ -42,7 +42,8 @@ def of_gateway(view: ClusterView) -> dict[str, ApiOperation]:
         )
         if caller.principal is not None:
             # Without a quorum, nobody knows whether a table's policy denies this user its items.
-            result["DoubtfulItems"] = [{**each, "Key": ""} for each in result["DoubtfulItems"]]
+            for listed in ("DoubtfulItems", "DamagedItems"):
+                result[listed] = [{**each, "Key": ""} for each in result[listed]]
         return orjson.dumps(result)
 
     return {

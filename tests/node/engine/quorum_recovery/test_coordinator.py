@@ -44,7 +44,8 @@ def test_the_same_confirmation_continues_after_a_crash_and_a_second_loss_is_reco
         pool.run(9)
         assert pool.plan()["LastRecovery"]["State"] == "INTERRUPTED"
         assert pool.leader is None
-        assert pool.do("c1", lambda gateway: recoveries.unfinished(gateway.view))
+        stored = pool.do("c1", lambda gateway: recoveries.on_nodes(gateway.view))
+        assert recoveries.unfinished(pool.node("c1").view, stored)
 
         assert (
             pool.ask(RECOVER, PlanId=shown)["Tables"] == pool.ask(RECOVER, PlanId=shown)["Tables"]

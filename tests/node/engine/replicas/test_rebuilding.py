@@ -181,6 +181,23 @@ def test_the_last_copy_is_sent_in_spite_of_a_damaged_item():
     virtual_hosts.run(story())
 
 
+def test_two_copies_of_a_wrong_checksum_do_not_outvote_the_sound_replica():
+    async def story():
+        async with QuietCluster() as cluster:
+            leader, second, sound = await with_item(cluster)
+            await asyncio.sleep(12)  # Its items are counted, so only the scrub reads them.
+            items = items_of(sound)
+            damage_item(leader)
+            damage_item(second)
+
+            await cluster.ask(leader.node_id, 1, OperationCode.SCRUB, {})
+
+            await cluster.until(lambda: items_of(sound) != items or agree(cluster, 1))
+            assert items_of(sound) == items
+
+    virtual_hosts.run(story())
+
+
 def test_a_damaged_replica_keeps_voting_while_a_zone_is_away():
     async def story():
         async with QuietCluster() as cluster:
