@@ -268,7 +268,8 @@ def _cursors_of(state: PartitionState, description: Table, stamp: int) -> tuple[
         if index.status != "DELETING" and not description.defers_indexes
     ]
     kept = {each.name: each for each in state.cursors}
-    if description.is_kept:  # Deferred indexes take no room or time before an undeletion.
+    if description.deletion is not None and description.deletion.is_unfinished:
+        # Deferred indexes take no room or time before an undeletion.
         names = [name for name in names if name in kept]
     if _fills_local_indexes(state, description):
         names.append(LOCAL_INDEXES)

@@ -18,8 +18,7 @@ from typing import Final, NamedTuple
 from stator_core.engine.quorum_recovery.record import OF_DELETED
 from stator_core.engine.quorum_recovery.rewind import Notes
 from stator_core.model.replicas.memberships import with_newer_replicas
-from stator_core.model.tables.deleted import table_deleted
-from stator_core.model.tables.deletion import Deletion
+from stator_core.model.tables.deleted import deletion_record, table_deleted
 from stator_core.model.tables.deletion_order import furthest, name_order
 from stator_core.model.tables.status import DELETED, table_active
 from stator_core.model.tables.table import Index, Table
@@ -128,7 +127,7 @@ def _kept_anew(
 def _keep_without_name(found: Corrections, table: Table, now: float) -> None:
     """Its name was free, so it was deleted. But it may have been kept, and even undeleted."""
     until = now + UNKNOWN_PERIOD_SECONDS
-    unknown = Deletion(now, "REQUESTED", NAME_TAKEN, until, table.is_being_filled)
+    unknown = deletion_record(table, now, "REQUESTED", NAME_TAKEN, until)
     deleting = table.changed(status="DELETING", deletion=table.deletion or unknown)
     if deleting.is_kept and not table.is_witness:
         found.deleted[table.identifier] = table_deleted(deleting)

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import ClassVar, Literal
 
 from stator_core.evidence import Evidence, NoEvidence
+from stator_core.model.tables.deleted import deletion_record
 from stator_core.model.tables.deletion import Cause, Deletion
 from stator_core.model.tables.status import check_unprotected, is_of_rehearsal
 from stator_core.model.tables.table import Table
@@ -108,16 +109,7 @@ def deletion_of(present: Table, evidence: DropEvidence, now: float, kept_seconds
     """Return the record of a table's deletion. Only a table that can hold items is kept."""
     is_kept = kept_seconds and _is_for_clients(present) and present.partitions_on_creation
     kept_until = now + kept_seconds if is_kept else None
-    return Deletion(
-        now,
-        evidence.cause,
-        evidence.reason,
-        kept_until,
-        is_unfinished=present.fill is not None,
-        recovery_days=present.recovery_days,
-        was_replica=present.replication is not None,
-        had_kinesis=any(each.stream_label is None for each in present.triggers),
-    )
+    return deletion_record(present, now, evidence.cause, evidence.reason, kept_until)
 
 
 def _is_for_clients(table: Table) -> bool:

@@ -15,12 +15,34 @@ from __future__ import annotations
 from dataclasses import replace
 
 from stator_core.limits import STREAM_RETENTION_SECONDS
-from stator_core.model.tables.deletion import FORMER_TABLES_MAX, FormerTable, Undeletion
+from stator_core.model.tables.deletion import (
+    FORMER_TABLES_MAX,
+    Cause,
+    Deletion,
+    FormerTable,
+    Undeletion,
+)
 from stator_core.model.tables.description import next_stream_label
 from stator_core.model.tables.former import arn_with_name, former_tables
 from stator_core.model.tables.replication import PARTED_BY_LEAVING
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Fill, Table
+
+
+def deletion_record(
+    table: Table, now: float, cause: Cause, reason: str, kept_until: float | None
+) -> Deletion:
+    """Record a living table's deletion, with the settings that the deletion ends."""
+    return Deletion(
+        now,
+        cause,
+        reason,
+        kept_until,
+        is_unfinished=table.fill is not None,
+        recovery_days=table.recovery_days,
+        was_replica=table.replication is not None,
+        had_kinesis=any(each.stream_label is None for each in table.triggers),
+    )
 
 
 def table_deleted(table: Table) -> Table:

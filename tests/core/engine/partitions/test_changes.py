@@ -42,6 +42,7 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.replication import Replication
 from stator_core.model.tables.table import Fill, Table, TimeToLive
 from stator_core.raft.messages import Configuration
+from support.deleted_tables.kept_tables import DELETION, kept
 from support.engine.partition_states import (
     INDEXED,
     MUSIC,
@@ -370,3 +371,10 @@ def test_an_indexs_partition_begins_as_it_is_and_has_no_expiries_to_empty():
 def test_an_archive_that_has_nothing_yet_is_owed_everything():
     left = split(described(MUSIC, MUSIC.table.changed(archive_timeline="o/a"), 0), 99).state
     assert {each.after for each in followed(left, left.cursors[0]).spans} == {0}
+
+
+@pytest.mark.parametrize("is_unfinished, names", [(False, [index_consumer(4)]), (True, [])])
+def test_a_kept_table_fills_a_new_index_unless_a_job_left_it_unfinished(is_unfinished, names):
+    table = kept(INDEXED).changed(deletion=replace(DELETION, is_unfinished=is_unfinished))
+
+    assert [each.name for each in described(MUSIC, table).cursors] == names

@@ -7,6 +7,7 @@ import pytest
 from stator_core.engine.quorum_recovery.catalog import Corrections, Description, corrections
 from stator_core.model.replicas.agreement import State
 from stator_core.model.tables.deleted import table_deleted, table_purged
+from stator_core.model.tables.replication import Replication
 from stator_core.model.tables.status import table_active
 from stator_core.model.tables.table import Fill, ResourcePolicy, TimeToLive
 from support.deleted_tables.kept_tables import deleting, kept, undeleted
@@ -145,3 +146,11 @@ def test_the_table_that_took_a_name_last_has_it_and_the_other_is_kept():
     found = with_kept(KEPT, table_of(9).changed(status="ACTIVE"), undeleted(WITH_INDEX, NAME))
 
     assert found.tables[NAME].identifier == 3 and found.deleted[9].is_kept
+
+
+def test_a_table_that_has_lost_its_name_remembers_its_recovery_and_its_replicas():
+    lost = OLD.changed(recovery_days=7, replication=Replication("eu-west-2"))
+
+    deletion = with_kept(lost, lost, table_of(9)).deleted[3].deletion
+
+    assert (deletion.recovery_days, deletion.was_replica) == (7, True)
