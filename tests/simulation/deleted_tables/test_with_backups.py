@@ -13,6 +13,7 @@ from simulation.quorum_recovery.test_reconciliation import (
     KEYS,
     SMALL_STEPS,
 )
+from support.access.access_policies import deny, document
 from support.table_bodies import attributes, index, keys
 
 pytestmark = pytest.mark.long
@@ -23,6 +24,22 @@ WITH_LOCAL_INDEX = INDEXED | {
     "AttributeDefinitions": DEFINED + attributes(sk="S"),
     "LocalSecondaryIndexes": [index("local", "pk", "g")],
 }
+
+
+def stored(pool):
+    return len([*pool.storing[0].store.cursor("items", b"\0\0\0\1", b"\0\0\1\0")])
+
+
+async def until_stored(pool, count):
+    while stored(pool) < count:  # noqa: ASYNC110  # Nothing announces it.
+        await asyncio.sleep(0.001)
+
+
+async def lose_once_archived(pool):
+    await asyncio.sleep(8)
+    for each in pool.region.processes():
+        each.lose()
+    pool.region = pool.replace(pool.region)
 
 
 async def deleted_with_recovery(pool):
@@ -65,10 +82,7 @@ def test_a_restored_pool_has_the_table_that_was_undeleted_amid_a_power_cut(tmp_p
         await pool.create("Kept")
         await pool.delete("Kept")
         await pool.until("LatestRestorableDateTime", "DescribeContinuousBackups", "Back")
-        await asyncio.sleep(8)
-        for each in pool.region.processes():
-            each.lose()
-        pool.region = pool.replace(pool.region)
+        await lose_once_archived(pool)
 
         await pool.until("COMPLETED", "StatorRestoreAll", ClientToken="all")
 
@@ -83,16 +97,12 @@ def test_a_restored_pool_has_the_table_that_was_undeleted_amid_a_power_cut(tmp_p
     "nodes, by_files", [(1, {}), (3, {}), (3, {"files_from_bytes": 0, "run_bytes": 100})]
 )
 def test_a_cancelled_restore_comes_back_with_its_items_and_whole_indexes(tmp_path, nodes, by_files):
-    def stored(pool):
-        return len([*pool.storing[0].store.cursor("items", b"\0\0\0\1", b"\0\0\1\0")])
-
     async def story(pool):
         await pool.create(attributes={"sk": {"S": "s"}}, **WITH_LOCAL_INDEX)
         source = await pool.back_up()
         before = stored(pool)
         await pool.ask("RestoreTableFromBackup", TargetTableName="Half", **source)
-        while stored(pool) < before + 20:  # noqa: ASYNC110  # Nothing announces it.
-            await asyncio.sleep(0.001)
+        await until_stored(pool, before + 20)
         await pool.ask("StatorCancelRestore", "Half")
         assert (await pool.until_kept("Half"))["Unfinished"]
 
@@ -139,3 +149,43 @@ def test_a_table_that_never_got_a_partition_is_not_kept(tmp_path):
         assert pool.holders("Half") or not kept
 
     follow(story, tmp_path, 3)
+
+
+@in_both
+def test_the_table_of_a_cancelled_pool_restore_comes_back_with_its_policy_and_tags(tmp_path, nodes):
+    async def story(pool):
+        tags = [{"Key": "team", "Value": "payroll"}]
+        arn = (await pool.create(Tags=tags))["TableArn"]
+        policy = document(deny("dynamodb:GetItem", arn) | {"Principal": "*"})
+        await pool.ask("PutResourcePolicy", ResourceArn=arn, Policy=policy)
+        await pool.back_up()
+        await lose_once_archived(pool)
+        await pool.ask("StatorRestoreAll", ClientToken="all")
+        await until_stored(pool, 10)
+        await pool.ask("StatorCancelRestore", "Music")
+        await pool.until_kept()
+
+        await pool.undelete()
+
+        assert await pool.keys()
+        assert "Deny" in (await pool.ask("GetResourcePolicy", ResourceArn=arn))["Policy"]
+        assert (await pool.ask("ListTagsOfResource", ResourceArn=arn))["Tags"] == tags
+
+    follow(story, tmp_path, nodes, **SMALL_STEPS)
+
+
+def test_a_restored_pool_fills_a_table_from_its_backup_of_before_the_undeletion(tmp_path):
+    async def story(pool):
+        await pool.create()
+        await pool.back_up()
+        await pool.delete()
+        await pool.undelete(target="Back")
+        await pool.create()  # The backup is not this table's.
+        await lose_once_archived(pool)
+
+        await pool.until("COMPLETED", "StatorRestoreAll", ClientToken="all")
+
+        await pool.until("'Jobs': []", "StatorDescribeArchive")
+        assert (await pool.keys("Back"), await pool.keys("Music")) == (KEYS, [])
+
+    follow(story, tmp_path, 1)

@@ -175,7 +175,7 @@ def _of_table(
     found += (
         TablePlan(name, *each.pin.moment, each.arn)
         for each in backups
-        if each.pin.table.table_id == table.table_id
+        if each.pin.table.first_table_id == table.first_table_id  # also from before an undeletion
     )
     if not found:
         return TablePlan(name, message=UNARCHIVED if table.recovery_days else EMPTY)

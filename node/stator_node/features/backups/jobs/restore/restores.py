@@ -227,12 +227,16 @@ class Restores:
         assert table is not None
         if table.access_revision:
             source = restore_all.with_access_of(source, table)
-        else:  # It needs its policies even if the job fails, because it may be kept then.
-            self._context.catalog.save(table.changed(policies=source.policies, tags=source.tags))
+        else:
+            self._give_access(table, source)
         if table.name in rewind.unconfirmed and source.expires_by:
             rewind.note(table.name, NO_EXPIRY.format(source.expires_by))
             source = source.changed(time_to_live=None)
         job.facts["settings"] = to_json(source)
+
+    def _give_access(self, table: Table, source: Table) -> None:
+        """A table needs its policies and tags even if its job fails, because it is kept then."""
+        self._context.catalog.save(table.changed(policies=source.policies, tags=source.tags))
 
     async def _work(self, job: RestoreJob) -> None:
         facts, loop = job.facts, asyncio.get_running_loop()
@@ -250,11 +254,19 @@ class Restores:
             await self.remote.release(arn, _remote_point(job))
         await asyncio.sleep(shown_until - loop.time())
         if job.failure is not None:
-            await self._loader.abandon(job)
+            await self._abandon(job)
         elif "settings" in facts:
             await self._finish_as(job, from_json(facts["settings"]))
         else:
             await self._loader.finish(job)
+
+    async def _abandon(self, job: RestoreJob) -> None:
+        """The policies come only now, because a Deny of DeleteTable would refuse a cancellation."""
+        table = self._loader.table_of(job)
+        if table and table.is_being_filled and "settings" in job.facts:
+            if not table.access_revision:
+                self._give_access(table, from_json(job.facts["settings"]))
+        await self._loader.abandon(job)
 
     async def _finish_as(self, job: RestoreJob, source: Table) -> None:
         now = self._context.clock.now
