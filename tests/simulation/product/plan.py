@@ -21,6 +21,7 @@ from simulation.product.steps import (  # noqa: F401  # They register their kind
     kept,
     lost_regions,
     quorum,
+    races,
     regions,
     services,
     strong_tables,
@@ -64,6 +65,7 @@ FEATURES = {
     "few steps": 0.25,  # Later steps often repair or delete what an earlier one has damaged.
     "services": 0.12,  # Alarms and scaling policies take minutes.
     "teardown": 0.5,
+    "damaged survivor": 0.25,
     **dict.fromkeys(quorum.MISSED, 0.25),
     **dict.fromkeys(LARGE, 0.4),
     **dict.fromkeys(tables.VIEWS, 0.2),

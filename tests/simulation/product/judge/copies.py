@@ -133,8 +133,7 @@ async def caches_are_equal(run, copy, items):
 
 async def streams_are_equal(run, copy, items):
     """Also the records that triggers have delivered."""
-    table, emptied_at = copy.table, rewound.emptied_at(copy)
-    closed_at = rewound.closed_at(copy)
+    table, closed_at = copy.table, rewound.closed_at(copy)
     names = {_text(table.schema.key(key)): key for key in table.keys}
     values = dict(table.schema.read(each)[:2] for each in items)
 
@@ -149,7 +148,7 @@ async def streams_are_equal(run, copy, items):
         if any(_is_after(it, closed_at) for each in records.values() for it in each):
             raise PromiseBroken(f"a deleted table's stream goes on: {copy}, {stream}")
         for key in table.keys:
-            kept = [it for it in records[key] if _is_after(it, emptied_at)]
+            kept = [it for it in records[key] if _is_after(it, rewound.emptied_at(copy, key))]
             changes = [_change_of(table.schema, stream.view, each) for each in kept]
             writes = _own_writes(copy, key)
             if wrong := fault_of_changes(changes, writes, stream.period, values.get(key, "")):

@@ -17,10 +17,11 @@ def records_kept_until(since):
     return since.get(SYSTEM_NAME, inf) - CLOCK_SECONDS
 
 
-def emptied_at(copy):
-    """Return when a range of it last lost all items. A parent's shard may keep their records."""
+def emptied_at(copy, key):
+    """Return when a recovery last took this item or a whole range. Their records may stay."""
     own = [each for each in copy.region.run.recoveries if each.pool is copy.region]
     times = [each.began for each in own if each.since.get(copy.table.name) == -inf]
+    times += [each.began for each in own if (copy.table_id, key) in each.unreadable]
     return max((it for it in times if it < copy.deleted_at), default=-inf)
 
 

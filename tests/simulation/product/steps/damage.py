@@ -1,9 +1,61 @@
-"""Tells whether damage that `damage_item` has planted still waits for its repair."""
+"""Plants damaged items, and tells which still wait for a repair or may be lost."""
 
+import contextlib
+
+import orjson
+
+from simulation.product.ledger import Write
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.formats import item_format
+from stator_core.model.keys.key_format import identifier_of
 from stator_node.interfaces import StorageFailed
 
 COPIES = 3
+
+
+def plant(scene, victim, silent_share):
+    with contextlib.suppress(StorageFailed):
+        states = [
+            it.state for it in victim.replicas if it.state and it.partition_id != SYSTEM_PARTITION
+        ]
+        ranges = [each for it in states for each in it.content_ranges() if each[0] == "items"]
+        held = scene.one_of(filter(None, (list(victim.store.cursor(*each)) for each in ranges)))
+        is_silent = scene.maybe(silent_share)
+        for key, stored in scene.chance.choices(held, k=5):  # Clients may overwrite some in time.
+            payload, size, *version = item_format.read(key, stored)
+            resized = item_format.encode(key, payload, size + 1, *version)
+            wrong = resized if is_silent else stored + b" "
+            victim.store.write([("items", key, wrong)], sync=True)
+            scene.run.damage.append((key, wrong))
+        scene.run.note(f"{victim} has damaged items")
+        victim.region.differences += 1
+
+
+def excuse_unreadable(run, recovery):
+    """Let a recovery delete the planted items of which no node has a sound copy any more.
+
+    A global table must get them back from its other Regions.
+    """
+    pool = recovery.pool
+    nodes = [each for each in pool.processes("node") if each.store]
+    held = [it.state.table for each in nodes for it in each.replicas if it.state]
+    copies = [it for table in run.tables if len(table.copies) == 1 for it in table.copies]
+    for key, wrong in run.damage:
+        if _has_valid_checksum(key, wrong) or set(_values(nodes, key)) - {None} != {wrong}:
+            continue
+        ids = {each.table_id for each in held if each.identifier == identifier_of(key)}
+        name = orjson.loads(wrong[item_format.HEADER_BYTES :]).get("name", {}).get("S")
+        recovery.unreadable |= {(each, name) for each in ids}
+        for copy in copies + [each.copy for each in run.kept]:
+            if copy.region is pool and copy.table_id in ids and name:
+                copy.table.writes[name].append(Write("", pool, min(run.now, copy.deleted_at)))
+                run.counts["unreadable item excused"] += 1
+
+
+def _values(nodes, key):
+    for each in nodes:
+        with contextlib.suppress(StorageFailed):
+            yield each.store.get(key)
 
 
 def awaits_repair(damage, stores):

@@ -6,14 +6,13 @@ import itertools
 from functools import partial
 
 from simulation.machines.disk import FULL
+from simulation.product.client import Refused
 from simulation.product.hardware import PLACEMENT, VOLUME_BYTES
+from simulation.product.steps import damage
 from simulation.product.steps.cluster import HOUR, MOVES, skip_time
-from simulation.product.steps.damage import awaits_repair
 from simulation.product.steps.kinds import fault
 from simulation.product.workload import Request
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
-from stator_core.model.formats import item_format
-from stator_node.interfaces import StorageFailed
 
 RETURN = ("restart", "snapshot", "snapshot", "election")
 STALL_SECONDS_MIN = 12  # longer than most timeouts
@@ -230,15 +229,8 @@ def _is_spare(victim):
     return voters <= whole and not _may_be_damaged(region)
 
 
-async def until_undamaged(scene, pool):
-    while _may_be_damaged(pool):
-        skip_time(pool, 2 * HOUR)
-        await scene.client.wait("no scrub repairs a damaged item")
-        await asyncio.sleep(3)
-
-
 def _may_be_damaged(pool):
-    return awaits_repair(pool.run.damage, [each.store for each in pool.processes("node")])
+    return damage.awaits_repair(pool.run.damage, [each.store for each in pool.processes("node")])
 
 
 @fault("pool", causes=MOVES)
@@ -274,23 +266,16 @@ async def lose_supervisors_disk(scene):
 async def damage_item(scene):
     """Items of one replica get a wrong checksum, or a wrong size that only a scrub can notice."""
     victim = await _spare_copy(scene)
-    with contextlib.suppress(StorageFailed):
-        states = [
-            it.state for it in victim.replicas if it.state and it.partition_id != SYSTEM_PARTITION
-        ]
-        ranges = [each for it in states for each in it.content_ranges() if each[0] == "items"]
-        held = scene.one_of(filter(None, (list(victim.store.cursor(*each)) for each in ranges)))
-        is_silent = scene.maybe(0.7)
-        for key, stored in scene.chance.choices(held, k=5):  # Clients may overwrite some in time.
-            payload, size, *version = item_format.read(key, stored)
-            resized = item_format.encode(key, payload, size + 1, *version)
-            wrong = resized if is_silent else stored + b" "
-            victim.store.write([("items", key, wrong)], sync=True)
-            scene.run.damage.append((key, wrong))
-        scene.run.note(f"{victim} has damaged items")
-        victim.region.differences += 1
-        skip_time(victim.region, 2 * HOUR)
-        await asyncio.sleep(1)
+    damage.plant(scene, victim, silent_share=0.7)
+    skip_time(victim.region, 2 * HOUR)
+    await asyncio.sleep(1)
+
+
+def damage_if_spare(scene, victim):
+    """No scrub is hurried, so the damage is mostly still there at the next fault."""
+    if _is_spare(victim):
+        with contextlib.suppress(Refused), scene.run.harm("damage_item", [victim]):
+            damage.plant(scene, victim, silent_share=0.3)
 
 
 async def _outage(scene, what, share):

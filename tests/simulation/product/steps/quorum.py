@@ -14,7 +14,7 @@ from simulation.product.client import Refused
 from simulation.product.judge import active_indexes, history, rewound
 from simulation.product.judge.rewound import DOUBTFUL_SECONDS
 from simulation.product.ledger import Copy, Recovery
-from simulation.product.steps import backups, faults, lost_regions
+from simulation.product.steps import backups, damage, faults, lost_regions
 from simulation.product.steps.disasters import until_superseded
 from simulation.product.steps.kinds import fault
 from simulation.product.steps.missed import MISSED
@@ -38,6 +38,7 @@ OF_RECORDS = (
     "delete_table",
     "undelete_table",
     "purge_table",
+    "race_on_one_name",
 )
 
 
@@ -54,9 +55,10 @@ async def lose_two_copies(scene):
         name, meanwhile = None, partial(asyncio.sleep, scene.one_of(BEHIND_SECONDS))
         if not scene.target and (missed := [it for it in MISSED if it in run.plan.features]):
             name, meanwhile = await MISSED[scene.one_of(missed)](scene, pool)
-        await faults.until_undamaged(scene, pool)  # Nothing could repair the last copy.
         pool.has_lost_a_copy = True
         behind, *lost = _holders(scene, pool, name)
+        if "damaged survivor" in run.plan.features:
+            faults.damage_if_spare(scene, behind)
         with run.harm("crash", [behind]), behind.down(power=scene.maybe()):
             await meanwhile()
             _lose(scene, pool, lost)
@@ -166,6 +168,7 @@ def _accept(run, recovery, losses):
         at = (each["MissingSince"] or -inf) - EPOCH_SECONDS
         since[each["Name"]] = min(at, since.get(each["Name"], inf))
     run.note(f"writes may be missing since {since}")
+    damage.excuse_unreadable(run, recovery)
     states = [it.state for each in pool.processes("node") for it in each.replicas if it.state]
     held = {each.table.table_id for each in states}
     doubtful = {name: at - DOUBTFUL_SECONDS for name, at in since.items()}

@@ -1,0 +1,172 @@
+"""A step whose requests race on a table of its own, which the ledger could not follow.
+
+Each request is sent once, so the step knows which ones may have had an effect.
+"""
+
+import asyncio
+import itertools
+from collections.abc import Callable
+from math import inf
+from typing import NamedTuple
+
+from simulation.product.client import Failed, Refused, Unknown
+from simulation.product.ledger import Copy, Table
+from simulation.product.steps import tables
+from simulation.product.steps.kinds import operation
+from simulation.promise import PromiseBroken
+
+DEFINITION = {
+    "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}],
+    "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "S"}],
+    "BillingMode": "PAY_PER_REQUEST",
+}
+VALUES = tables.VIEWS  # They also serve as the names of attributes, and as the values of a tag.
+PAUSE_SECONDS = 0.02, 0.5  # between the first requests, and at most
+
+
+class Setting(NamedTuple):
+    changed_by: str
+    shown_by: str
+    members: Callable[[str], dict]
+    is_set_once: bool = True  # A second change is refused.
+
+
+SETTINGS = (
+    Setting(
+        "UpdateTable",
+        "DescribeTable",
+        lambda it: {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": it}},
+    ),
+    Setting(
+        "UpdateTimeToLive",
+        "DescribeTimeToLive",
+        lambda it: {"TimeToLiveSpecification": {"Enabled": True, "AttributeName": it}},
+    ),
+    Setting(
+        "TagResource",
+        "ListTagsOfResource",
+        lambda it: {"Tags": [{"Key": "raced", "Value": it}]},
+        is_set_once=False,
+    ),
+)
+
+
+class Sent(NamedTuple):
+    """A request that was not refused. `ended` is infinite if its outcome is unknown."""
+
+    value: str
+    began: float
+    ended: float
+
+
+def possible_values(changes, *, is_set_once):
+    """Return what a setting may show after these changes, where None is its first state."""
+    answered = [each for each in changes if each.ended < inf]
+    if not answered:
+        return {None, *(each.value for each in changes)}
+    if is_set_once:
+        return {answered[0].value} if len(answered) == 1 else set()
+    return {it.value for it in changes if all(each.began <= it.ended for each in answered)}
+
+
+def wrong_keys(found, puts, creation):
+    """A new table has no put that ended before its creation, and all that began after it."""
+    possible = {it.value for it in puts if it.ended >= creation.began}
+    sure = {it.value for it in puts if creation.ended < it.began and it.ended < inf}
+    return (found - possible) | (sure - found)
+
+
+def _target(copy, name):
+    return {"ResourceArn": copy.arn} if "Tag" in name else {"TableName": copy.table.name}
+
+
+async def _send(copy, name, body, value=""):
+    """Return a list with the request, or an empty one if it has surely had no effect."""
+    run, began = copy.region.run, copy.region.run.now
+    try:
+        await run.client.once(copy.region, name, _target(copy, name) | body)
+    except Failed as error:
+        run.client.waiting[asyncio.current_task()] = run.now, str(error)
+        return [Sent(value, began, inf)] * isinstance(error, Unknown)
+    return [Sent(value, began, run.now)]
+
+
+def _pause(number):
+    return asyncio.sleep(min(PAUSE_SECONDS[0] * 1.1**number, PAUSE_SECONDS[1]))
+
+
+async def _insist(copy, name, body, check):
+    for number in itertools.count():
+        check()
+        if sent := await _send(copy, name, body):
+            break
+        await _pause(number)
+    if sent[0].ended == inf:
+        raise Refused(f"a {name} may still arrive")
+    return sent[0]
+
+
+async def _shown(copy, setting):
+    call, name = copy.region.run.client.call, setting.shown_by
+    shown = str(await call(copy.region, name, **_target(copy, name)))
+    return next((each for each in VALUES if repr(each) in shown), None)
+
+
+async def _race_changes(scene, copy, setting, check):
+    async def change(value):
+        await asyncio.sleep(scene.chance.random() * scene.one_of((0, 0.005, 0.1)))
+        return await _send(copy, setting.changed_by, setting.members(value), value)
+
+    changes = [it for each in await asyncio.gather(*map(change, VALUES)) for it in each]
+    possible = possible_values(changes, is_set_once=setting.is_set_once)
+    await tables.until_active(copy)
+    while (shown := await _shown(copy, setting)) not in possible:  # A gateway may lag.
+        check()
+        await scene.client.wait(f"racing changes leave a wrong setting: {shown} after {changes}")
+    scene.run.counts["racing change accepted"] += len(changes)
+    return changes
+
+
+async def _recreate(scene, copy, check):
+    puts, until, old_id = [], inf, copy.table_id
+
+    async def write():
+        for number in itertools.takewhile(lambda _: scene.run.now < until, itertools.count()):
+            key = str(number)
+            puts.extend(await _send(copy, "PutItem", {"Item": {"pk": {"S": key}}}, key))
+            await _pause(number)
+
+    writing = scene.run.start(write())
+    try:
+        await asyncio.sleep(0.05)
+        await _insist(copy, "DeleteTable", {}, check)
+        creation = await _insist(copy, "CreateTable", DEFINITION, check)
+        await tables.until_active(copy)
+    finally:
+        until = scene.run.now + PAUSE_SECONDS[1]
+    await asyncio.wait([writing])
+    found = {each["pk"]["S"] for each in await copy.scan(ConsistentRead=True)}
+    check()
+    if (wrong := wrong_keys(found, puts, creation)) or copy.table_id == old_id:
+        raise PromiseBroken(f"a new table is mixed up with the old: {wrong} of {puts}, {creation}")
+    scene.run.counts["put into a recreated table"] += len(found)
+
+
+@operation(causes=tables.CHANGE, weight=0.7)
+async def race_on_one_name(scene):
+    """Race changes of one setting. Then delete and create the table at once, amid puts."""
+    run, region, setting = scene.run, scene.region(), scene.one_of(SETTINGS)
+    copy, began = Copy(Table(f"table{next(run.numbers)}", None, region, []), region), run.now
+
+    def check():
+        if region.is_lost or any(it.pool is region and it.ended > began for it in run.recoveries):
+            raise Refused("a disaster may have taken the table back")
+
+    await _insist(copy, "CreateTable", DEFINITION, check)
+    await tables.until_active(copy)
+    changes = await _race_changes(scene, copy, setting, check)
+    await _recreate(scene, copy, check)
+    shown = await _shown(copy, setting)
+    check()
+    if shown not in {None, *(each.value for each in changes if each.ended == inf)}:
+        raise PromiseBroken(f"a new table has the old one's setting: {shown} of {copy}")
