@@ -113,6 +113,7 @@ MISTAKES = [
     ("table", "catalog.save(table.changed(status='DELETING'))"),
     ("table", "from status import table_deleting as begin"),
     ("table's record", "self._catalog.remove(table.name)"),
+    ("recorded deletion", "self._record.deleted[identifier] = table_id"),
     ("index", "catalog.save(table_status.without_index(table, name))"),
     ("request", "life.carry_out('DeleteTable', body, caller)"),
     ("request", "life.drop(table, deletion_requested(table, 'a client'))"),

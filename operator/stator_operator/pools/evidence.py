@@ -58,6 +58,8 @@ def lack_of_copies(claim: ObservedClaim, observed: ObservedPool) -> str | None:
         return "nobody knows whether all partitions have their replicas"
     if claim == observed.supervisors.claim and not observed.supervisors.epoch:
         return "the supervisor's record has not moved to the storage pods"
+    if observed.unseen_kept:
+        return with_kept_table("not every partition is known to be whole", observed)
     # A node that nobody has met may be on any volume.
     own = [each for each in observed.nodes if each.pod in (claim.pod_name, "")]
     if held := sum(max(each.replicas, each.needed) for each in own):
@@ -66,13 +68,22 @@ def lack_of_copies(claim: ObservedClaim, observed: ObservedPool) -> str | None:
         return "its node may still be given replicas"
     if observed.lacking:
         return f"{observed.lacking} partitions lack a replica"
-    if observed.unseen_kept:
-        return f"the deleted table {observed.unseen_kept[0]} lacks replicas, and is not purged yet"
     holders = {each.node_id for each in observed.nodes if each.replicas}
     for problem in observed.problems or ():
         if problem.cause == Cause.FILE_DAMAGED.value and problem.node_id in holders:
             return f"pod {problem.pod} has a damaged file"
     return None
+
+
+def with_kept_table(obstacle: str, observed: ObservedPool) -> str:
+    """Add what a person can do about a kept table that can be neither repaired nor moved."""
+    if not observed.unseen_kept:
+        return obstacle
+    name = observed.unseen_kept[0]
+    return (
+        f"{obstacle}; the deleted table {name} lacks its key or a majority: bring that back, or"
+        f" give the table up with `kubectl stator purge {name}`"
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,7 +163,8 @@ def lack_of_majority(claim: ObservedClaim, observed: ObservedPool) -> str | None
         return NOBODY_ANSWERS
     node = observed.node_of(claim.pod_name)
     if needed := sum(each.needed for each in observed.nodes if not each.is_heard or each is node):
-        return f"{needed} partitions would have no majority of good copies without it"
+        text = f"{needed} partitions would have no majority of good copies without it"
+        return with_kept_table(text, observed)
     return None
 
 

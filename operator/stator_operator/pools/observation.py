@@ -263,7 +263,7 @@ class ObservedPool:
     problems: tuple[PartProblem, ...] | None = None
     excluded_pods: frozenset[str] = frozenset()  # where the nodes ran that a recovery excluded
     largest_partition_bytes: int = 0  # supervisors up to 0.3.0 do not report it
-    unseen_kept: tuple[str, ...] = ()  # kept tables with a partition that no leader reports
+    unseen_kept: tuple[str, ...] = ()  # kept tables that lack their key, or a leader of some part
 
     @property
     def hears_any_node(self) -> bool:

@@ -39,11 +39,19 @@ GUARDED = {
             *("local/streams _trim", "supervisor/deleted_tables round"),
         ),
     ),
+    "recorded deletion": Guarded(  # An entry there becomes the evidence `DeletionRecorded`.
+        r"\w*record\.deleted",
+        others=(
+            "supervisor/supervisor _execute _table_id _left_over _forget",
+            "supervisor/recoveries take_over",
+        ),
+    ),
     "index": Guarded(
-        r"'deletion begun'|(\w*\.)?(index_removed|without_index)",
+        r"'deletion begun'|(\w*\.)?(index_removed|without_index|_with_new_indexes)",
         others=(
             *("model/tables/status", "tables/index_updates updated_indexes"),
             *("table_work remove_index", "supervisor/deleted_tables round"),
+            "quorum_recovery/fills restarted restarted_kept _refilled",  # to fill it again
             "templates/changes _at_rest",  # only to compare
         ),
     ),

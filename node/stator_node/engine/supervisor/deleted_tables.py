@@ -110,16 +110,22 @@ def check_whole(kept: Table, view: ClusterView) -> None:
             f"The deleted table {kept.name} has lost all replicas of a partition. Bring it back "
             "from a backup with `stator archive restore`, and remove the rest with `stator purge`."
         )
-    parts = {kept.identifier: "its items"}
-    for index in kept.global_indexes:
-        if index.status != "DELETING" and index.backfilling is not False:
-            parts[index.identifier] = f"its index {index.name}"
+    parts = needed_parts(kept)
     if lacking := [part for key, part in parts.items() if not _has_majorities(view, key)]:
         raise ResourceInUseException(
             f"The deleted table {kept.name} would come back only in part, because a partition of "
             f"{lacking[0]} has no majority. Start its nodes and try again, run `stator recover` if "
             "they are lost for good, or use `stator archive restore` with a backup."
         )
+
+
+def needed_parts(kept: Table) -> dict[int, str]:
+    """Name what an undeletion needs, by identifier."""
+    parts = {kept.identifier: "its items"}
+    for index in kept.global_indexes:
+        if index.status != "DELETING" and index.backfilling is not False:
+            parts[index.identifier] = f"its index {index.name}"
+    return parts
 
 
 def _has_majorities(view: ClusterView, identifier: int) -> bool:

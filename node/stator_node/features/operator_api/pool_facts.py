@@ -51,6 +51,13 @@ def is_needed(node_id: str, partition: StatusRow, states: dict[str, str]) -> boo
     return len(others) < majority(len(voters))
 
 
+def _needed_without_key(partition: StatusRow, states: dict[str, str]) -> list[str]:
+    """No leader tells the lag of such a partition, so each voter whose node serves is a copy."""
+    voters = {each["node_id"] for each in partition["replicas"] if each["role"] == "VOTER"}
+    serving = {each for each in voters if states.get(each) in SERVING_STATES}
+    return [each for each in voters if len(serving - {each}) < majority(len(voters))]
+
+
 def pool_facts(
     cluster_id: str,
     nodes: list[StatusRow],
@@ -58,6 +65,7 @@ def pool_facts(
     tables: Iterable[str],
     reasons: list[str],
     problems: Sequence[PartProblem] = (),
+    unseen_kept: Sequence[list[StatusRow]] = (),
 ) -> StatusRow:
     """The whole of GET /v1/pool.
 
@@ -69,6 +77,7 @@ def pool_facts(
     in the total, and counts only where no other does: it too must be whole before a pod goes.
     A node whose disk hangs has no good copy. One with a damaged file may have, but no other volume
     is taken away in reliance on that.
+    `unseen_kept` has the partitions of each kept table or index that lacks its key or a leader.
     """
 
     def having(cause: Cause) -> dict[str, str]:
@@ -88,8 +97,15 @@ def pool_facts(
     # Deleted tables neither keep a pool from being deleted, nor its volumes from shrinking.
     living = [line for line in partitions if not line["table"].endswith(DELETED_MARK)]
     unseen = len(_uncovered(partitions, tables))
+    unreported, listed = unseen, {line["partition_id"] for line in partitions if unseen_kept}
+    for lines in map(_without_merged, unseen_kept):
+        unreported += not _is_covered(lines)
+        for line in lines:
+            if line["partition_id"] not in listed:
+                named.update(each["node_id"] for each in line["replicas"])
+                needed.update(_needed_without_key(line, trusted))
     # A new supervisor cannot tell which of the silent nodes hold a partition that nobody reports.
-    needed.update({each: unseen for each, state in known.items() if state not in SERVING_STATES})
+    needed.update({it: unreported for it, state in known.items() if state not in SERVING_STATES})
 
     def count(is_so: Callable[[StatusRow], bool]) -> int:
         return sum(map(is_so, of_tables)) + unseen or int(any(map(is_so, counted)))
@@ -154,8 +170,11 @@ def _unmet(node_id: str) -> StatusRow:
 
 def is_all_seen(partitions: list[StatusRow]) -> bool:
     """Whether each key of these partitions' table is in one that has a leader."""
-    led = [line for line in partitions if line["leader"] is not None]
-    return bool(led) and not _uncovered(led, [led[0]["table"]])
+    return _is_covered([line for line in partitions if line["leader"] is not None])
+
+
+def _is_covered(of_table: list[StatusRow]) -> bool:
+    return bool(of_table) and not _uncovered(of_table, [of_table[0]["table"]])
 
 
 def _uncovered(partitions: list[StatusRow], tables: Iterable[str]) -> list[str]:

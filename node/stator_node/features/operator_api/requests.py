@@ -181,8 +181,9 @@ class OperatorRequests:
         control = {"epoch": epoch, "supervisor": self._view.links.hello.sender_id}
         facts = {"gateways": gateways, "control": control, **archive, **self.more_facts()}
         facts["excluded_pods"] = self._excluded_pods
-        if self._tables is not None and (unseen := self._tables.unseen_kept()):
-            facts["unseen_kept"] = unseen
+        unseen = [] if self._tables is None else self._tables.unseen_kept()
+        if unseen:
+            facts["unseen_kept"] = sorted({name for name, _ in unseen})
         facts |= {"format_level": self._supervisor.level.number, "newest_format_level": NEWEST}
         # These never get their copies back, so they would hold up every restart for ever.
         deleted = self._supervisor.deleted_partitions()
@@ -195,6 +196,7 @@ class OperatorRequests:
             self._supervisor.served_names(),
             [f"{each.subject}: {each.text}" for each in self._supervisor.reasons],
             pool_problems(self._view, self._supervisor.membership.replaced),
+            [of_part for _, of_part in unseen],
         )
 
     async def _problems(self, _: OperatorRequest) -> Members:

@@ -18,7 +18,7 @@ from stator_core.model.tables.status import table_in
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import status as cluster_status
-from stator_node.engine.supervisor.deleted_tables import keyless_tables
+from stator_node.engine.supervisor.deleted_tables import keyless_tables, needed_parts
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.operator_api.change_requests import REFUSALS, ChangeRequests
@@ -66,15 +66,18 @@ class OperatorTables:
         kept = sorted({each.name for each in self.catalog.deleted.values() if each.is_kept})
         return listed | {"kept": kept} if kept else listed
 
-    def unseen_kept(self) -> list[str]:
-        """Name the kept tables with a part that no leader reports. `lacking` leaves them out."""
-        keyless, now = keyless_tables(self.catalog), self.clock.now()
-        return [
-            table.name
-            for table in self.catalog.kept()
-            if table.identifier not in keyless
-            if not is_all_seen(cluster_status.partitions_with(self.view, now, (table.identifier,)))
-        ]
+    def unseen_kept(self) -> list[tuple[str, list[Members]]]:
+        """Return the table's name and the partitions of each kept part that may not be whole.
+
+        It lacks its key or a leader, so nobody repairs it, and `lacking` leaves it out.
+        """
+        keyless, now, unseen = keyless_tables(self.catalog), self.clock.now(), []
+        for table in self.catalog.kept():
+            for identifier in needed_parts(table):
+                lines = cluster_status.partitions_with(self.view, now, (identifier,))
+                if identifier in keyless or not is_all_seen(lines):
+                    unseen.append((table.name, lines))
+        return unseen
 
     async def get(self, request: OperatorRequest) -> Members:
         """One table. It need not be there."""

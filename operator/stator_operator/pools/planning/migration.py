@@ -81,7 +81,7 @@ class Migration:
             elif evidence := copies_elsewhere(claim, observed):
                 replace_volume(claim, observed.pod_called(claim.pod_name), evidence, draft)
                 return True
-            elif not any(each.replicas for each in nodes):
+            elif observed.unseen_kept or not any(each.replicas for each in nodes):
                 why = lack_of_copies(claim, observed)
         left = f"{len(self._outdated())} of {self._pool.pods} volumes are still to be replaced"
         draft.wait(Reason.VOLUMES_MIGRATE, f"{left}, first that of pod {claim.pod_name}: {why}")

@@ -20,6 +20,7 @@ from stator_operator.pools.evidence import (
     copies_elsewhere,
     lack_of_copies,
     never_provided,
+    with_kept_table,
 )
 from stator_operator.pools.observation import Departure, ObservedClaim, ObservedNode, ObservedPool
 from stator_operator.pools.planning.actions import (
@@ -134,7 +135,7 @@ def _held(nodes: list[ObservedNode], observed: ObservedPool) -> str | None:
     """Why a volume that leaves is not known to be empty; None if it is."""
     if nodes:
         held = sum(max(each.replicas, each.needed) for each in nodes)
-        return f"it still holds {held} replicas" if held else None
+        return with_kept_table(f"it still holds {held} replicas", observed) if held else None
     # It never reported, as a pod that never started: whole partitions have nothing there.
     return None if observed.lacking == 0 else "it has not been heard, and replicas are lacking"
 

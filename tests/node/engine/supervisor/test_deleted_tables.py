@@ -1,43 +1,16 @@
 """A deleted table without its key harms no pool, keeps its stream for a day, and then goes."""
 
 import asyncio
-import contextlib
-from types import SimpleNamespace
 
 import pytest
 
 from stator_node.engine.storage_node.catching_up import until_caught_up
-from stator_node.features.encryption.table_keys import ReportedMissingKeys
 from support.deleted_tables.kept_tables import KeepingCluster
-from support.encryption.sealed_pods import SealedPods
-from support.small_cluster import SmallCluster
+from support.deleted_tables.own_keys import lose_key, with_own_key
 from support.virtual_hosts import run
 
 pytestmark = pytest.mark.long
 HOUR = 3600
-
-
-@contextlib.asynccontextmanager
-async def with_own_key(kind=SmallCluster):
-    cluster = kind()
-    sealed = SealedPods(cluster)
-    async with cluster:
-        of_supervisor = SimpleNamespace(keyless={}, locked=list)
-        cluster.catalog.missing_keys = ReportedMissingKeys(of_supervisor, cluster.view)
-        stream = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
-        await cluster.create_table(StreamSpecification=stream)
-        cluster.catalog.save(cluster.catalog.tables["Music"].changed(key_name="own"))
-        await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
-        await asyncio.sleep(1)
-        await sealed.move_key(*cluster.pods, is_away=False)
-        yield cluster, sealed
-
-
-async def lose_key(sealed, pods):
-    await sealed.move_key(*pods, is_away=True)
-    for pod in pods:
-        pod.store.sync()
-    await sealed.restart(*pods)
 
 
 async def delete(cluster):
@@ -62,7 +35,7 @@ def test_nodes_without_the_key_are_ready_and_remove_the_table_after_a_day(count,
                 assert pod.partitions[1].stopped and not pod.keys.status()["away"]
             await asyncio.sleep(2)
             assert cluster.supervisor.deleted_partitions() == {1}
-            assert "until its stream expires" in str(cluster.supervisor.reasons)
+            assert "its stream has expired" in str(cluster.supervisor.reasons)
 
             for hours, status in ((23, "DELETED"), (24, "DELETING")):
                 cluster.supervisor.deleted_tables.round((), cluster.clock.now() + hours * HOUR)
