@@ -76,7 +76,8 @@ class Caller:
 
     `endpoint` is the host and port by which the client reached this server; it is needed
     for DescribeEndpoints only. `invocation` is the SDK's id of the call, where its repeats are to
-    be answered once. `trace` is there if the request is traced.
+    be answered once. `trace` is there if the request is traced. The request was authorized as if
+    `absent_tables` did not exist, so a supervisor that has one of them answers `TABLE_APPEARED`.
     """
 
     access_key: str
@@ -88,6 +89,10 @@ class Caller:
     origin: Origin = field(default=Origin(), compare=False)
     principal: Principal | None = field(default=None, compare=False)  # None: an administrator
     receipt: Receipt | None = field(default=None, compare=False)
+    absent_tables: tuple[str, ...] = field(default=(), compare=False)
+
+
+TABLE_APPEARED: Final = "The table has appeared since the request was authorized: try again."
 
 
 # Answers one of the API's operations: it gets the request's members, and gives the answer's JSON.

@@ -148,6 +148,7 @@ class RemoteTables:
                 "operation": name,
                 "body": body,
                 "caller": [caller.access_key, caller.account, caller.region, caller.endpoint],
+                "absent_tables": caller.absent_tables,
             }
         )
         seconds = READ_SECONDS_MAX if name in READS else REQUEST_SECONDS_MAX

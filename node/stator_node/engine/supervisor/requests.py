@@ -27,7 +27,7 @@ from stator_core.engine.placement.types import (
     TransferLeader,
 )
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
-from stator_core.errors import DynamoDBError, InternalServerError
+from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_core.format_level import NEWEST
 from stator_core.json_types import Members
 from stator_core.model.keys.bounds import Bound, bound_from_text
@@ -45,7 +45,7 @@ from stator_node.engine.system_partition.leadership import Unconfirmed
 from stator_node.engine.tables.describing import READS
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.server import Request
-from stator_node.interfaces import ApiOperation, Caller, Clock, StorageFailed
+from stator_node.interfaces import TABLE_APPEARED, ApiOperation, Caller, Clock, StorageFailed
 from stator_node.pending import answer_to
 
 logger = logging.getLogger(__name__)
@@ -120,6 +120,8 @@ class SupervisorRequests:
         if members["operation"] not in READS:
             await self._wait_for_activation(body)
         try:
+            if any(self._supervisor.has_table(it) for it in members.get("absent_tables", ())):
+                raise ServiceUnavailable(TABLE_APPEARED)
             request.answer(Status.RESULT, await answer_to(operation(body, caller)))
         except StoreAway:
             request.answer(Status.UNAVAILABLE, b"")

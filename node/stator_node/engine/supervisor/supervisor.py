@@ -475,6 +475,9 @@ class Supervisor:
         self._in_flight = [each for each in self._in_flight if each.action != action]
         return taken
 
+    def has_table(self, name: str) -> bool:
+        return name in self._catalog.tables
+
     def _table(self, identifier: int) -> Table | None:
         """Return the table that has this identifier, or has a global index with it."""
         for table in (*self._catalog.tables.values(), *self._catalog.deleted.values()):

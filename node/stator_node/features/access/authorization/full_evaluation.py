@@ -62,7 +62,7 @@ from stator_node.features.access.authorization.definitions import (
 from stator_node.features.access.authorization.fast_path import FastPath, fast_path_of
 from stator_node.features.access.authorization.resource_lookup import as_authorized
 from stator_node.features.global_tables.links.callers import is_stand_in
-from stator_node.interfaces import Caller
+from stator_node.interfaces import TABLE_APPEARED, Caller
 from stator_node.pending import Tasks, answer_to, as_pending, then
 
 # Each keeps the plans of statements, and a client may sign for any Region.
@@ -192,8 +192,11 @@ class FullEvaluation:
         names = {it.missing_table: None for it in needs if it.missing_table and it.is_known}
         return [*names] if names and not tables_of(operation, body) else []
 
-    async def _look_for(self, name: str, needs: list[Permission], caller: Caller) -> None:
-        """Give the needs of an unheard table its ARN, policy and tags. Raises DynamoDBError."""
+    async def _look_for(self, name: str, needs: list[Permission], caller: Caller) -> bool:
+        """Give the needs of an unheard table its ARN, policy and tags. Raises DynamoDBError.
+
+        Return False if the supervisor has no such table.
+        """
         (found,) = await self._found([Lookup("", TABLE, name)], caller)
         for table in found if isinstance(found, list) else ():
             for need in (each for each in needs if each.missing_table == name):
@@ -201,6 +204,7 @@ class FullEvaluation:
                 if part.startswith("/stream/"):  # A lookup lacks their policies.
                     raise ServiceUnavailable(UNCONFIRMED.format(name))
                 need.resource, need.tags, need.policy = table.arn + part, table.tags, table.policy
+        return found != []
 
     async def _confirm(self, name: str, needs: list[Permission], caller: Caller) -> None:
         """Give the needs of a table the catalog's policy and tags. Raises ServiceUnavailable."""
@@ -243,11 +247,17 @@ class FullEvaluation:
             self._turned_away(operation, body, error)
             raise
         with self._counting(operation, body):
-            for name in self._unheard(operation, body, caller, needs):
-                await self._look_for(name, needs, caller)
+            unheard = self._unheard(operation, body, caller, needs)
+            absent = [name for name in unheard if not await self._look_for(name, needs, caller)]
             found = dict(zip(lookups, await self._found(lookups, caller), strict=True))
             needs = list(completed(needs, found, self._place.account, self._place.region))
-        return await answer_to(self._authorized(operation, body, caller, table_lookup, needs))
+        judged = replace(caller, absent_tables=tuple(absent)) if absent else caller
+        try:
+            return await answer_to(self._authorized(operation, body, judged, table_lookup, needs))
+        except ServiceUnavailable as error:
+            if error.message != TABLE_APPEARED:
+                raise
+        return await answer_to(self.execute(operation, body, caller))
 
     async def _are_confirmed_by(self, deadline: float, names: list[str]) -> bool:
         """Wait until the replicas themselves have ended the doubt, as they do after a start."""

@@ -17,6 +17,7 @@ from stator_core.model.policies import ineffective
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import Kind, PolicyRefused
 from stator_core.model.tables.arn import stream_arn
+from stator_core.model.tables.former import table_of_stream
 from stator_core.model.tables.table import Table
 from stator_node import periodic
 from stator_node.scheduler import running_scheduler
@@ -69,5 +70,7 @@ def _of_tables(tables: Mapping[str, Table]) -> Iterator[_Stored]:
     for table in tables.values():
         for policy in table.policies:
             label = policy.stream_label
-            arn = table.arn if label is None else stream_arn(table.arn, label)
+            arn = (
+                table.arn if label is None else stream_arn(table_of_stream(table, label).arn, label)
+            )
             yield _Stored(f"the resource policy of {arn}", policy.document, arn)
