@@ -167,6 +167,10 @@ def test_a_job_that_had_ended_leaves_its_table_alone(follow, job):
         await pool.until("'Jobs': []", "StatorDescribeArchive")
         assert (await pool.active("Copy"))["DeletionProtectionEnabled"]
         assert await pool.keys("Copy") == await pool.keys("Copy", IndexName="by-g") == KEYS[1:]
+        listed = (await pool.ask("ListBackups"))["BackupSummaries"]
+        assert [each["BackupStatus"] for each in listed] == ["CREATING"] * (job == "restore")
+        for each in listed:  # Its data is gone, but nothing proves that it was deleted.
+            await pool.ask("DeleteBackup", BackupArn=each["BackupArn"])
         assert (await pool.ask("ListBackups"))["BackupSummaries"] == []
 
     follow(story, 5)
@@ -257,7 +261,7 @@ def test_an_interrupted_backfill_begins_again_and_the_check_waits_for_it(follow,
     follow(story, 5)
 
 
-def test_old_jobs_triggers_and_backups_undo_nothing_that_happened_since(follow):
+def test_old_jobs_and_triggers_undo_nothing_and_no_backup_is_lost(follow):
     async def story(pool):
         shown, on = await pool.create(**STREAM | INDEXED), {"PointInTimeRecoveryEnabled": True}
         await pool.ask("UpdateContinuousBackups", "Music", PointInTimeRecoverySpecification=on)
@@ -290,8 +294,10 @@ def test_old_jobs_triggers_and_backups_undo_nothing_that_happened_since(follow):
         assert await pool.keys() == await pool.keys("Copy") == KEYS[1:]
         assert (bucket, records) == (files, {})
         assert "GlobalSecondaryIndexes" not in await pool.active("Music")
-        with pytest.raises(Refused, match="BackupNotFound"):
-            await pool.ask("DescribeBackup", **old)
+        # The archive has all of it but its description, and that proves no deletion.
+        await pool.ask("RestoreTableFromBackup", TargetTableName="Old", **old)
+        await pool.active("Old")
+        assert await pool.keys("Old") == KEYS
         note = (await pool.notes())["Music"]
         assert "bulk put is stopped" in note and f"trigger {uuid}" in note
 

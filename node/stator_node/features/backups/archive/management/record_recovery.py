@@ -8,12 +8,16 @@ from __future__ import annotations
 
 import logging
 from contextlib import suppress
+from dataclasses import replace
 
 from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.timelines import RetainedPoint
+from stator_core.features.backups.evidence import point_of_job
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, Objects
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.reading.listing import numbers_under
+from stator_node.features.backups.archive.reading.reader import Reader
 
 logger = logging.getLogger(__name__)
 
@@ -37,9 +41,25 @@ async def _compare_retained_points(record: ArchiveRecord, archive: Objects) -> N
             if point.name in record.retained_points:
                 record.save_retained_point(whole)
         elif is_own and point.whole_at and name not in stored:
-            if point.name in record.retained_points:
-                logger.warning("the archive no longer has %s of %s", point.name, point.table.name)
+            logger.warning("the archive no longer has %s of %s", point.name, point.table.name)
+            if not point_of_job(point):
+                await _keep_backup(record, archive, point)
+            elif point.name in record.retained_points:
                 record.forget_retained_point(point.name)
+
+
+async def _keep_backup(record: ArchiveRecord, archive: Objects, point: RetainedPoint) -> None:
+    """A missing copy proves no deletion. The backup stays, but is whole only with all its data."""
+    try:
+        await Reader(archive, by_watermarks=False).check(point.moment)
+    except NotRestorable as error:
+        logger.error(
+            "%s cannot be restored, so delete it or repair the archive: %s", point.name, error
+        )
+        if point.name in record.retained_points:
+            record.save_retained_point(replace(point, whole_at=0))
+    else:
+        await archive.put(objects.retained_point_name(point), objects.encode_retained_point(point))
 
 
 async def find_retained_points(record: ArchiveRecord, archive: Objects, now: int) -> None:

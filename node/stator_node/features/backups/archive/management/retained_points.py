@@ -59,11 +59,13 @@ class RetainedPoints:
             self._settle(point.name)
 
     def follow_record(self) -> None:
-        """Note the points that have turned out to be whole in the store."""
+        """Note the points that have turned out to be whole in the store, or no longer so."""
         for name, point in self._record.retained_points.items():
             if point.whole_at:
                 self._failed.pop(name, None)
                 self._settle(name)
+            elif name not in self.waiting:
+                self._failed.setdefault(name, "the archive lacks some of its data")
 
     async def until_whole(self, name: str) -> RetainedPoint:
         while name in self.waiting:
