@@ -90,6 +90,7 @@ class Caller:
     principal: Principal | None = field(default=None, compare=False)  # None: an administrator
     receipt: Receipt | None = field(default=None, compare=False)
     absent_tables: tuple[str, ...] = field(default=(), compare=False)
+    reason: str = ""  # the operator's, for the audit of a deletion; no client can give one
 
 
 TABLE_APPEARED: Final = "The table has appeared since the request was authorized: try again."

@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
 from functools import partial
 from typing import Any
+from urllib.parse import parse_qsl
 
 import orjson
 
@@ -141,7 +142,7 @@ class RealSupervisor:
         if self.is_away:
             raise SupervisorAway(address.name)
         path, _, query = path.removeprefix("/v1/").partition("?")
-        pairs = dict(pair.split("=") for pair in query.split("&") if pair)
+        pairs = dict(parse_qsl(query, keep_blank_values=True))
         segments = tuple(path.split("/"))
         # Through JSON and back, as over a port.
         given = orjson.loads(orjson.dumps(members or {}))

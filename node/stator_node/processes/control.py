@@ -121,7 +121,7 @@ async def _reconcile(role: ControlRole) -> None:
     """
     while not role.leadership.ended.is_set():
         try:
-            return recoveries.reconcile(role.store, role.reconcilers.values())
+            return recoveries.reconcile(role.store, role.reconcilers.values(), role.life.deletions)
         except StorageFailed as error:
             logger.warning("the records are not reconciled with the recovery yet: %s", error)
         await asyncio.sleep(1)

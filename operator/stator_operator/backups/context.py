@@ -120,10 +120,10 @@ class ReconcileContext:
             raise Blocked("NoArchive", f"StoragePool {name} has no archive: set its spec.archive")
         return body
 
-    async def run(self, pool: str, operation: str, body: Object) -> Object:
+    async def run(self, pool: str, operation: str, body: Object, query: str = "") -> Object:
         """The answer to an operation, as a client would get it."""
         await self.pool(pool)
-        return await self.ask(pool, "POST", path_of("operations", operation), body)
+        return await self.ask(pool, "POST", path_of("operations", operation) + query, body)
 
     async def adopt(self, pool: str, table_name: str) -> list[Object]:
         """Give a table its object, unless it has one. The objects of that table name."""

@@ -30,7 +30,7 @@ from stator_operator.backups.object_reconcile import ObjectReconcile
 from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, succeeded
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.pools.supervisor_client import path_of
+from stator_operator.pools.supervisor_client import path_of, reason_query
 from stator_operator.resources.storage_pool import audit_sink
 from stator_operator.teams.shares import NO_ACCESS
 
@@ -89,7 +89,7 @@ async def drop_backup(
 ) -> None:
     """Where no pool is left to delete it, as in a namespace that goes, it stays."""
     assert evidence.arn == backup_plan.arn_of(backup)
-    if await _run_on(context, backup, "DeleteBackup") is not None:
+    if await _run_on(context, backup, "DeleteBackup", reason_query(evidence)) is not None:
         logger.info("backup %s is deleted, because %s", evidence.arn, evidence.reason)
 
 
@@ -98,12 +98,14 @@ async def _is_available(context: ReconcileContext, backup: Object) -> bool:
     return found is not None and found["BackupDetails"]["BackupStatus"] == "AVAILABLE"
 
 
-async def _run_on(context: ReconcileContext, backup: Object, operation: str) -> Object | None:
+async def _run_on(
+    context: ReconcileContext, backup: Object, operation: str, query: str = ""
+) -> Object | None:
     """Return the answer's BackupDescription, or None if no pool within reach has the backup."""
     if (arn := backup_plan.arn_of(backup)) is None:
         return None
     try:
-        answer = await context.run(backup["status"]["pool"], operation, {"BackupArn": arn})
+        answer = await context.run(backup["status"]["pool"], operation, {"BackupArn": arn}, query)
     except Blocked as held:
         is_out_of_reach = held.reason in ("PoolUnknown", "NoArchive", *NO_ACCESS)
         if not is_out_of_reach and held.error != "BackupNotFoundException":

@@ -16,6 +16,7 @@ from urllib.parse import quote
 
 import aiohttp
 
+from stator_core.evidence import Evidence
 from stator_core.json_types import Members
 from stator_core.tls_verification import explained
 from stator_operator import naming
@@ -73,6 +74,11 @@ def supervisor_address(
 def path_of(collection: str, name: str) -> str:
     """The path of a table, a node or the like: whatever its name is, it stays one segment."""
     return f"/v1/{collection}/{quote(name, safe='')}"
+
+
+def reason_query(evidence: Evidence) -> str:
+    """Return the query that brings the reason for a deletion into the pool's audit."""
+    return "?reason=" + quote(f"{evidence.reason} ({type(evidence).__name__})")
 
 
 class SupervisorClient:

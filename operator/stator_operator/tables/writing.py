@@ -15,7 +15,12 @@ from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.apply import Writer, write_refused
 from stator_operator.pools.planning.actions import Apply, Waiting
-from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused, path_of
+from stator_operator.pools.supervisor_client import (
+    SupervisorAway,
+    SupervisorRefused,
+    path_of,
+    reason_query,
+)
 from stator_operator.resources.custom_resource import controller_reference
 from stator_operator.tables.evidence import BackupsFollowTable, TableObjectDeleted
 from stator_operator.tables.object import (
@@ -109,7 +114,8 @@ async def drop_table(
 async def drop_backups(
     writer: Writer, found: TableObservation, evidence: BackupsFollowTable
 ) -> None:
-    await _tell(writer, found, "DELETE", "backups", {"table_id": evidence.table_id})
+    members = {"table_id": evidence.table_id}
+    await _tell(writer, found, "DELETE", "backups", members, reason_query(evidence))
     name = found.observed.table.table_name
     logger.warning("the backups of table %s are deleted, because %s", name, evidence.reason)
 

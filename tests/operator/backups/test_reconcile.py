@@ -42,6 +42,12 @@ async def stored(kept):
     )
 
 
+def audited_reasons(kept):
+    reasons = {}
+    kept.cluster.tables.deletions.audit = lambda name, it: reasons.update({name: it["Reason"]})
+    return reasons
+
+
 async def delete(kept, kind, name):
     body = await kept.api.get(kind, NAMESPACE, name)
     await kept.api.delete(kind, NAMESPACE, name, body["metadata"]["uid"])
@@ -242,6 +248,7 @@ def test_a_schedule_keeps_its_history_and_is_overdue_while_the_store_is_away():
     async def scene(kept):
         await music(kept)
         put(kept, "ScheduledBackup")
+        reasons = audited_reasons(kept)
         names = [f"one-202611{day}030000" for day in (20, 22, 24)]
         break_store(kept, StoreFailed("away"))
         await kept.look("ScheduledBackup")
@@ -258,6 +265,7 @@ def test_a_schedule_keeps_its_history_and_is_overdue_while_the_store_is_away():
         assert (await kept.until_succeeded("ScheduledBackup"))["lastBackup"] == names[2]
         assert [each["metadata"]["name"] for each in kept.server.of("Backup")] == names[1:]
         assert await stored(kept) == names[1:]
+        assert reasons["StatorBackupDropped"].endswith("that are available (BeyondHistory)")
 
     play(scene, archive=True)
 
@@ -325,6 +333,7 @@ def test_objects_that_wait_for_their_pool_repeat_what_it_says():
 
 def test_a_table_takes_its_own_backups_along_where_it_says_so():
     async def scene(kept):
+        reasons = audited_reasons(kept)
         for name, spec in {"first": {}, "second": {"backupsDeletionPolicy": "Delete"}}.items():
             await music(kept, deletionPolicy="Delete", **spec)
             put(kept, "Backup", name)
@@ -332,6 +341,7 @@ def test_a_table_takes_its_own_backups_along_where_it_says_so():
             await delete(kept, "Table", "music")
             await kept.until(lambda: not kept.server.of("Table"))
         assert await stored(kept) == ["first"]
+        assert reasons["StatorBackupDropped"].endswith("Policy Delete (BackupsFollowTable)")
         assert (
             condition_of(await kept.look("Backup", "second"), "Succeeded")["reason"] == "BackupGone"
         )

@@ -19,6 +19,7 @@ GUARDED = {
         (
             "evidence/tables table_dropped",
             "tables/lifecycle drop purge",
+            *("supervisor/recoveries _end_vanished", "quorum_recovery/catalog _keep_without_name"),
             "supervisor/deleted_tables _destroy_partitions",
         ),
         (
@@ -27,8 +28,8 @@ GUARDED = {
             "membership/strong described",
             # These go on with a deletion that the catalog or a partition has on record.
             *("model/tables/deleted", "table_work delete", "local/streams __init__"),
-            *("catalog_rebuilding _described", "supervisor/recoveries _end_vanished"),
-            "quorum_recovery/catalog _keep_without_name _newest corrections",
+            "catalog_rebuilding _described",
+            "quorum_recovery/catalog _newest corrections",
         ),
     ),
     "table's record": Guarded(

@@ -15,6 +15,13 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
+from stator_core.engine.quorum_recovery.evidence import (
+    DeletionEvent,
+    NameTaken,
+    deletion_reported,
+    events_of,
+    name_taken,
+)
 from stator_core.engine.quorum_recovery.record import OF_DELETED
 from stator_core.engine.quorum_recovery.rewind import Notes
 from stator_core.model.replicas.memberships import with_newer_replicas
@@ -42,7 +49,6 @@ SETTINGS: Final = {
 UNCONFIRMED: Final = "changes of its resource policies, tags and other settings may be lost"
 NO_EXPIRY: Final = "time to live by {} is switched off, so enable it again if it is still wanted"
 KEPT_ANEW: Final = "it may have been undeleted or changed near the loss, so its period begins again"
-NAME_TAKEN: Final = "a quorum recovery found that a later table has its name"
 UNKNOWN_PERIOD_SECONDS: Final = 86_400
 
 
@@ -61,6 +67,7 @@ class Corrections:
     deleted: dict[int, Table] = field(default_factory=dict)
     unconfirmed: set[str] = field(default_factory=set)
     notes: Notes = field(default_factory=Notes)
+    events: list[DeletionEvent] = field(default_factory=list)
 
 
 def corrections(
@@ -95,6 +102,8 @@ def corrections(
         ]
         if before is not None and before.undeletions < last.undeletions:
             before, first_new = None, 0
+        if evidence := deletion_reported(before, last):
+            found.events += events_of(evidence, before, is_kept=last.is_kept)
         if last.status == DELETED and last.deletion is not None:
             found.deleted[last.identifier] = _kept_anew(last, others, kept_from, found.notes)
             continue
@@ -105,10 +114,12 @@ def corrections(
         table = _kept_anew(table, others, kept_from, found.notes)
         if last.status == DELETED:
             found.deleted[table.identifier] = table_deleted(table)
-        elif table.name not in found.tables:
+        elif taken := name_taken(table, found.tables.get(table.name)):
+            if others and kept_from is not None:
+                _keep_without_name(found, taken, kept_from)
+            found.events += events_of(taken, table, is_kept=table.identifier in found.deleted)
+        else:
             _keep(found, table, before, others)
-        elif others and kept_from is not None:
-            _keep_without_name(found, table, kept_from)
     return found
 
 
@@ -124,10 +135,10 @@ def _kept_anew(
     return table.changed(deletion=replace(deletion, kept_until=until))
 
 
-def _keep_without_name(found: Corrections, table: Table, now: float) -> None:
+def _keep_without_name(found: Corrections, taken: NameTaken, now: float) -> None:
     """Its name was free, so it was deleted. But it may have been kept, and even undeleted."""
-    until = now + UNKNOWN_PERIOD_SECONDS
-    unknown = deletion_record(table, now, "REQUESTED", NAME_TAKEN, until)
+    table, until = taken.table, now + UNKNOWN_PERIOD_SECONDS
+    unknown = deletion_record(table, now, "REQUESTED", taken.reason, until)
     deleting = table.changed(status="DELETING", deletion=table.deletion or unknown)
     if deleting.is_kept and not table.is_witness:
         found.deleted[table.identifier] = table_deleted(deleting)

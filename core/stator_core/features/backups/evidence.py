@@ -21,15 +21,19 @@ class PointEvidence(Evidence):
 
 @dataclass(frozen=True, slots=True)
 class BackupDeletionRequested(PointEvidence):
+    operator_reason: str
+
     @property
     def reason(self) -> str:
+        if self.operator_reason:
+            return f"the operator called DeleteBackup, because {self.operator_reason}"
         return "DeleteBackup was called"
 
 
-def backup_deletion_requested(backup: Backup) -> BackupDeletionRequested:
+def backup_deletion_requested(backup: Backup, operator_reason: str) -> BackupDeletionRequested:
     """Raises ValidationException for a SYSTEM backup."""
     backup.check_deletable()
-    return BackupDeletionRequested(backup.pin.name)
+    return BackupDeletionRequested(backup.pin.name, operator_reason)
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,7 +1,8 @@
 """The supervisor's part of a quorum recovery: it corrects the control store before it leads.
 
     recoveries   in the control store, with a checksum: JSON of `entries`, each an `Entry`, and
-                 of `notes`, those of a correction that is stored only in part
+                 of `notes`, those of a correction that is stored only in part, and of `events`,
+                 each a `DeletionEvent` that is not logged yet
 
 A recovery ends by deposing the supervisor, so its successor always passes through `take_over`.
 Invariant: after a recovery nothing acts on the control store until it is reconciled. `take_over`
@@ -20,6 +21,12 @@ from typing import Any, Final, NamedTuple
 from stator_core.engine.partitions.descriptor import gaps_between
 from stator_core.engine.quorum_recovery import answers, fills
 from stator_core.engine.quorum_recovery.catalog import Corrections, Description, corrections
+from stator_core.engine.quorum_recovery.evidence import (
+    DeletionEvent,
+    NoReplicaLeft,
+    events_of,
+    no_replica_left,
+)
 from stator_core.engine.quorum_recovery.record import (
     MARGIN,
     OF_DELETED,
@@ -48,6 +55,7 @@ from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.old_record import NotYet
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.deletion_log import DeletionLog
 from stator_node.interfaces import ItemStore, Operation
 
 logger = logging.getLogger(__name__)
@@ -182,9 +190,14 @@ def take_over(
     else:
         found.tables |= _activated(catalog, view)
     heard = {each.node_id for each in view.fresh()}
-    if (view.nodes.keys() | record.members.keys()) - set(view.links.hello.excluded) <= heard:
-        _end_vanished(found, catalog, view)
-    found.notes.merge(_interrupted_notes(store))
+    silent = (view.nodes.keys() | record.members.keys()) - set(view.links.hello.excluded) - heard
+    for key in catalog.deleted.keys() & found.deleted.keys():
+        if gone := no_replica_left(
+            found.deleted[key], view.replicas_of(key), all_answer=not silent
+        ):
+            _end_vanished(found, gone)
+    found.notes.merge(_content(store).get("notes", {}))
+    events = [*dict.fromkeys(_unlogged(store) + found.events)]
     covered = _covered(view)
     new[-1] = new[-1].extended(losses=fills.without_survivor(found.tables.values(), covered))
     lost = earliest_times(loss for each in new for loss in each.by_identifier)
@@ -209,10 +222,12 @@ def take_over(
     }
     protected = [it.name for it in found.tables.values() if it.fill and it.deletion_protection]
     entries += [Entry(it, rewind.notes, False, sorted(rewind.unconfirmed), protected) for it in new]
-    unwritten = _store_beforehand(store, catalog, tables, deleted, rewind.notes)
+    unwritten = _store_beforehand(
+        store, catalog, tables, deleted, notes=rewind.notes, events=events
+    )
     operations = Catalog.begun(*unwritten, next(identifiers))
     operations += catalog.removals(found.tables.keys(), found.deleted.keys())
-    store.write([*operations, record.operation(), _stored(entries)], sync=True)
+    store.write([*operations, record.operation(), _stored(entries, events)], sync=True)
 
 
 def _under_present_names(tables: Iterable[Table], lost: dict[int, float]) -> Iterator[TableLoss]:
@@ -223,11 +238,15 @@ def _under_present_names(tables: Iterable[Table], lost: dict[int, float]) -> Ite
             yield TableLoss(of.name, of.table_name, lost[identifier], of.strong_group)
 
 
-def reconcile(store: ItemStore, reconcilers: Iterable[Callable[[Rewind], None]]) -> None:
+def reconcile(
+    store: ItemStore, reconcilers: Iterable[Callable[[Rewind], None]], deletions: DeletionLog
+) -> None:
     """Tell them of the recoveries that are new, at least once. Raises StorageFailed."""
     entries = read(store)
     if not (due := [each for each in entries if not each.is_reconciled]):
         return
+    for event, name, table_id, evidence, reason in _unlogged(store):
+        deletions.note(event, {"TableName": name, "TableId": table_id}, evidence, reason)
     rewind = _rewind(due)
     for each in reconcilers:
         each(rewind)
@@ -278,13 +297,12 @@ def _corrected(
     )
 
 
-def _end_vanished(found: Corrections, catalog: Catalog, view: ClusterView) -> None:
-    """End the deleted tables of which no node has anything, as nobody would report their end."""
-    for identifier in catalog.deleted.keys() & found.deleted.keys():
-        table = found.deleted[identifier]
-        if not view.replicas_of(identifier):
-            purged = table_purged(table) if table.is_kept else table
-            found.deleted[identifier] = purged.changed(status="DELETING")
+def _end_vanished(found: Corrections, evidence: NoReplicaLeft) -> None:
+    """End a deleted table of which no node has anything, as nobody would report its end."""
+    table = evidence.table
+    purged = table_purged(table) if table.is_kept else table
+    found.deleted[table.identifier] = purged.changed(status="DELETING")
+    found.events += events_of(evidence, table, is_kept=False)
 
 
 def _activated(catalog: Catalog, view: ClusterView) -> dict[str, Table]:
@@ -319,12 +337,18 @@ def _correct_record(record: SupervisorRecord, view: ClusterView, notes: Notes) -
 
 
 def _store_beforehand(
-    store: ItemStore, catalog: Catalog, tables: list[Table], deleted: list[Table], notes: Notes
+    store: ItemStore,
+    catalog: Catalog,
+    tables: list[Table],
+    deleted: list[Table],
+    *,
+    notes: Notes,
+    events: list[DeletionEvent],
 ) -> tuple[list[Table], list[Table]]:
     """Store some changed tables if one write cannot hold all, and return the other changed ones.
 
-    Those stored have only other settings, so a crash changes no other correction. The notes go
-    first, because a corrected table no longer shows what was wrong with it.
+    Those stored have only other settings, so a crash changes no other correction. The notes and
+    events go first, because a corrected table no longer shows what was wrong with it.
     """
     befores = {each.identifier: each for each in catalog.tables.values()}, catalog.deleted
     alike: list[Table] = []
@@ -334,7 +358,7 @@ def _store_beforehand(
         alike += [each for each in into if _is_alike(each, before.get(each.identifier))]
     # A fill's table goes last, or the protection that its job gives it would pass for its own.
     if early := sorted(alike, key=lambda each: each.fill is None)[TABLES_IN_A_WRITE:]:
-        store.write([_stored(read(store), notes=notes)], sync=True)
+        store.write([_stored(read(store), events, notes=notes)], sync=True)
     for each in early:
         one = ([], [each]) if each.identifier in catalog.deleted else ([each], [])
         store.write(Catalog.begun(*one, catalog.next_identifier), sync=True)
@@ -349,9 +373,13 @@ def _is_alike(table: Table, before: Table | None) -> bool:
     return _table_ids([table]) == _table_ids([before])
 
 
-def _interrupted_notes(store: ItemStore) -> dict[str, str]:
+def _content(store: ItemStore) -> dict[str, Any]:
     stored = store.get_from("meta", RECOVERIES_KEY)
-    return {} if stored is None else decode(stored).get("notes", {})
+    return {} if stored is None else decode(stored)
+
+
+def _unlogged(store: ItemStore) -> list[DeletionEvent]:
+    return [DeletionEvent(*each) for each in _content(store).get("events", ())]
 
 
 def _replicas(view: ClusterView) -> list[ReportedReplica]:
@@ -379,7 +407,9 @@ def _table_ids(tables: Iterable[Table]) -> dict[int, str]:
     }
 
 
-def _stored(entries: list[Entry], **more: object) -> Operation:
+def _stored(
+    entries: list[Entry], events: Sequence[DeletionEvent] = (), **more: object
+) -> Operation:
     """Release 0.4.0 ignores a further member of the recovery, but not a fourth of the entry."""
     content = [
         (
@@ -389,4 +419,4 @@ def _stored(entries: list[Entry], **more: object) -> Operation:
         )
         for it in entries[-RECOVERIES_KEPT:]
     ]
-    return "meta", RECOVERIES_KEY, encode(entries=content, **more)
+    return "meta", RECOVERIES_KEY, encode(entries=content, events=[*map(list, events)], **more)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from http import HTTPStatus
 
 import orjson
@@ -12,6 +12,7 @@ import orjson
 from stator_core.errors import BackupNotFoundException, DynamoDBError
 from stator_core.json_types import Members
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
+from stator_node.features.operator_api.deletions import CHARACTERS_MAX
 from stator_node.features.operator_api.http_messages import (
     OperatorRequest,
     Refused,
@@ -47,17 +48,20 @@ class OperatorBackups:
         if name not in self.operations:
             raise Refused(HTTPStatus.NOT_FOUND, "NotFound", f"there is no operation {name}")
         with refusing():
-            return await self._answer(name, request.members)
+            return await self._answer(name, request.members, request.query.get("reason", ""))
 
     async def delete_of(self, request: OperatorRequest) -> Members:
         """Delete what people have backed up of this very table. Raises Refused."""
         members = check_members(request.members, {"table_id": str}, frozenset({"table_id"}))
         table_name, table_id = request.path[1], members["table_id"]
+        reason = request.query.get("reason", "")
         try:
             for backup in await self._backups(table_name):
                 if backup["TableId"] == table_id:
                     with contextlib.suppress(BackupNotFoundException):
-                        await self._answer("DeleteBackup", {"BackupArn": backup["BackupArn"]})
+                        await self._answer(
+                            "DeleteBackup", {"BackupArn": backup["BackupArn"]}, reason
+                        )
         except DynamoDBError as error:
             text = f"a backup of table {table_name} cannot be deleted yet: {error.message}"
             raise Refused(HTTPStatus.CONFLICT, "Deleting", text) from None
@@ -73,8 +77,9 @@ class OperatorBackups:
                 return found
             asked["ExclusiveStartBackupArn"] = page["LastEvaluatedBackupArn"]
 
-    async def _answer(self, name: str, body: Members) -> Members:
-        return await answer_of(self.operations[name](body, self.caller))
+    async def _answer(self, name: str, body: Members, reason: str = "") -> Members:
+        caller = replace(self.caller, reason=reason[:CHARACTERS_MAX])
+        return await answer_of(self.operations[name](body, caller))
 
 
 async def answer_of(asked: bytes | Pending[bytes]) -> Members:

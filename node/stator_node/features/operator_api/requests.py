@@ -23,6 +23,7 @@
     PUT     /v1/teams           {PREFIX: NAMESPACE}: whose names an undeleted table may take
     POST    /v1/operations/NAME an operation of `jobs/service.py`, with its request and answer
     DELETE  /v1/backups/TABLE   {"table_id"}: the backups of that table are to go
+                                Both take ?reason=TEXT for the audit; 0.4.0 ignores that query
     GET     /v1/exports/TABLE?token=T  the time, how far back it can be exported, the export of T
     POST    /v1/exports         {"request", "object", "audit"}: ExportTableToPointInTime, recorded
                                 in that sink of the audit if there is one

@@ -12,6 +12,7 @@ from stator_core.model.tables.table import TimeToLive
 from stator_node.engine.supervisor import record, recoveries
 from stator_node.engine.supervisor.old_record import NotYet
 from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.deletion_log import DeletionLog
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
 from support.deleted_tables.kept_tables import kept
@@ -118,7 +119,7 @@ def test_a_table_and_a_tag_that_the_system_replica_has_missed_are_kept():
 
         loop = pool.leader.node.loop
         for _ in range(2):
-            loop.call_soon(recoveries.reconcile, store, [told.append])
+            loop.call_soon(recoveries.reconcile, store, [told.append], DeletionLog())
             pool.run(1)
         (rewind,) = told
         assert rewind.includes_records
@@ -135,3 +136,21 @@ def test_kept_tables_without_replicas_end_only_if_all_nodes_say_so(is_silent, co
     recoveries.take_over(store, view_of(is_silent=is_silent), [OF_SYSTEM], recoveries.OwnCopy())
 
     assert len(Catalog(store).kept()) == count
+
+
+def test_each_purge_is_audited_once_even_if_the_correction_was_interrupted():
+    store, deletions, events = FailingStore(), DeletionLog(), []
+    deletions.audit = lambda name, members: events.append((name, members["Evidence"]))
+    catalog = Catalog(store)
+    for number in range(3, 113):
+        catalog.save_deleted(kept(table_of(number).changed(name=f"T{number}")))
+    store.writes_left = 5
+    with pytest.raises(StorageFailed):
+        recoveries.take_over(store, view_of(), [OF_SYSTEM], recoveries.OwnCopy())
+    store.writes_left = 1_000
+
+    for _ in range(2):
+        recoveries.take_over(store, view_of(), [OF_SYSTEM], recoveries.OwnCopy())
+        recoveries.reconcile(store, [], deletions)
+
+    assert events == [("StatorTablePurged", "NoReplicaLeft")] * 110

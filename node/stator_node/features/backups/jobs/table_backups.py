@@ -196,7 +196,7 @@ class TableBackups:
 
     async def _delete(self, body: Members, caller: Caller) -> Members:
         found = self.find(backup.parse_arn(body), caller)
-        evidence = backup_deletion_requested(found)
+        evidence = backup_deletion_requested(found, caller.reason)
         if self.is_in_use(found.arn):
             raise BackupInUseException(f"Backup is being used to restore table: {found.arn}")
         self._drop(found, evidence)

@@ -1,0 +1,73 @@
+"""The evidence on which a quorum recovery records deletions that the catalog has missed."""
+
+from __future__ import annotations
+
+from collections.abc import Sized
+from dataclasses import dataclass
+from typing import Literal, NamedTuple
+
+from stator_core.evidence import Evidence
+from stator_core.model.tables.deletion_order import Stage, deletion_order, name_order, stage_of
+from stator_core.model.tables.table import Table
+
+
+@dataclass(frozen=True, slots=True)
+class RecoveryEvidence(Evidence):
+    table: Table
+
+
+@dataclass(frozen=True, slots=True)
+class DeletionReported(RecoveryEvidence):
+    @property
+    def reason(self) -> str:
+        return "a quorum recovery found that its partitions had been told so"
+
+
+def deletion_reported(recorded: Table | None, reported: Table) -> DeletionReported | None:
+    """A partition is told of a deletion or purge only once that is recorded."""
+    is_news = recorded is None or deletion_order(reported) > deletion_order(recorded)
+    return DeletionReported(reported) if is_news and stage_of(reported) > Stage.LIVING else None
+
+
+@dataclass(frozen=True, slots=True)
+class NameTaken(RecoveryEvidence):
+    @property
+    def reason(self) -> str:
+        return "a quorum recovery found that a later table has its name"
+
+
+def name_taken(table: Table, holder: Table | None) -> NameTaken | None:
+    """`holder` has the table's name, which only a deletion frees."""
+    return NameTaken(table) if holder and name_order(holder) >= name_order(table) else None
+
+
+@dataclass(frozen=True, slots=True)
+class NoReplicaLeft(RecoveryEvidence):
+    @property
+    def reason(self) -> str:
+        return "after a quorum recovery, every node says that it has none of its items"
+
+
+def no_replica_left(deleted: Table, replicas: Sized, *, all_answer: bool) -> NoReplicaLeft | None:
+    return NoReplicaLeft(deleted) if all_answer and not len(replicas) else None
+
+
+class DeletionEvent(NamedTuple):
+    """It is stored with the corrected catalog, because the audit starts only later."""
+
+    event: Literal["TableDropped", "TablePurged"]
+    table_name: str
+    table_id: str
+    evidence: str
+    reason: str
+
+
+def events_of(
+    evidence: RecoveryEvidence, recorded: Table | None, *, is_kept: bool
+) -> list[DeletionEvent]:
+    """Return the steps that the catalog's table lacks. `is_kept`: its items still stay."""
+    table = evidence.table
+    details = table.name, table.table_id, type(evidence).__name__, evidence.reason
+    if recorded is None or stage_of(recorded) is Stage.LIVING:
+        return [DeletionEvent("TableDropped", *details)]
+    return [DeletionEvent("TablePurged", *details)] if recorded.is_kept and not is_kept else []
