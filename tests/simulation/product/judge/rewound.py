@@ -64,8 +64,12 @@ def _forget_later_records(copy, since):
 
 def _shorten_streams(deleted, since):
     """A survivor that has missed the deletion is listed under the table's plain name."""
-    name = deleted.table.name
-    until = min(since.get(name, inf), since.get(name + OF_DELETED, inf)) - DOUBTFUL_SECONDS
+    names = [deleted.table.name]
+    for kept in deleted.region.run.kept:  # An undeleted table holds its former streams.
+        if kept.target and kept.copy.region is deleted.region and kept.copy.table.name in names:
+            names.append(kept.target)
+    listed = (since.get(name + ending, inf) for name in names for ending in ("", OF_DELETED))
+    until = min(listed) - DOUBTFUL_SECONDS
     for stream in list(deleted.streams.values()):
         stream.period.ended = min(stream.period.ended, until)
         stream.is_rewound |= until < inf
