@@ -31,7 +31,8 @@ async def _cancel_import(scene):
     call = partial(scene.client.call, table.home, ImportArn=arn)
     for key, value, _ in map(table.schema.read, made):
         table.writes[key].append(Write(value, table.home, run.now))
-    await run.moments.next("record", scene.chance.randrange(100), seconds=1)
+    moment = "election" if table.home.size > 1 and scene.maybe(0.8) else "record"
+    await run.moments.next(moment, scene.chance.randrange(100), seconds=1)
     await asyncio.sleep(scene.one_of((0, 0.02, 0.1, 0.4)))
     kept = Kept.of(copy := Copy(table, table.home))
     await call("StatorCancelImport")
@@ -55,7 +56,10 @@ async def _chosen(scene):
         if (way := scene.one_of(ways)) is regions.remove_replica:  # Disasters know it by its name.
             await asyncio.wait([run.begin_step("remove_replica", scene.chance.randrange(10_000))])
         else:
-            await way(scene)
+            with contextlib.suppress(Refused):
+                await way(scene)
+        if not _available(run):
+            await deleted.delete_one(scene)
         if scene.maybe():
             await scene.a_while()
     kept = scene.one_of(_available(run))
