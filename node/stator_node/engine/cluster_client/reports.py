@@ -6,7 +6,7 @@ Its cached properties are the types that the planner and the steps of a merge wo
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
@@ -15,6 +15,7 @@ from stator_core import problems as reported_problems
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor
+from stator_core.engine.partitions.map import PartitionMap
 from stator_core.engine.partitions.merge_steps import ReplicaSeen
 from stator_core.engine.placement.types import Receiving, ReplicaReport
 from stator_core.json_types import Members
@@ -131,6 +132,26 @@ class FeedView:
     descriptor: PartitionDescriptor
     table: Table
     shards: Shards
+
+
+def newest_feeds(
+    replicas: Iterable[ReportedReplica], known: PartitionMap | None, answering: Container[str]
+) -> dict[int, FeedView]:
+    """Return a table's feeds by partition.
+
+    A quorum recovery cannot exclude a lost node that no survivor knows. Its last report may have a
+    longer log than the recovered partition, or the child of a split that the recovery has undone.
+    """
+    current = {it.partition_id for it in known.partitions} if known and not known.gaps() else None
+    feeds: dict[int, FeedView] = {}
+    for each in replicas:
+        partition, applied = each.descriptor, each.said.get("applied", 0)
+        if current and partition.partition_id not in current and each.node_id not in answering:
+            continue
+        other, order = feeds.get(partition.partition_id), (partition.range_epoch, applied)
+        if other is None or order > (other.descriptor.range_epoch, other.applied):
+            feeds[partition.partition_id] = FeedView(applied, partition, each.table, each.shards)
+    return feeds
 
 
 def entries_behind(leader: Members, replica: Members) -> int:

@@ -41,6 +41,7 @@ from stator_node.engine.cluster_client.reports import (
     FeedView,
     NodeView,
     ReportedReplica,
+    newest_feeds,
     parse_replica,
     replicas_in,
     statistics_of,
@@ -569,12 +570,7 @@ class ClusterView:
             return  # It is no table, and has no feed.
         # An index's partitions describe the table too, but the table's own are more current.
         own = [each for each in replicas if each.table.identifier == identifier]
-        feeds = self._feeds[identifier] = {}
-        for each in own:
-            applied, other = each.said.get("applied", 0), feeds.get(each.descriptor.partition_id)
-            if other is None or applied > other.applied:
-                feed = FeedView(applied, each.descriptor, each.table, each.shards)
-                feeds[each.descriptor.partition_id] = feed
+        self._feeds[identifier] = newest_feeds(own, maps.get(identifier), self._believed)
         writable = [each.descriptor.partition_id for each in self._writers_of(identifier)]
         if (newest := self._newest.choose(identifier, own, writable)) is not None:
             self._described[identifier] = newest

@@ -543,3 +543,18 @@ def test_recorded_tags_hold_at_once_and_a_late_answer_does_not_undo_them(seen):
         view.learn_access([table.changed(tags=(("at", str(revision)),), access_revision=revision)])
 
     assert view.serving("Music").tags == (("at", "2"),)
+
+
+@pytest.mark.parametrize(
+    "lost_ranges", [[(1, 0, HASH_SPACE)], [(1, 0, HALF), (2, HALF, HASH_SPACE)]]
+)
+def test_a_recovered_partitions_shards_replace_those_of_a_lost_node_with_a_longer_log(lost_ranges):
+    seen, table = Seen(), music()
+    lost = [partition(table, *each, range_epoch=2) for each in lost_ranges]
+    seen.receive(n1=[replica(table, each) | {"applied": 90} for each in lost])
+    seen.clock.advance(REPORT_AGE_SECONDS_MAX + 1)
+    recovered = partition(table, nodes=("n2",), range_epoch=1_000_001)
+
+    seen.receive(n2=[replica(table, recovered, leads=True, term=9) | {"applied": 20}])
+
+    assert [each.descriptor for each in seen.view.feeds.values()] == [recovered]
