@@ -76,9 +76,9 @@ class ClusterStreams:
             present = self._present(last)
             shards = [shard for feed in of_table for shard in feed.shards]
             all_feeds = self._view.feeds_of(identifier)  # also those without shards
-            described = shown(present, all_feeds) if present else last
             # Partitions end their shards before the catalog drops the table.
             deleted = present is None or all(feed.table.status == DELETED for feed in of_table)
+            described = shown(present, all_feeds) if present and not deleted else present or last
             yield from stream.streams_of(described, shards, horizon, deleted=deleted)
 
     def _present(self, table: Table) -> Table | None:
