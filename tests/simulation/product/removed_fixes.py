@@ -64,7 +64,10 @@ FIXES = {
     "deleted-key-keeps-nodes-unready": Fix(
         "keeps nodes unready",
         (*POOL, "encryption", ">destroy_key"),
-        [("storage_node/catching_up.py", "if is_awaited(hosted)", "if True")],
+        [
+            ("storage_node/catching_up.py", "if is_awaited(hosted)", "if True"),
+            ("storage_node/catching_up.py", " if it.partition_id not in keyless", ""),
+        ],
     ),
     "restore-by-name-is-outdated": Fix(
         "gives an old state",

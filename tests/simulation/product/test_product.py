@@ -36,6 +36,14 @@ def test_an_encrypted_index_of_one_key_keeps_every_promise_through_splits_a_move
 
 
 @pytest.mark.long
+def test_nodes_become_ready_although_a_table_was_deleted_after_its_key():
+    outcome = simulate(Plan(1, (3,), ("encryption",), {}, (Step("destroy_key", 7299),)))
+
+    assert outcome.failure == ""
+    assert "are not told of its deletion" in str(outcome.journal)
+
+
+@pytest.mark.long
 def test_a_scaling_policy_an_alarm_and_a_session_work_through_a_crash():
     kinds = "scale_by_policy", "raise_alarm", "use_session"
     steps = *(Step(each, 1) for each in kinds), Step("crash", 2, pause=1.5)

@@ -34,6 +34,7 @@ async def until_caught_up(host: ReplicaHost, view: ClusterView) -> None:
     begun_at = host.clock.monotonic()
     catch_up = CatchUp(begun_at)
     described: dict[int, Table] = {}
+    keyless: set[int] = set()
     begun_with = waited_for = catch_up.look(begun_at, _held(host, described, None), ())
     while waited_for:
         await asyncio.sleep(LOOK_SECONDS)
@@ -48,7 +49,9 @@ async def until_caught_up(host: ReplicaHost, view: ClusterView) -> None:
             if host.keys is not None and hosted.state and _stage(hosted, described) >= Stage.KEPT:
                 host.keys.note_deleted(hosted.state.descriptor.table_identifier)
         led = {each.partition_id for each in said}
-        waited_for = catch_up.look(host.clock.monotonic(), _held(host, described, led), said)
+        keyless = keyless.union(_without_key(host, [*filter(None, reports)])) - led
+        held = [it for it in _held(host, described, led) if it.partition_id not in keyless]
+        waited_for = catch_up.look(host.clock.monotonic(), held, said)
     if begun_with:
         seconds = host.clock.monotonic() - begun_at
         logger.info("%d replicas had caught up after %.1f s", len(begun_with), seconds)
@@ -81,6 +84,20 @@ def _deletions_in(report: dict[str, Any]) -> Iterator[tuple[int, Table]]:
         stored = replica.get("table", {})
         if stored.get("status") == DELETED or UNDELETION_TAG in dict(stored.get("tags", ())):
             yield replica["descriptor"]["partition_id"], table_of(stored)
+
+
+def _without_key(host: ReplicaHost, reports: list[dict[str, Any]]) -> Iterator[int]:
+    """Yield the partitions whose key is gone here and at so many peers that nobody can lead.
+
+    Such a partition cannot even hear of its table's deletion.
+    """
+    locked = {it.get("node_id"): (it.get("encryption") or {}).get("locked", ()) for it in reports}
+    for hosted in host.partitions.values():
+        if hosted.stopped and hosted.state is not None:
+            identifier = hosted.state.descriptor.table_identifier
+            peers = {it.node_id for it in hosted.state.descriptor.voters} - {host.node_id}
+            if 2 * sum(identifier in locked.get(it, ()) for it in peers) >= len(peers):
+                yield hosted.partition_id
 
 
 def _stage(hosted: HostedReplica, described: dict[int, Table]) -> Stage:
