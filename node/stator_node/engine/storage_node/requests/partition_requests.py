@@ -466,11 +466,15 @@ class PartitionRequests:
 
 
 def _awaits_regions(state: PartitionState, operation: int) -> bool:
-    """Return whether a write or strong read must wait, because this may be a global table."""
+    """Return whether a write or strong read must wait, because this may be a global table.
+
+    So must the end of a lock. Only a replica gives an item its transaction's commit time, and with
+    the present time it would replace the later writes that other Regions have.
+    """
     if state.table.replication or not (state.is_unconfirmed or state.table.awaits_regions):
         return False
     is_of_items = not state.is_of_index and operation != OperationCode.READ_CHANGES
-    return is_of_items and operation in OF_CLIENTS
+    return is_of_items and (operation in OF_CLIENTS or operation == OperationCode.FINISH)
 
 
 def _may_lack_answered_writes(hosted: HostedReplica) -> bool:
