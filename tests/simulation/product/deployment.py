@@ -19,6 +19,7 @@ from simulation.product.outside import FUNCTIONS, KMS_FAILURE
 from stator_core.model.formats.raft_message_format import BATCH, decode_batch
 from stator_node import machine
 from stator_node.cli import commands
+from stator_node.engine.supervisor.old_record import ORPHANED
 from stator_node.interfaces import StorageFailed
 from stator_node.processes import gateway, local, storage, supervisor
 from stator_node.roles.role import CannotStart
@@ -113,6 +114,10 @@ class Process:
         except Exception as error:  # noqa: BLE001  # No process may end with a traceback.
             failure, self.may_end = error, False
         if not life.dead:
+            has_lost_quorum = any(it.pool is self.region for it in self._run.recoveries)
+            if has_lost_quorum and ORPHANED in str(failure):
+                self.lose_disk()  # Its message asks for that: no survivor has the control store.
+                return
             if not self.may_end:
                 self._run.world.fail(self.name, "a process has ended by itself", failure)
             self.crash()

@@ -146,6 +146,8 @@ class Disasters:
             await self._run.client.wait(f"restored tables are not released: {waiting}")
 
     async def _statuses(self, region):
+        if len(self._run.regions) == 1:  # Its refusal would end the step before anything is judged.
+            return []
         return (await self._run.client.call(region, "StatorDescribeReplication"))["Tables"]
 
     async def _steer(self, region, shown, action, other):
