@@ -5,7 +5,7 @@ import contextlib
 
 import pytest
 
-from stator_core.engine.placement.types import MergePartitions
+from stator_core.engine.placement.types import DeleteStray, MergePartitions
 from stator_core.errors import ResourceInUseException, ResourceNotFoundException
 from stator_core.model.formats.transaction_format import LOCK
 from stator_core.model.tables.table import Fill
@@ -194,7 +194,8 @@ async def test_a_table_that_lacks_a_partition_is_refused_and_can_be_purged(parti
         await cluster.split("Music")
         for pod in cluster.pods:
             replica_id = pod.partitions[partition_id].replica_id
-            await cluster.supervisor.actions.destroy(pod.node_id, partition_id, replica_id)
+            stray = DeleteStray(partition_id, 0, pod.node_id, replica_id)
+            await cluster.supervisor.actions.destroy(pod.node_id, stray)
         await cluster.delete()
 
         with pytest.raises(ResourceInUseException, match=f"{part} has no majority.*stator recover"):
@@ -284,7 +285,8 @@ async def test_a_partition_that_only_a_lost_node_reports_is_shown_under_its_tabl
         await cluster.delete()
         await cluster.undelete()
         for pod in cluster.pods[1:]:  # As after a merge.
-            await cluster.supervisor.actions.destroy(pod.node_id, 3, pod.partitions[3].replica_id)
+            stray = DeleteStray(3, 0, pod.node_id, pod.partitions[3].replica_id)
+            await cluster.supervisor.actions.destroy(pod.node_id, stray)
         await asyncio.sleep(1)
 
         assert [it["table"] for it in partitions_of(cluster.view, 0)] == [
