@@ -98,7 +98,7 @@ def _explains(name, fault, request, victims, needs_regions):
     status, text, seconds_after = request.status, request.text, RETURN_SECONDS
     match name:
         case "start" if request.gateway in victims:
-            fits, seconds_after = "does not listen" in text, 0.0
+            fits, seconds_after = "does not listen" in text or "not been heard yet" in text, 0.0
         case "start":
             fits, seconds_after = victims and "cannot be reached" in text, RECONNECT_SECONDS
         case "new leader":

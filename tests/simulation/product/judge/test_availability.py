@@ -52,6 +52,11 @@ CASES = {
         request(0.9, None, text=DEAF),
         request(1.1, None, text=DEAF),
     ),
+    "a gateway that listens but is not ready": (
+        [fault("start", HERE.gateway, began=0, ended=1)],
+        request(0.9, 503, text="have not been heard yet"),
+        request(1.1, 503, text="have not been heard yet"),
+    ),
     "another Region's start": (
         [fault("start", THERE.gateway, began=0, ended=0.5)],
         request(2, 503, text=UNREACHED),
