@@ -26,7 +26,7 @@ from stator_core.model.tables import status as table_status
 from stator_core.model.tables.deleted import table_deleted
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, Table
-from stator_node import machine
+from stator_node import machine, periodic
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
 from stator_node.engine.commit.storage_errors import name_of
@@ -77,6 +77,7 @@ class LocalTableWork:
         else:
             self._catalog.remove(table.name)
 
+    @periodic.timer
     def purge(self, table: Table) -> None:
         """Each start repeats this while the streams last, so nothing is deleted twice."""
         try:

@@ -12,6 +12,7 @@ from stator_core.model.formats.transaction_format import Attempt, lock_write
 from support.engine.held_commit import lock_on
 from support.engine.held_executor import HeldExecutor, put_action
 from support.engine.scripted_links import music
+from support.table_bodies import active, create_body
 
 KEY = b"an anchor...item"
 OWN = Attempt(b"1" * 16, KEY[:12], b"t" * 16)
@@ -24,7 +25,7 @@ def test_a_conflict_is_charged_unless_it_is_with_the_same_token(token, is_charge
     _, name, stored = lock_write(lock_on(KEY)._replace(attempt=other))
     write_view = WriteView(View({}.get, {}.get, 1), {name: stored}.get, {KEY}, int, 0)
 
-    trial = try_actions(OWN, [SimpleNamespace(key=KEY)], write_view)
+    trial = try_actions(OWN, [SimpleNamespace(key=KEY, table=active(create_body()))], write_view)
 
     assert [each["Code"] for each in trial.reasons] == ["TransactionConflict"]
     assert (bool(charged), trial.twins) == (is_charged, [] if is_charged else [other])

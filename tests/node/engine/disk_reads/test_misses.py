@@ -204,7 +204,7 @@ def test_a_batch_of_another_region_leaves_nothing_of_a_table_that_is_deleted_ami
         disk.hanging = None
 
         await LocalTableWork(east.node.catalog, east.node.executor, east.node.counter).delete(
-            east.table
+            east.table.changed(status="DELETING")
         )
         for miss in hanging:
             disk.end(miss)
