@@ -111,4 +111,9 @@ class Data:
     def _must_go(self, node_id: str, serving: set[str]) -> bool:
         is_drained = node_id in self.draining and node_id in serving
         is_lost = any(each.node_id == node_id and each.is_lost for each in self.volumes.values())
-        return is_drained or is_lost or node_id in self.given_up
+        return is_drained or is_lost or node_id in self.given_up or self._is_dead(node_id, serving)
+
+    def _is_dead(self, node_id: str, serving: set[str]) -> bool:
+        """A supervisor stops waiting for a silent node. The operator hurries it for a successor."""
+        has_successor = self.pod_names[node_id] in map(self.pod_names.get, serving)
+        return not has_successor and all(it.node_id != node_id for it in self.volumes.values())
