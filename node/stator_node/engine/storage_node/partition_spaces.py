@@ -17,6 +17,9 @@ ASK_SECONDS = 1.0  # between the questions by which nodes notify each other of a
 # A replica that has paused this long may lack more than an exhausted disk can take, so it waits for
 # room even when it is needed. Nodes that filled up together know of each other by then.
 FAR_BEHIND_SECONDS = 5.0
+# Deletes give equal disks room one after another. The last follows for this long, because once it
+# has paused it would never get the deletes that make its own room.
+FOLLOW_SECONDS = 1.0
 
 
 class PartitionSpaces:
@@ -27,6 +30,7 @@ class PartitionSpaces:
         self._peers = peers
         self._was_any_full = False
         self._still_since: dict[int, float] = {}  # by partition
+        self._follows_until: dict[int, float] = {}  # likewise
         peers.on_space_changed = self._update
 
     def measured(self, space: Space) -> None:
@@ -63,6 +67,12 @@ class PartitionSpaces:
         hosted.commit.space = space_of_majority([own, *others], len(voters))
         now = self._host.clock.monotonic()
         is_spared = own > hosted.commit.space  # The others are a majority, and have more room.
+        if own is Space.FULL and not is_spared:
+            self._follows_until[hosted.partition_id] = now + FOLLOW_SECONDS
+        elif own is Space.FULL and now < self._follows_until.get(hosted.partition_id, now):
+            is_spared = False
+        else:
+            self._follows_until.pop(hosted.partition_id, None)
         is_far_behind = now - self._still_since.get(hosted.partition_id, now) > FAR_BEHIND_SECONDS
         lacks_room = not hosted.raft.leads and (
             is_spared or (is_far_behind and own is Space.EXHAUSTED)
