@@ -112,6 +112,10 @@ def test_a_restore_that_had_ended_does_not_delete_its_table(pool, tmp_path):
     shown = surely(client.describe_table, TableName="Copy")["Table"]
     assert (shown["TableStatus"], shown["DeletionProtectionEnabled"]) == ("ACTIVE", True)
     assert pool.count("Copy") == ITEMS + 1
+    # The survivor has missed the backup's deletion, and missing objects are no evidence of one.
+    (listed,) = surely(client.list_backups)["BackupSummaries"]
+    assert listed["BackupStatus"] == "CREATING"
+    surely(client.delete_backup, **backup)
     assert surely(client.list_backups)["BackupSummaries"] == []
 
 
