@@ -1,6 +1,6 @@
 """One TCP connection between two pods, cut into frames.
 
-`server.py` (inbound) and `links.py` (outbound) make connections and are their `Owner`. All that is
+`server.py` (inbound) and `link.py` (outbound) make connections and are their `Owner`. All that is
 sent in one iteration of the event loop leaves in one write, as do the answers to one read.
 Invariants: frames arrive whole and in order; at most `queue_bytes_max` wait to be sent; a peer of
 another protocol is told why, if possible, and disconnected; so is one whose certificate is for
