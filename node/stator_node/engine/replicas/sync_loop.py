@@ -56,10 +56,15 @@ class SyncLoop:
         self._waiting.append(done)
         if not self._scheduled and self._syncing is None:
             self._scheduled = True
-            self._loop.call_soon(self._loop.call_soon, self._commit)
+            self._loop.call_soon(self._loop.call_soon, self.begin_now)
+
+    def expect_begin(self) -> None:
+        """Schedule nothing for the next batches, because the caller will call `begin_now`."""
+        self._scheduled = True
 
     def begin_now(self) -> None:
         """Begin to sync what waits, unless a sync is under way."""
+        self._scheduled = False
         if self._syncing is None and self._waiting and not self._broken:
             self._begin()
 
@@ -89,11 +94,6 @@ class SyncLoop:
     def close(self) -> None:
         """End the sync thread."""
         self._thread.close()
-
-    def _commit(self) -> None:
-        """Called by the event loop, two iterations after the first batch came."""
-        self._scheduled = False
-        self.begin_now()
 
     def _begin(self) -> None:
         """Write what waits, and have a thread sync it."""

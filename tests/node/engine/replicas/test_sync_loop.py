@@ -274,3 +274,17 @@ def test_batches_of_one_turn_schedule_one_commit():
     for _ in range(3):
         sync.append((), None)
     assert len(scheduled) == 1
+
+
+def test_a_sync_whose_beginning_is_promised_costs_no_turn():
+    scheduled = []
+    loop = SimpleNamespace(call_soon=lambda *call: scheduled.append(call))
+    promised, unused = (SyncLoop(SlowDisk(), loop, None, lambda *_: None) for _ in range(2))
+    promised.expect_begin()
+    promised.append((), None)
+    assert not scheduled
+
+    unused.expect_begin()
+    unused.begin_now()
+    unused.append((), None)
+    assert scheduled
