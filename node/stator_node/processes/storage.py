@@ -51,6 +51,7 @@ from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.resource_use import ResourceUse
 from stator_node.engine.storage_node.time_keeping import keep_time
 from stator_node.engine.storage_node.volume_watch import VolumeWatch
+from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.seeds import Seeds
@@ -102,6 +103,7 @@ def storage_role(
 ) -> StorageRole:
     """Add all features to a node that has not started yet."""
     role = StorageRole(node, objects, regions, folder)
+    role.compress_links(node.links.compression)
     for feature in features.all:
         feature.storage(role)
     return role
@@ -176,6 +178,8 @@ async def _serve_folder(
             walker=workers.walker,
             level=StoredLevel(folder.level, folder.mark_level),
         )
+        if settings.link_compression:
+            node.links.compression = node.server.compression = LinkCompression()
         workers.serve(node)
         node.host.sync.times.throttled = lambda: rocks.throttle.refusals
         node.host.snapshot_resources.limit.bytes_per_second = settings.move_bytes_per_second

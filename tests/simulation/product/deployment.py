@@ -239,6 +239,9 @@ class Region:
         key_flag = "kms-socket" if "kms" in features else "encryption-key"
         everywhere = {"host": process.host, "enforce-capacity": "capacity" in features}
         everywhere["slow-request-seconds"] = "0"  # That log measures real time.
+        is_odd = int(process.host.rpartition(".")[2]) % 2 == 1
+        is_plain = "plain links" in features or ("some plain links" in features and is_odd)
+        everywhere["link-compression"] = is_plain and process.command != "supervisor" and "off"
         in_pool = {"cluster-id": self.label, "seeds": f"{self.label}-nodes:7000"}
         in_pool["own-region"] = has_others and self.name
         stores = {"folder": process.directory, key_flag: "encryption" in features and keys}

@@ -20,12 +20,14 @@ from stator_core.engine import starvation
 from stator_core.errors import ServiceUnavailable
 from stator_core.model.sizes import STEP_BYTES_MAX
 from stator_node import periodic
+from stator_node.engine.transport.compression import LinkCompression, Streams
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import (
     ANSWER,
     ANSWER_BODY_AT,
     ASKS_TIME,
     CLOCK,
+    NO_HISTORY,
     REQUEST,
     FrameRefused,
     Hello,
@@ -92,6 +94,7 @@ class LinkOwner(Protocol):
     grace_seconds: float
     complaints: PeerWarnings
     too_large: TooLargeWatch
+    compression: LinkCompression | None
     on_busy: Callable[[str], None]
     on_up: Callable[[str], None]
     on_down: Callable[[str, str], None]
@@ -133,6 +136,11 @@ class Link:
         return self._attempt.connection
 
     @property
+    def is_compressed(self) -> bool:
+        connection = self._attempt.connection
+        return connection is not None and connection.streams is not None
+
+    @property
     def has_requests(self) -> bool:
         return bool(self._requests)
 
@@ -147,10 +155,15 @@ class Link:
             return self.links.grace_seconds
         return max(self.links.grace_seconds, starvation.grace_seconds([self.pings.peak_seconds]))
 
-    def send(self, kind: Kind, head: bytes, body: bytes) -> bool:
+    def send(self, kind: Kind, head: bytes, body: bytes, history: int = NO_HISTORY) -> bool:
         """Send a frame if the link is up and has room. Raises TooLarge."""
         connection = self._attempt.connection
-        return self.is_up and connection is not None and connection.send(kind, head, body)
+        return self.is_up and connection is not None and connection.send(kind, head, body, history)
+
+    def cork(self) -> None:
+        """Keep the next frames until `flush`, which must follow."""
+        if (connection := self._attempt.connection) is not None:
+            connection.cork()
 
     def flush(self) -> None:
         """Write the queued frames now."""
@@ -158,12 +171,18 @@ class Link:
             connection.flush()
 
     def ask(
-        self, number: int, header: bytes, body: bytes, deadline: float, answered: Answered
+        self,
+        number: int,
+        header: bytes,
+        body: bytes,
+        deadline: float,
+        answered: Answered,
+        history: int,
     ) -> None:
         """Send a request; ended by its answer, by the deadline, or by the loss of the link."""
         connection = self._attempt.connection
         try:
-            is_sent = self.is_up and connection and connection.send(REQUEST, header, body)
+            is_sent = self.is_up and connection and connection.send(REQUEST, header, body, history)
         except TooLarge as refusal:
             self.links.too_large.note(refusal, read_request_header(header)[1])
             answered(Status.REFUSED, refusal.as_refusal(ServiceUnavailable))
@@ -347,7 +366,8 @@ class _Attempt:
 
     def connected(self, connection: FrameConnection) -> None:
         link = self._link
-        hello = replace(link.links.hello, receiver_id=link.node_id, via=link.via)
+        packs = link.links.compression is not None
+        hello = replace(link.links.hello, receiver_id=link.node_id, via=link.via, packs=packs)
         connection.send(Kind.HELLO, encode_hello(hello))
 
     def frame_received(self, connection: FrameConnection, kind: int, payload: bytes) -> None:
@@ -385,6 +405,8 @@ class _Attempt:
         relay = None if link.via is None else link.links.link(link.via)
         first_hop = hello if relay is None else relay.peer
         connection.compresses = takes_compressed(hello) and takes_compressed(first_hop)
+        if hello.packs and link.links.compression is not None:
+            connection.streams = Streams(link.links.compression)
         connection.peer_name = f"{hello.role} {hello.sender_id}"
         self.was_up = True
         self.settled.set()

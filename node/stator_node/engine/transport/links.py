@@ -19,8 +19,10 @@ from typing import Final
 from stator_core.engine import starvation
 from stator_core.format_level import FIRST
 from stator_node import periodic
+from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.detours import Detours
 from stator_node.engine.transport.frame_format import (
+    NO_HISTORY,
     RAFT,
     Hello,
     Status,
@@ -79,6 +81,7 @@ class Links:
         self.tls = tls
         self.complaints = PeerWarnings()
         self.too_large = TooLargeWatch()
+        self.compression: LinkCompression | None = None  # None: these links do not offer it.
         if tls is not None:
             self.renew(tls)
         # Called with a node, which may be this one, that begins to work on a large item.
@@ -173,11 +176,15 @@ class Links:
         route = self._routes.get(node_id)
         return self.is_up(node_id) and (route is None or route.via is None)
 
-    def send_raft(self, node_id: str, partition_id: int, message: bytes) -> bool:
+    def send_raft(
+        self, node_id: str, partition_id: int, message: bytes, history: int = NO_HISTORY
+    ) -> bool:
         """Send a Raft message. Return False if it was dropped, which Raft tolerates."""
         link = self._routes.get(node_id)
+        if link is None:
+            return False
         try:
-            return link is not None and link.send(RAFT, partition_header(partition_id), message)
+            return link.send(RAFT, partition_header(partition_id), message, history)
         except TooLarge as refusal:
             self.too_large.note(refusal, partition_id)
             return False
@@ -202,13 +209,15 @@ class Links:
         body: bytes,
         timeout_seconds: float,
         answered: Answered,
+        history: int = NO_HISTORY,
     ) -> None:
         """Ask a node to execute an operation. `answered` may be called before this returns."""
         link = self._routes.get(node_id)
         if link is not None:
             number = next(self._request_ids)
             header = request_header(number, partition_id, flags, operation)
-            link.ask(number, header, body, self.clock.monotonic() + timeout_seconds, answered)
+            deadline = self.clock.monotonic() + timeout_seconds
+            link.ask(number, header, body, deadline, answered, history)
         elif self.own is not None and node_id == self.hello.sender_id:
             self.own(partition_id, operation, flags, body).listen(partial(_pass_on, answered))
         else:
@@ -222,6 +231,7 @@ class Links:
         flags: int,
         body: bytes,
         timeout_seconds: float,
+        history: int = NO_HISTORY,
     ) -> Pending[Answer]:
         """Like `ask`, but return the answer as a `Pending`."""
         pending: Pending[Answer] = Pending()
@@ -229,7 +239,7 @@ class Links:
         def answered(status: Status, answer: bytes) -> None:
             pending.resolve(Answer(status, answer))
 
-        self.ask(node_id, partition_id, operation, flags, body, timeout_seconds, answered)
+        self.ask(node_id, partition_id, operation, flags, body, timeout_seconds, answered, history)
         return pending
 
     def close(self) -> None:

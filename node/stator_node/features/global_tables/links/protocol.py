@@ -5,6 +5,8 @@ from __future__ import annotations
 from enum import IntEnum
 from pathlib import Path
 
+import zstandard
+
 from stator_core.answers import object_of
 from stator_core.json_types import Members
 from stator_node.engine.transport.frame_format import Hello
@@ -25,6 +27,11 @@ class Call(IntEnum):
 def hello_of(region: str) -> Hello:
     """All processes of a Region speak under its name."""
     return Hello("regions", region, "gateway", "")
+
+
+def packed(batch: bytes) -> bytes:
+    """Return a batch in the form that every release takes."""
+    return zstandard.ZstdCompressor(1, write_checksum=True).compress(batch)
 
 
 def certified_name(region: str) -> str:

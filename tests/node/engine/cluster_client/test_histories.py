@@ -1,0 +1,53 @@
+"""Only items are compressed, each in the history of its table."""
+
+from types import SimpleNamespace
+
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
+from stator_core.model.formats.entry_format import EntryKind, encode_change, encode_writes
+from stator_core.raft.messages import (
+    MEMBERSHIP,
+    NORMAL,
+    AppendEntries,
+    Entry,
+    Heartbeat,
+    TimeoutNow,
+)
+from stator_node.engine.cluster_client.histories import COUNTERS, raft_history, request_history
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.system_partition.epochs import COMMANDS
+from stator_node.engine.transport.frame_format import NO_HISTORY
+
+WRITE = encode_writes(1, [("items", b"key", b"value")])
+HEARTBEAT = Heartbeat(1, 2, 1, 0, 0)
+
+
+def state(identifier):
+    return SimpleNamespace(descriptor=SimpleNamespace(table_identifier=identifier))
+
+
+def append(*entries, kind=NORMAL):
+    return AppendEntries(1, 2, 1, 0, 0, [Entry(1, 1, kind, data) for data in entries], 0, 0)
+
+
+def test_items_have_their_tables_history():
+    assert raft_history(state(7), append(WRITE, WRITE)) == 7
+    assert request_history(8, OperationCode.PLAIN_PUT) == 8
+    assert raft_history(state(7), append()) == raft_history(state(8), HEARTBEAT) == COUNTERS
+
+
+def test_the_system_partition_and_a_replica_of_an_unknown_table_have_none():
+    for owner in (state(SYSTEM_IDENTIFIER), None):
+        assert raft_history(owner, append(WRITE)) == raft_history(owner, HEARTBEAT) == NO_HISTORY
+
+
+def test_one_unlisted_entry_keeps_its_message_out():
+    description = encode_change(EntryKind.DESCRIBE, 1, b"{}")
+    others = append(WRITE, description), append(b""), append(WRITE, kind=MEMBERSHIP)
+    for message in (*others, TimeoutNow(1, 2, 1)):
+        assert raft_history(state(7), message) == NO_HISTORY
+
+
+def test_commands_credentials_and_new_operations_have_none():
+    named = "ACCOUNT", "TABLE_OPERATION", "WRITE_ONCE", "REPORT", "RUN_TICKET", "SNAPSHOT_CHUNK"
+    for code in (*COMMANDS, *(OperationCode[name] for name in named), 255):
+        assert request_history(7, code) == NO_HISTORY
