@@ -138,6 +138,10 @@ SPEC = Structure(
                 )
             },
         ),
+        "linkCompression": Boolean(
+            "Whether pods compress what they send to other zones and Regions. Without it they do."
+            " A change restarts the pods one by one."
+        ),
         "gateway": GATEWAY,
         "supervisor": SUPERVISOR,
         "tls": TLS,
