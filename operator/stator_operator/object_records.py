@@ -88,13 +88,17 @@ class ObjectRecords:
         return await self._identified(pool, body, _sighting(body, subject, archived), found)
 
     async def identify_all(self, pool: Object, bodies: Sequence[Object]) -> list[ObjectRecord]:
+        """Return the objects' records. A terminating pool keeps none for a new object."""
         found: dict[str, dict[str, ObjectRecord] | None] = {}
         records = []
         for body in bodies:
             if (group := _key(body).rpartition("/")[0]) not in found:
                 answer = await self._ask(pool, "GET", group)
                 found[group] = None if answer is None else {it.key: it for it in _records(answer)}
-            records.append(await self._identified(pool, body, _sighting(body), found[group]))
+            kept, sighting = found[group], _sighting(body)
+            if is_ending(pool) and not _is_bound((kept or {}).get(_key(body)), sighting):
+                kept = None
+            records.append(await self._identified(pool, body, sighting, kept))
         return records
 
     async def save(self, pool: Object, record: ObjectRecord, facts: Object) -> None:
@@ -166,8 +170,7 @@ class ObjectRecords:
         """`found` is None if the pool keeps no records."""
         key = _key(body)
         record = (found or {}).get(key)
-        is_bound = record is not None and (record.uid, record.state) == (sighting.uid, State.KNOWN)
-        if found is not None and not is_bound:
+        if found is not None and not _is_bound(record, sighting):
             record = await self._bind(pool, key, sighting)
         if record is None:
             record = _record(asdict(fresh(sighting)) | {"key": key})
@@ -218,6 +221,10 @@ def claimed_identity(body: Object) -> str:
     if key == _key(body):
         return str(identity)
     return ANY_IDENTITY if VELERO_LABEL in own.get("labels", {}) else ""
+
+
+def _is_bound(record: ObjectRecord | None, sighting: Sighting) -> bool:
+    return record is not None and (record.uid, record.state) == (sighting.uid, State.KNOWN)
 
 
 def _continues(body: Object, record: ObjectRecord) -> bool:

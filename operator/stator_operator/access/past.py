@@ -33,6 +33,7 @@ BOUNDS_ANNOTATION: Final = f"{naming.GROUP_LABEL}/account-policies"
 # The facts of a policy's and of a key's record.
 BOUNDS_ACCOUNT: Final = "bounds_account"
 UID_WITH_SECRET: Final = "uid_with_secret"
+REVOKED: Final = "revoked"  # The key was deleted, though the declaration may still have it.
 SECRET_WAIT_MINUTES: Final = 10
 SECRET_AWAITED: Final = "SecretAwaited"
 _BUILT_IN: Final = frozenset(each.lower() for each in managed.NAMES)
@@ -40,15 +41,11 @@ _BUILT_IN: Final = frozenset(each.lower() for each in managed.NAMES)
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Past:
-    """`records` are those of the objects, by UID. `declaration` is the one that the pool has.
-
-    `deleted` has the identities of objects that were just deleted, and have copies in their place.
-    """
+    """`records` are those of the objects, by UID. `declaration` is the one that the pool has."""
 
     records: Mapping[str, ObjectRecord]
     forgotten: Sequence[ObjectRecord]
     declaration: Members
-    deleted: Collection[str]
 
     @property
     def keys(self) -> Members:
@@ -105,7 +102,7 @@ class Past:
 
     def _entries(self, record: ObjectRecord) -> dict[str, str] | None:
         """Only a stored record can show that a key was lost, and not deleted on purpose."""
-        if record.state is None or record.identity in self.deleted:
+        if record.state is None or REVOKED in record.facts:
             return None
         for key_id, key in self.keys.items():
             if key.get("uid") == record.identity:

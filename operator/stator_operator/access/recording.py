@@ -12,12 +12,13 @@ from stator_core.features.operator_api.object_records import State
 from stator_operator.access.past import (
     BOUNDS_ACCOUNT,
     BOUNDS_ANNOTATION,
+    REVOKED,
     UID_WITH_SECRET,
     Past,
     bounds_text,
 )
 from stator_operator.kubernetes.kinds import Object, is_ending
-from stator_operator.object_records import ObjectRecords
+from stator_operator.object_records import ObjectRecord, ObjectRecords
 from stator_operator.pools.observe import Observer
 from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
 
@@ -30,21 +31,30 @@ class AccessRecords:
     records: ObjectRecords
 
     async def read(self, pool: Object, bodies: list[Object]) -> Past:
-        own, forgotten, deleted = pool["metadata"], [], []
+        own, forgotten = pool["metadata"], []
         declaration = await self._declaration(own["namespace"], own["name"])
         uids = {(it["kind"], it["metadata"]["name"]): it["metadata"]["uid"] for it in bodies}
         for kind in KINDS:
             for record in await self.records.listed(pool, kind, own["namespace"]):
-                if uid := uids.get((kind, record.name)):
-                    if uid != record.uid and record.state is State.KNOWN:
-                        deleted.append(record.identity)
+                uid = uids.get((kind, record.name))
+                is_known = record.state is State.KNOWN
                 # A pool that is being deleted records no deletion, but must still revoke a key.
-                elif record.state is State.FORGOTTEN or is_ending(pool):
+                if uid is None and (not is_known or is_ending(pool)):
                     forgotten.append(record)
-                elif not await self.records.was_deleted(pool, kind, record.namespace, record.name):
-                    await self.records.save(pool, record, {})  # It names another pool now.
+                elif is_known and uid != record.uid:
+                    await self._note_absence(pool, record, is_replaced=uid is not None)
         present = {each.uid: each for each in await self.records.identify_all(pool, bodies)}
-        return Past(present, forgotten, declaration, deleted)
+        return Past(present, forgotten, declaration)
+
+    async def _note_absence(self, pool: Object, record: ObjectRecord, *, is_replaced: bool) -> None:
+        """Record that an object was deleted, or names another pool now."""
+        if record.kind == KEY:
+            await self.records.save(pool, record, {REVOKED: True})
+        if is_replaced:
+            return
+        is_gone = await self.records.was_deleted(pool, record.kind, record.namespace, record.name)
+        if not is_gone and record.kind == POLICY:
+            await self.records.save(pool, record, {})  # It bounds this pool's account no more.
 
     async def write(
         self,
@@ -60,7 +70,7 @@ class AccessRecords:
             if manifest.kind == POLICY:
                 facts = {BOUNDS_ACCOUNT: True} if bounds_account(manifest) else {}
                 await self.records.save(pool, record, facts)
-            elif manifest.kind == KEY and past.is_restored(body):
+            elif manifest.kind == KEY and (past.is_restored(body) or REVOKED in record.facts):
                 await self.records.save(pool, record, {UID_WITH_SECRET: record.uid})
             elif manifest.kind in (USER, ROLE):
                 if bounding or BOUNDS_ANNOTATION in body["metadata"]["annotations"]:

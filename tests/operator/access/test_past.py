@@ -5,7 +5,7 @@ import asyncio
 from model.access_scene import KEY, TEAM_SECRET, join, played, team_secret, team_users
 from model.objects import apply_from_git, delete, lose, restore, rewind, snapshot
 from stator_operator.access.account_sync import ACCESS_KINDS
-from stator_operator.pools.supervisor_client import SupervisorRefused
+from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
 
 BOUND = {"Statement": [{"Effect": "Allow", "Action": "dynamodb:GetItem", "Resource": "*"}]}
 
@@ -140,3 +140,30 @@ async def test_a_key_is_revoked_while_a_finalizer_holds_its_pool(scene):
     await asyncio.sleep(5)
 
     assert not scene.signers()
+
+
+@played
+async def test_a_new_object_of_a_terminating_pool_holds_up_no_revocation(scene):
+    pool = scene.get("StoragePool", "default")
+    pool["metadata"]["finalizers"] = ["example.com/hold"]
+    delete(scene.server, pool)
+    scene.put("AccessUser", "other", spec={})
+    delete(scene.server, scene.get(*KEY))
+    await asyncio.sleep(5)
+
+    assert not scene.signers()
+
+
+@played
+async def test_a_deleted_key_does_not_return_if_the_first_declaration_without_it_is_lost(scene):
+    async def lose_declarations(address, method, path, members, *, seconds, ask=scene.ask):
+        if (method, path) == ("PUT", "/v1/access"):
+            raise SupervisorAway("it has restarted")
+        return await ask(address, method, path, members, seconds=seconds)
+
+    scene.ask = lose_declarations
+    await bring(scene, restore, lose(scene.server, "AccessKey", "Secret"), "AccessKey")
+    del scene.ask
+    await asyncio.sleep(5)
+
+    assert (scene.signers(), scene.ready(*KEY)) == ([], "SecretAwaited")
