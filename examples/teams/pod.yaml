@@ -5,10 +5,19 @@ metadata:
   name: app
 spec:
   restartPolicy: Never
+  securityContext:
+    runAsNonRoot: true
+    runAsUser: 65532  # Leave it out on OpenShift, which assigns the user.
+    seccompProfile: {type: RuntimeDefault}
   containers:
     - name: app
       image: amazon/aws-cli
       args: [dynamodb, scan, --table-name, shop.Orders]
+      resources:
+        requests: {cpu: 10m, memory: 64Mi}
+      securityContext:
+        allowPrivilegeEscalation: false
+        capabilities: {drop: [ALL]}
       envFrom:
         - secretRef: {name: default.stator-system}
       # The rest is needed only if the gateways serve TLS with a private certificate authority.

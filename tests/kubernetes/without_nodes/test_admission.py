@@ -1,8 +1,10 @@
 """Our control planes refuse what OpenShift and shared clusters refuse."""
 
 import json
+from pathlib import Path
 
 import pytest
+import yaml
 
 from pods import busybox, pod, pod_spec
 from support.blackbox import wait_for
@@ -28,6 +30,12 @@ def admitted(kubectl, spec, namespace="default"):
 def test_a_namespace_without_a_label_has_restricted_pod_security(kubectl):
     with pytest.raises(KubectlFailed, match='violates PodSecurity "restricted:latest"'):
         admitted(kubectl, pod_spec(busybox("true", securityContext={})))
+
+
+def test_the_example_of_a_teams_pod_is_admitted(kubectl):
+    example = yaml.safe_load((Path(__file__).parents[3] / "examples/teams/pod.yaml").read_text())
+    with kubectl.namespace(any_user=True) as namespace:
+        assert admitted(kubectl, example["spec"], namespace)["securityContext"]["runAsNonRoot"]
 
 
 def test_a_pod_is_assigned_its_user_and_group_unless_its_namespace_is_exempt(kubectl):
