@@ -33,7 +33,7 @@ class Outbox:
         self.waiting: dict[str, list[Addressed]] = {}  # by node
 
     def add(
-        self, node_id: str, partition_id: int, receiver: int, data: bytes, history: int = NO_HISTORY
+        self, node_id: str, partition_id: int, receiver: int, data: bytes, history: int
     ) -> None:
         if (messages := self.waiting.get(node_id)) is None:
             messages = self.waiting[node_id] = []

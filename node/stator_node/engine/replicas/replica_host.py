@@ -37,6 +37,7 @@ from stator_core.raft.messages import (
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_core.raft.settings import Settings
 from stator_node import periodic
+from stator_node.engine.cluster_client.histories import raft_history
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import WritesInFlight
 from stator_node.engine.replicas.context import Applier
@@ -316,7 +317,9 @@ class ReplicaHost(Host):
             node_id, partition_id, PARTITION_HEADER.size + len(data)
         ):
             partition.raft.withhold_entries(receiver, self.now() + TOO_LARGE_RETRY_MILLISECONDS)
-        self._outbox.add(node_id, partition_id, receiver, data)
+        self._outbox.add(
+            node_id, partition_id, receiver, data, raft_history(partition.state, message)
+        )
         if not self._scheduled:
             self._schedule()
 

@@ -2,6 +2,8 @@
 
 from types import SimpleNamespace
 
+import orjson
+
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.model.formats.entry_format import EntryKind, encode_change, encode_writes
 from stator_core.raft.messages import (
@@ -15,7 +17,11 @@ from stator_core.raft.messages import (
 from stator_node.engine.cluster_client.histories import COUNTERS, raft_history, request_history
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.system_partition.epochs import COMMANDS
+from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import NO_HISTORY
+from support.engine.packed_links import item
+from support.small_cluster import SmallCluster
+from support.virtual_hosts import in_virtual_time
 
 WRITE = encode_writes(1, [("items", b"key", b"value")])
 HEARTBEAT = Heartbeat(1, 2, 1, 0, 0)
@@ -51,3 +57,28 @@ def test_commands_credentials_and_new_operations_have_none():
     named = "ACCOUNT", "TABLE_OPERATION", "WRITE_ONCE", "REPORT", "RUN_TICKET", "SNAPSHOT_CHUNK"
     for code in (*COMMANDS, *(OperationCode[name] for name in named), 255):
         assert request_history(7, code) == NO_HISTORY
+
+
+@in_virtual_time
+async def test_a_cluster_compresses_requests_appends_and_results():
+    cluster, count = SmallCluster(), 20
+    for pod in cluster.pods:  # None is in the gateway's zone.
+        pod.zone, pod.compression = pod.node_id, LinkCompression()
+
+    def items_saved(sender):
+        return (sender.bytes_before - sender.bytes_after) / len(item(0)) / count
+
+    async with cluster:
+        await cluster.create_table()
+        leader, keys = cluster.leader().compression, [{"pk": {"S": f"{n}"}} for n in range(count)]
+        items = [key | orjson.loads(item(number)) for number, key in enumerate(keys)]
+        for each in items:
+            await cluster.execute("PutItem", TableName="Music", Item=each)
+        by_appends = items_saved(leader)
+        for key, each in zip(keys, items, strict=True):
+            got = await cluster.execute("GetItem", TableName="Music", Key=key, ConsistentRead=True)
+            assert got == {"Item": each}
+
+        assert items_saved(cluster.links.compression) > 0.65
+        assert by_appends > 2 * 0.65
+        assert items_saved(leader) - by_appends > 0.65
