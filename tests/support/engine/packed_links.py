@@ -34,6 +34,12 @@ class End(asyncio.Transport):
     def get_write_buffer_size(self):
         return 0
 
+    def pause_reading(self):
+        self.is_paused = True
+
+    def resume_reading(self):
+        self.is_paused = False
+
     def abort(self):
         self.connection.connection_lost(None)
 

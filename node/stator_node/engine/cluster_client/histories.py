@@ -22,10 +22,7 @@ from stator_core.raft.messages import (
     Quiesce,
 )
 from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode
-from stator_node.engine.transport.frame_format import NO_HISTORY
-
-# The history of Raft messages that hold only terms, indexes and times. They may join any other.
-COUNTERS: Final = -1
+from stator_node.engine.transport.frame_format import COUNTERS, NO_HISTORY
 
 # WRITE_ONCE is left out, because it names its caller's access key.
 _ITEM_OPERATIONS: Final[frozenset[int]] = frozenset(NAMES) | {

@@ -11,9 +11,8 @@ from collections.abc import Callable
 from typing import Final
 
 from stator_core.model.formats.raft_message_format import BATCH, encode_batch
-from stator_node.engine.cluster_client.histories import COUNTERS
 from stator_node.engine.transport.compression import PACKED_BYTES_MAX
-from stator_node.engine.transport.frame_format import NO_HISTORY
+from stator_node.engine.transport.frame_format import COUNTERS, NO_HISTORY
 from stator_node.engine.transport.links import Links
 
 # Larger messages gain nothing from sharing a frame, and together they might not be compressed.

@@ -27,7 +27,14 @@ from zlib import crc32
 import zstandard
 
 from stator_core.exposition import Family
-from stator_node.engine.transport.frame_format import FrameRefused, Hello, Kind, pack_frame_header
+from stator_node.engine.transport.frame_format import (
+    COUNTERS,
+    NO_HISTORY,
+    FrameRefused,
+    Hello,
+    Kind,
+    pack_frame_header,
+)
 
 STREAMS_MAX = 256
 WINDOW_LOG: Final = 14
@@ -35,6 +42,7 @@ WINDOW_BYTES: Final = 1 << WINDOW_LOG  # Anything larger compresses better alone
 PACKED_BYTES_MAX: Final = 256 * 1024  # More would hold the event loop for over two milliseconds.
 # Below these sizes, the saved bytes cost less than the CPU time.
 PACKED_BYTES_MIN: Final = 128
+COUNTERS_BYTES_MIN: Final = 48
 ALONE_BYTES_MIN: Final = 384
 SKIPS_AFTER_NO_GAIN: Final = 32
 SWEEP_SECONDS = 30.0
@@ -60,6 +68,11 @@ class Signal(IntEnum):
 
 def signal_frame(signal: Signal, slot: int) -> bytes:
     return pack_frame_header(_SIGNAL.size + 1, Kind.STREAM) + _SIGNAL.pack(signal, slot)
+
+
+def is_worth_packing(history: int, size: int) -> bool:
+    least = COUNTERS_BYTES_MIN if history == COUNTERS else PACKED_BYTES_MIN
+    return history != NO_HISTORY and least <= size <= PACKED_BYTES_MAX
 
 
 def may_cross_zones(own: Hello, peer: Hello) -> bool:

@@ -22,9 +22,9 @@ from stator_core.model.sizes import COMPRESSED_BYTES_MAX, MESSAGE_BYTES_MAX, STE
 from stator_node import periodic
 from stator_node.engine.transport.compression import (
     PACKED_BYTES_MAX,
-    PACKED_BYTES_MIN,
     SWEEP_SECONDS,
     Streams,
+    is_worth_packing,
 )
 from stator_node.engine.transport.frame_format import (
     ANSWER,
@@ -46,6 +46,7 @@ from stator_node.engine.transport.tls_files import name_mismatch
 
 QUEUE_BYTES_MAX: Final = 64 * 1024 * 1024
 SIGNAL_BYTES_MAX: Final = 64 * 1024  # STREAM frames may overfill the queue by this much.
+UNPACKED_AT_ONCE_BYTES: Final = 1024 * 1024  # A few received bytes can stand for very many.
 LINGER_SECONDS: Final = 1.0  # for the last bytes to leave, and a refusal to be read
 TLS_PIECE_BYTES: Final = 128 * 1024
 _PLAIN_KINDS: Final = frozenset(map(int, Kind)) - {Kind.COMPRESSED}
@@ -88,6 +89,7 @@ class FrameConnection(asyncio.Protocol):
         self._received: list[bytes] = []  # bytes that do not make a whole frame yet
         self._received_bytes = 0
         self._needed_bytes = _HEADER_BYTES
+        self._is_behind = False  # Whole frames wait in `_received`, and the socket is not read.
         self.silence = 0  # the latest result of `silent_for`
         self._heard = True
         self._peer_busy_until = -math.inf
@@ -287,8 +289,11 @@ class FrameConnection(asyncio.Protocol):
     def _cut(self, data: bytes) -> bytes:
         """Pass every whole frame to the owner, and return the rest. Raises FrameRefused."""
         position, end, header = 0, len(data), _HEADER_BYTES
-        self._needed_bytes = header
+        self._needed_bytes, unpacked_bytes = header, 0
         while end - position >= header and self._transport is not None:
+            if self._is_behind or unpacked_bytes >= UNPACKED_AT_ONCE_BYTES:
+                self._cut_later(self._transport)
+                break
             length, kind = read_frame_header(data, position)
             is_plain = 1 <= length <= FRAME_BYTES_MAX and kind in _PLAIN_KINDS
             if not is_plain:
@@ -301,13 +306,31 @@ class FrameConnection(asyncio.Protocol):
             if not is_plain:
                 self._owner.frame_received(self, *decompress(payload))
             elif kind == _PACKED and self.streams is not None:
-                self._cut_unpacked(self.streams.unpack(payload))
+                frames = self.streams.unpack(payload)
+                unpacked_bytes += len(frames)
+                self._cut_unpacked(frames)
             elif kind == _STREAM and self.streams is not None:
                 self._queue_signals(self.streams.signal_received(payload))
             else:
                 self._owner.frame_received(self, kind, payload)
             position = next_position
         return data[position:] if position else data
+
+    def _cut_later(self, transport: asyncio.Transport) -> None:
+        if not self._is_behind:
+            self._is_behind = True
+            transport.pause_reading()
+            self._loop.call_soon(self._catch_up, transport)
+
+    def _catch_up(self, transport: asyncio.Transport) -> None:
+        self._is_behind = False
+        try:
+            self.data_received(b"")
+        except Exception:
+            self.abort("a frame could not be handled")  # as the event loop does after its own call
+            raise
+        if self.is_open and not self._is_behind:
+            transport.resume_reading()
 
     def _cut_unpacked(self, frames: bytes) -> None:
         """Pass the frames that a PACKED frame held to the owner. Raises FrameRefused."""
@@ -335,7 +358,7 @@ class FrameConnection(asyncio.Protocol):
             return
         self._run_pieces = self._run_bytes = 0
         streams.process.bytes_before += size
-        if self._run_history == NO_HISTORY or not PACKED_BYTES_MIN <= size <= PACKED_BYTES_MAX:
+        if not is_worth_packing(self._run_history, size):
             streams.process.bytes_after += size
             return
         packed = streams.pack(self._run_history, b"".join(self._queue[-pieces:]))

@@ -64,6 +64,8 @@ RAFT_MESSAGE_AT: Final[int] = PARTITION_HEADER.size
 ANSWER_BODY_AT: Final[int] = ANSWER_HEADER.size
 
 NO_HISTORY: Final = 0  # A frame that is sent with this is not compressed (`compression.py`).
+# The history of Raft messages that hold only terms, indexes and times. They may join any other.
+COUNTERS: Final = -1
 
 EVENTUAL: Final = 1  # REQUEST flag: any replica may answer, from what it has applied
 # With EVENTUAL: a replica that may be out of date must not serve. It answers UNAVAILABLE with the

@@ -14,11 +14,11 @@ from stator_core.raft.messages import (
     Heartbeat,
     TimeoutNow,
 )
-from stator_node.engine.cluster_client.histories import COUNTERS, raft_history, request_history
+from stator_node.engine.cluster_client.histories import raft_history, request_history
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.system_partition.epochs import COMMANDS
 from stator_node.engine.transport.compression import LinkCompression
-from stator_node.engine.transport.frame_format import NO_HISTORY
+from stator_node.engine.transport.frame_format import COUNTERS, NO_HISTORY
 from support.engine.packed_links import item
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import in_virtual_time

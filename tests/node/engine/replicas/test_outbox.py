@@ -6,9 +6,8 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 from stator_core.model.formats.raft_message_format import BATCH, decode_batch
-from stator_node.engine.cluster_client.histories import COUNTERS
 from stator_node.engine.replicas.outbox import BATCH_BYTES_MAX, Outbox
-from stator_node.engine.transport.frame_format import NO_HISTORY, Hello
+from stator_node.engine.transport.frame_format import COUNTERS, NO_HISTORY, Hello
 
 RELEASE = Hello("cluster", "b", "node", "z")
 PRESENT = replace(RELEASE, knows_batches=True)

@@ -9,6 +9,8 @@ from zlib import crc32
 import pytest
 import zstandard
 
+from stator_core.model.formats.raft_message_format import encode
+from stator_core.raft.messages import AppendEntriesResponse
 from stator_node.engine.transport.compression import (
     ALONE,
     PACKED_BYTES_MAX,
@@ -21,7 +23,14 @@ from stator_node.engine.transport.compression import (
     Signal,
     signal_frame,
 )
-from stator_node.engine.transport.frame_format import NO_HISTORY, RAFT, Kind, Status
+from stator_node.engine.transport.frame_format import (
+    COUNTERS,
+    NO_HISTORY,
+    RAFT,
+    Kind,
+    Status,
+    partition_header,
+)
 from support.engine.frame_peers import frame
 from support.engine.linked_pods import LinkedPods
 from support.engine.packed_links import End, Pair, item
@@ -65,6 +74,28 @@ async def test_a_right_guess_is_shorter_only_within_one_history(history, is_reve
         lengths.append(len(pair.send(7, ITEMS[0] + guess)))
 
     assert (lengths[0] < lengths[1] - 10) == is_revealed
+
+
+@in_virtual_time
+async def test_an_acknowledgement_takes_half_its_bytes():
+    responses = [AppendEntriesResponse(2, 1, 3, True, 9**7 + n, 9**9 + 25 * n) for n in range(50)]
+    messages = [partition_header(5) + encode(each) for each in responses]
+
+    assert len(Pair().send(COUNTERS, *messages)) < len(Pair().send(NO_HISTORY, *messages)) / 2
+
+
+@in_virtual_time
+async def test_one_read_that_unpacks_to_megabytes_takes_several_iterations():
+    pair, messages = Pair(), [bytes([number]) * 250_000 for number in range(12)]
+    for part in (messages[:11], messages[11:]):  # TLS may deliver more although it is paused.
+        for each in part:
+            pair.sender.connection.send(RAFT, b"", each, 7)
+        assert len(pair.carry()) < 1_000
+    for count in (5, 10):
+        assert (len(pair.receiver.received), pair.receiver.is_paused) == (count, True)
+        await asyncio.sleep(0)
+
+    assert (pair.receiver.received, pair.receiver.is_paused) == (messages, False)
 
 
 @in_virtual_time
