@@ -212,6 +212,7 @@ class ClusterView(PartitionView):
 
         In a large pool they hold their answers until they have news.
         """
+        self.links.for_requests_only = self.nodes.keys()
         while True:
             if self._is_informed():
                 self.long_poll(hold_seconds(len(self.nodes)), with_figures=False)

@@ -165,6 +165,7 @@ class Node:
         self.run(expiries.run)
         self.background += transaction_requests.register(host, items, requests, lock_resolver)
         self.server = self._server(contact.contacts, tls)
+        self.run(contact.run)
         level_requests.register(level or StoredLevel(), requests, links, self.server)
         self.recoveries = self._take_part_in_recoveries()
         self.peers = self._watch_disks()

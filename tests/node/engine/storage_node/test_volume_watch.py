@@ -2,8 +2,10 @@
 
 import pytest
 
+from simulation.product import limits
 from simulation.quorum_recovery.recovery_world import TABLE, item_of
 from simulation.quorum_recovery.volume_copies import copied_pool
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.volume_watch import MARK_SECONDS
 from stator_node.engine.supervisor.pool_problems import pool_problems
 
@@ -225,3 +227,24 @@ def test_an_idle_pool_stores_no_marks(pool):
     pool.run(10)
 
     assert before and pool.node("n1").links.hello.marks.by_node == before
+
+
+def test_a_large_pool_sends_no_requests_for_marks_and_still_finds_an_old_volume(pool):
+    links, asked = pool.node("n1").links, []
+    request = links.request
+    links.request = lambda *of: asked.append(of[2]) or request(*of)
+    with limits.in_force({"large_pool_replicas": 0}):
+        copies = pool.copy("n1")
+        pool.put("second")
+        pool.run(4 * MARK_SECONDS)
+        assert OperationCode.VOLUME_MARK not in asked
+
+        for each in pool.machines:
+            each.disk.sync()
+        pool.put_back(copies | pool.copy("n2", "n3"))
+        pool.restart_others()
+        pool.start(*ALL)
+        pool.run(3)
+
+    assert pool.rewound() == ["n1"]
+    assert not pool.node("n1").links.hello.marks.own

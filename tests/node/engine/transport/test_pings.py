@@ -1,8 +1,15 @@
 """An idle link saves half of its PINGs, and finds a lost peer no later for it."""
 
+import asyncio
+from collections import Counter
+
 import pytest
 
-from stator_node.engine.transport.pings import SWEEP_SECONDS, Pings
+from stator_node.engine.transport.links import LOST
+from stator_node.engine.transport.pings import FEW_LINKS, SWEEP_SECONDS, Pings
+from support import virtual_hosts
+from support.engine.frame_peers import Pod
+from support.engine.scripted_links import LoopClock
 
 
 @pytest.mark.parametrize("dies_after", [10, 11])
@@ -26,3 +33,27 @@ def test_a_skipped_ping_does_not_shorten_the_pause_that_a_request_survives(may_s
     while not pings.is_lost(0.0, requests=1):
         sent += pings.sweep(is_due=True, is_silent=True, may_skip=False)
     assert (sent - 1) * SWEEP_SECONDS == 1.25
+
+
+def test_a_link_that_nothing_waits_for_pings_seldom_and_holds_up_no_request_for_longer():
+    async def run():
+        pod, *peers = [await Pod(f"n{number}").start() for number in range(FEW_LINKS + 2)]
+        links, pongs = pod.links, Counter()
+        links.clock = LoopClock()
+        for each in peers:
+            await pod.reach(each)
+        links.for_requests_only = {each.node_id for each in peers[1:]}
+        links.on_time = lambda node_id, *_: pongs.update([node_id])
+        await asyncio.sleep(3)
+        assert [pongs[each.node_id] for each in peers] == [12] + [3] * FEW_LINKS
+
+        for each in peers:
+            for connection in each.server._connections:
+                connection.send = lambda *_: True  # The peer falls silent.
+        asked = [pod.ask(each.node_id) for each in peers]
+        await asyncio.sleep(1.51)
+        assert all(each.done and each.result() == LOST for each in asked)
+        for each in (pod, *peers):
+            await each.stop()
+
+    virtual_hosts.run(run())
