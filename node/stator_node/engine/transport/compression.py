@@ -133,7 +133,7 @@ class _Input:
     def __init__(self) -> None:
         self.data = b""
 
-    def read(self, _size: int) -> bytes:
+    def read(self, _size: int = -1) -> bytes:
         data, self.data = self.data, b""
         return data
 
@@ -142,7 +142,7 @@ class _Incoming:
     """The receiving end of a stream. It uses a reader, because `decompressobj` has no limit."""
 
     def __init__(self) -> None:
-        self._input: Any = _Input()
+        self._input = _Input()
         decompressor = zstandard.ZstdDecompressor(max_window_size=WINDOW_BYTES)
         self._reader = decompressor.stream_reader(self._input)
 
