@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
-from dataclasses import dataclass, field
 from typing import Final
 
 from stator_core.errors import ServiceUnavailable
@@ -33,12 +32,14 @@ TOO_SLOW: Final = "The disk has not answered a read in time. Nothing was begun: 
 TOO_MANY: Final = "Too many requests wait for reads of a disk. Nothing was begun: try again."
 
 
-@dataclass(slots=True)
 class _Waiter:
-    lacks: int  # how many of its misses are not loaded yet
-    size: int | None  # a request's bytes; None for background work, which has no bounds
-    since: float
-    loaded: Pending[None] = field(default_factory=Pending)
+    __slots__ = ("lacks", "loaded", "since", "size")
+
+    def __init__(self, lacks: int, size: int | None, since: float) -> None:
+        self.lacks = lacks  # how many of its misses are not loaded yet
+        self.size = size  # a request's bytes; None for background work, which has no bounds
+        self.since = since
+        self.loaded: Pending[None] = Pending()
 
 
 class Loads:
