@@ -147,9 +147,9 @@ async def _serve_folder(
         budget = node_budget(settings.memory, settings.memory_request)
         features = Features(settings)
         encryption = features.encryption.open(folder, settings)
-        path, forgetful = folder.database_path, encryption.forgetful
+        path, forgetful, is_whole = folder.database_path, encryption.forgetful, encryption.is_whole
         rocks = machine.part(RocksItemStore)(
-            path, buffered_log=True, forgetful=forgetful, budget=budget
+            path, buffered_log=True, forgetful=forgetful, encrypted=is_whole, budget=budget
         )
         queued = QueuedStore(rocks)
         unwatched = encryption.over(queued)
