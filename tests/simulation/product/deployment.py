@@ -257,10 +257,11 @@ class Region:
             "audit-data": "audit" in features and "writes,refusals",
         }
         zone, supervisors = {"zone": process.zone}, f"{self.label}-supervisors:7001"
+        controls = {"archive-interval": self.run.plan.limits.get("archive_interval")}
         by_command = {
-            "local": stores | holds_items | placed | serves,
+            "local": stores | holds_items | placed | serves | controls,
             "node": in_pool | stores | holds_items | zone | {"port": 7000},
             "gateway": in_pool | placed | serves | zone | {"supervisor": supervisors},
-            "supervisor": in_pool | stores | placed | {"port": 7001},
+            "supervisor": in_pool | stores | placed | controls | {"port": 7001},
         }
         return everywhere | by_command[process.command]

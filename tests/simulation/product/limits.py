@@ -29,6 +29,9 @@ LIMITS = (
     {"files_from_bytes": (0,), "run_bytes": (4_000, 1 << 20)},
     {"feed_batch_entries": (3, 7)},
     {"slice_bytes": (5_000,), "segment_bytes": (2_000, 9_000)},
+    {"part_bytes": (700, 3_000)},
+    {"base_weight": (5_000, 30_000)},
+    {"archive_interval": (1, 2, 5)},
     {"job_step_bytes": (3_000,), "export_file_bytes": (3_000,)},
     {"scrub_seconds": (2, 5)},
     {"backfill_seconds": (6,)},
@@ -62,6 +65,8 @@ CONSTANTS = {
     ],
     "slice_bytes": [f"{FEATURES}.backups.archive.writing.slices.OBJECT_BYTES"],
     "segment_bytes": [f"{FEATURES}.backups.archive.writing.archiver.SEGMENT_BYTES"],
+    "part_bytes": [f"{FEATURES}.backups.archive.writing.archiver.PART_BYTES"],
+    "base_weight": ["stator_core.features.backups.archive.schedule.BASE_WEIGHT_MIN"],
     "job_step_bytes": [f"{FEATURES}.backups.jobs.tasks.STEP_BYTES"],
     "export_file_bytes": [f"{FEATURES}.backups.jobs.transfer.export_task.FILE_BYTES"],
     "undivided_bytes": [

@@ -21,7 +21,7 @@ import orjson
 
 from stator_core.features.backups.archive import bundles, objects
 from stator_core.features.backups.archive.bundles import Bundle, Part
-from stator_core.features.backups.archive.schedule import OBJECT_BYTES
+from stator_core.features.backups.archive.schedule import BUNDLE_BYTES
 from stator_core.model.formats import item_format
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node import machine
@@ -83,6 +83,10 @@ class BundleWriter:
     def lost(self) -> Collection[str]:
         return self._position.lost
 
+    @property
+    def is_awaited(self) -> bool:
+        return bool(self._waiting)
+
     def add(self, timeline: str, part: Part | None, *, has_changes: bool) -> asyncio.Future[None]:
         """Queue a part. Ends as the next `flush` does; with NotLeading for a lost timeline."""
         stored: asyncio.Future[None] = asyncio.get_running_loop().create_future()
@@ -140,7 +144,7 @@ class BundleWriter:
         """Write one bundle for as many of the waiting as fit, and return their number."""
         size, taken, covers = 0, list[Waiting](), dict(self._covers)
         for each in waiting:
-            if size >= OBJECT_BYTES:
+            if size >= BUNDLE_BYTES:
                 break
             size += sum(len(value) for _, value in each.part.records) if each.part else 0
             taken.append(each)
