@@ -178,11 +178,9 @@ async def _serve_folder(
             walker=workers.walker,
             level=StoredLevel(folder.level, folder.mark_level),
         )
-        if settings.link_compression:
-            node.links.compression = node.server.compression = LinkCompression()
         workers.serve(node)
         node.host.sync.times.throttled = lambda: rocks.throttle.refusals
-        node.host.snapshot_resources.limit.bytes_per_second = settings.move_bytes_per_second
+        _limit_traffic(node, settings)
         keep_time(node, agreed)
         VolumeWatch(node)
         node.requests.reported[RESOURCES] = machine.part(ResourceUse)(folder.path, clock).report
@@ -206,6 +204,12 @@ async def _serve_folder(
         disk_reads.close()
         store.close()
         folder.close()
+
+
+def _limit_traffic(node: Node, settings: NodeSettings) -> None:
+    node.host.snapshot_resources.limit.bytes_per_second = settings.move_bytes_per_second
+    if settings.link_compression:
+        node.links.compression = node.server.compression = LinkCompression()
 
 
 def _exit_code(node: Node, folder: Path, identity: NodeIdentity) -> int:
