@@ -27,7 +27,7 @@ REQUESTS_MAX: Final = 4_096
 REQUEST_BYTES_MAX: Final = 32 * 1024 * 1024
 MISSES_MAX: Final = 16_384
 WARNING_SECONDS: Final = 60.0
-BOUNDS: Final = (0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.1, 0.5, 3.0)
+BOUNDS: Final = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.1, 0.5, 3.0]
 TOO_SLOW: Final = "The disk has not answered a read in time. Nothing was begun: try again."
 TOO_MANY: Final = "Too many requests wait for reads of a disk. Nothing was begun: try again."
 
@@ -49,7 +49,7 @@ class Loads:
         self, loop: asyncio.AbstractEventLoop, threads: type[ReaderThreads], threads_max: int
     ) -> None:
         self.threads = machine.part(threads)(loop, self._loaded, threads_max)
-        self.seconds = Histogram(BOUNDS)
+        self.seconds = Histogram(tuple(BOUNDS))
         self.refused = {"too_slow": 0, "too_many": 0}
         self.count = 0  # of the requests that wait
         self.loading: dict[Miss, list[_Waiter]] = {}

@@ -277,13 +277,13 @@ class RocksItemStore:
         self._readers = {name: readers[of] for name, of in COLUMN_OF.items()}
         self.get = readers["items"].get
 
-    def _column_options(self, cache: Cache, file_bytes: int) -> dict[Family, Options]:
+    def _column_options(self, cache: Cache, file_bytes: int) -> dict[str, Options]:
         made = partial(family_options, cache, self._budget, file_bytes, encrypted=self._encrypted)
-        of_items = made()
+        of_items, of_others = made(), made()
         # Most items that are read are not in the write buffer, and a filter spares its search.
         of_items.set_memtable_whole_key_filtering(True)
         of_items.set_memtable_prefix_bloom_ratio(BUFFER_FILTER_SHARE)
-        return {**dict.fromkeys(COLUMNS, made()), "items": of_items}
+        return {name: of_items if name == "items" else of_others for name in COLUMNS}
 
     def _reader(self, column: Family) -> ColumnReader:
         on_slow = None if self._read_only else partial(self.backlog.note_slow_read, column)
