@@ -82,7 +82,7 @@ def long_form(report: Members, node: NodeView) -> Members:
     if CHANGES not in report:
         return report
     pod = {name: value for name, value in node.report.items() if name not in OF_ONE_REPORT}
-    completed = pod | report | {"is_whole": False}
+    completed: Members = pod | report | {"is_whole": False}
     renewed = [
         changed(known.said, changes)
         for partition_id, changes in completed.pop(FIGURES, {}).items()
