@@ -1406,8 +1406,8 @@ spec:
                           and every pod of the cluster can then connect to the storage pods and supervisors.
                   linkCompression:
                     type: boolean
-                    description: Whether pods compress what they send to other zones and Regions. Without
-                      it they do. A change restarts the pods one by one.
+                    description: Whether links to other zones and Regions use zstd streams. Without it
+                      they do. A change restarts the pods one by one.
                   gateway:
                     type: object
                     description: The pods that clients speak to.

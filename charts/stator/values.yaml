@@ -108,7 +108,7 @@ pool:
     #   credentialsSecretName: store-credentials
     #   keysSecretName: archive-keys
     #   intervalSeconds: 5  # The RPO for a lost pool: 1 to 5. A shorter one costs more requests.
-    # What pods send to other zones and Regions is compressed, unless this is false.
+    # Links to other zones and Regions use zstd streams, unless this is false.
     # linkCompression: false
     # What all pods get, as a cloud's identity or a store with a private authority needs it.
     # podLabels: {azure.workload.identity/use: "true"}

@@ -139,7 +139,7 @@ SPEC = Structure(
             },
         ),
         "linkCompression": Boolean(
-            "Whether pods compress what they send to other zones and Regions. Without it they do."
+            "Whether links to other zones and Regions use zstd streams. Without it they do."
             " A change restarts the pods one by one."
         ),
         "gateway": GATEWAY,
