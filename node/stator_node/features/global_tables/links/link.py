@@ -14,7 +14,13 @@ from stator_node.engine.transport.links import Answer, Links
 from stator_node.engine.transport.peer_warnings import PeerWarnings
 from stator_node.engine.transport.tls_files import TlsFiles
 from stator_node.engine.transport.tls_renewal import renewing
-from stator_node.features.global_tables.links.protocol import WRONG_REGION, Call, address_of, packed
+from stator_node.features.global_tables.links.protocol import (
+    WRONG_REGION,
+    Call,
+    address_of,
+    packed,
+    with_checksum,
+)
 from stator_node.interfaces import Clock
 
 Reason = Literal["Unreachable", "CertificateRefused", "WrongRegion", "BadAnswer"]
@@ -118,7 +124,9 @@ class RegionLink:
         await self._attempts.settled.wait()
         route = self._links.route(self._region)
         fits_stream = route is not None and route.is_compressed and len(body) < WINDOW_BYTES
-        if history != NO_HISTORY and not fits_stream:
+        if history != NO_HISTORY and fits_stream:
+            body = with_checksum(body)
+        elif history != NO_HISTORY:
             body, history = packed(body), NO_HISTORY
         answer = await self._links.request(self._region, 0, call, 0, body, seconds, history)
         if answer.status not in (Status.UNKNOWN, Status.UNAVAILABLE):

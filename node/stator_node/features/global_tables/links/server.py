@@ -64,7 +64,7 @@ class RegionServer:
         self._region = region
         self._receive = receive
         self._handlers: dict[int, Take | None] = {
-            Call.BATCH: take,
+            Call.BATCH: lambda sender, body: take(sender, protocol.without_checksum(body)),
             Call.MESSAGE: self._message,
             Call.CLIENT: serve,
         }

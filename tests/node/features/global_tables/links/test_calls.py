@@ -115,3 +115,25 @@ def test_batches_use_their_tables_stream_or_else_go_as_releases_take_them(accept
             assert list(map(zstandard.decompress, link.taken)) == batches
 
     run(story())
+
+
+def test_a_batch_that_its_link_leaves_uncompressed_still_has_a_checksum():
+    async def story():
+        link = LinkFixture(None)
+        link.calls.compression, link.port.compression = LinkCompression(), LinkCompression()
+        receive = link.port.request_received
+
+        def damaging(sender, request):
+            request.body = request.body.replace(b"key 1", b"key 3")
+            receive(sender, request)
+
+        link.port.request_received = damaging
+        link.number = await link.port.start(HOST, 0)
+        with pytest.raises(ValidationException, match="damaged on its way"):
+            await link.calls.carry(Peer("us", link.endpoint, "id"), b'{"delete": "key 1"}')
+        link.calls.close()
+        await link.port.stop()
+        await asyncio.sleep(0.02)
+        assert link.taken == []
+
+    run(story())
