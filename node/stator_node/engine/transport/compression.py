@@ -44,7 +44,7 @@ PACKED_BYTES_MAX: Final = 256 * 1024  # More would hold the event loop for over 
 PACKED_BYTES_MIN: Final = 128
 COUNTERS_BYTES_MIN: Final = 48
 ALONE_BYTES_MIN: Final = 384
-SKIPS_AFTER_NO_GAIN: Final = 32
+SKIPS_MAX: Final = 32
 SWEEP_SECONDS = 30.0
 HISTORIES_MAX: Final = 1024  # A connection counts the uses of this many between two sweeps.
 ALONE: Final = 0
@@ -123,8 +123,14 @@ class _Outgoing:
     def __init__(self) -> None:
         self.uses = 0  # since the latest sweep
         self.skips = 0  # how many more times its frames go uncompressed
+        self.next_skips = 0  # if the next try gains nothing
         self.slot = ALONE
         self.stream: Any = None  # zstandard's compression object, once the slot is granted
+
+    def note_try(self, *, has_gained: bool) -> None:
+        """Back off gradually, because a table may mix items that compress with some that do not."""
+        self.skips = 0 if has_gained else self.next_skips
+        self.next_skips = 0 if has_gained else min(2 * self.skips + 1, SKIPS_MAX)
 
 
 class _Input:
@@ -185,8 +191,8 @@ class Streams:
             else:
                 data = stream.compress(frames) + stream.flush(_FLUSH_BLOCK)
                 packed = _packed_frame(outgoing.slot, size, frames, data)
-        if size >= ALONE_BYTES_MIN and len(packed) > size - size // 32:
-            outgoing.skips = SKIPS_AFTER_NO_GAIN
+        if size >= ALONE_BYTES_MIN:
+            outgoing.note_try(has_gained=len(packed) <= size - size // 32)
         return packed
 
     def _pack_alone(self, frames: bytes) -> bytes:

@@ -15,7 +15,7 @@ from stator_node.engine.transport.compression import (
     ALONE,
     PACKED_BYTES_MAX,
     PACKED_HEADER,
-    SKIPS_AFTER_NO_GAIN,
+    SKIPS_MAX,
     SWEEP_SECONDS,
     WINDOW_BYTES,
     WINDOW_LOG,
@@ -108,12 +108,23 @@ async def test_unlisted_tiny_and_large_frames_go_as_they_are():
 async def test_data_that_does_not_compress_is_rarely_tried():
     pair, chance = Pair(), random.Random(1)
     pair.send(7, *ITEMS[:3])
-    sent = [pair.send(7, chance.randbytes(1_000)) for _ in range(99)]
+    sent = [pair.send(7, chance.randbytes(1_000)) for _ in range(162)]
 
-    assert sum(each[4] == Kind.PACKED for each in sent) == 3
-    assert sum(map(len, sent)) < 1.001 * 99 * 1_005
-    pair.send(7, *ITEMS[:SKIPS_AFTER_NO_GAIN])
+    tried = [at for at, each in enumerate(sent) if each[4] == Kind.PACKED]
+    assert tried == [0, 1, 3, 7, 15, 31, 63, 96, 129]
+    assert sum(map(len, sent)) < 1.001 * 162 * 1_005
+    pair.send(7, *ITEMS[:SKIPS_MAX])
     assert is_streamed(pair, 7)
+
+
+@in_virtual_time
+async def test_a_few_items_that_do_not_compress_leave_the_others_of_their_table_compressed():
+    pair, chance, sent = Pair(), random.Random(1), b""
+    for start in range(0, len(ITEMS), 10):
+        pair.send(7, chance.randbytes(1_000))
+        sent += pair.send(7, *ITEMS[start : start + 10])
+
+    assert len(sent) < 0.25 * sum(map(len, ITEMS))
 
 
 @in_virtual_time
