@@ -108,9 +108,6 @@ CONSTANTS = {
     "large_pool_replicas": [
         f"{ENGINE}.supervisor.supervisor.CALM_REPLICAS_MIN",
         f"{ENGINE}.supervisor.supervisor.PLAN_IN_THREAD_REPLICAS",
-        f"{ENGINE}.cluster_client.view.POLLED_NODES_MAX",
-        f"{ENGINE}.storage_node.volume_watch.TOLD_PEERS_MAX",
-        f"{ENGINE}.transport.pings.FEW_LINKS",
     ],
     "reports_per_second": [f"{ENGINE}.cluster_client.view.REPORTS_PER_SECOND"],
     "format_level": ["stator_node.processes.local.NEWEST"],

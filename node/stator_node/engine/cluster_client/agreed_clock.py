@@ -10,10 +10,9 @@ round trip, because it was read between a PING and its PONG (`transport/links.py
 is set, the offset is this machine's own, and callers must timestamp and destroy nothing. See
 "Agreed time" in docs/design/replication.md. A node appends to its PONGs:
 
-    wall clock f64 | agreed time f64, or NaN while the node does not know it | mark u64
+    wall clock f64 | agreed time f64, or NaN while the node does not know it
 
-The times are seconds since the epoch. The mark is that of its volume (`volume_watch.py`), and is
-left out by a node that has none to show. A later release may append more.
+Both are seconds since the epoch. A later release may append more.
 """
 
 from __future__ import annotations
@@ -35,7 +34,6 @@ from stator_node.problems import Problems
 logger = logging.getLogger(__name__)
 
 TOLD: Final = Struct(">dd")
-MARK: Final = Struct(">Q")
 LOOK_SECONDS: Final = 0.5
 ROUND_TRIP_SECONDS_MAX: Final = 1.0  # A slower answer says too little about the other clock.
 READING_SECONDS_MAX: Final = 0.000_1  # for reading both clocks; longer means an interruption
@@ -70,12 +68,10 @@ class AgreedClock:
         return time.certainty is _DOUBTED
 
     def told(self) -> bytes:
-        """Return the two times and the mark that a storage node appends to a PONG."""
+        """Return the two times that a storage node appends to a PONG."""
         now = self.now()  # first, since it may find a reason for doubt
         is_agreed = self._time.certainty is Certainty.AGREED
-        times = TOLD.pack(self._machine.now(), now if is_agreed else math.nan)
-        mark = 0 if self._view is None else self._view.links.hello.marks.own
-        return times + MARK.pack(mark) if mark else times
+        return TOLD.pack(self._machine.now(), now if is_agreed else math.nan)
 
     def follow(self, view: ClusterView, problems: Problems) -> asyncio.Task[None]:
         """Start a task that keeps this clock in agreement with the view's nodes."""
@@ -95,9 +91,7 @@ class AgreedClock:
         await periodic.every(LOOK_SECONDS, self._look)
 
     def _hear(self, node_id: str, asked_at: float, told: bytes) -> None:
-        """Note a node's mark, and its clocks, which it read between `asked_at` and now."""
-        if self._view is not None and len(told) >= TOLD.size + MARK.size:
-            self._view.links.hello.marks.note(node_id, MARK.unpack_from(told, TOLD.size)[0])
+        """Note a node's clocks, which it read between `asked_at` and now."""
         now = self.monotonic()
         if now - asked_at > ROUND_TRIP_SECONDS_MAX:
             return

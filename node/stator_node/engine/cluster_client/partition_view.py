@@ -178,8 +178,14 @@ class PartitionView:
         """Pick one replica of each partition: its leader, unless that is down or has no count."""
         heard = self.replicas_of(identifier)
         fresh = [each for each in heard if each.node_id in self._believed] or heard
-        fresh.sort(key=lambda each: (each.has_counted, each.said["term"], each.said["leads"]))
+        fresh.sort(key=self._rank_of_count)
         return list({each.descriptor.partition_id: each for each in fresh}.values())
+
+    def _rank_of_count(self, replica: ReportedReplica) -> tuple[Any, ...]:
+        """A gateway fetches figures only on demand, so those of a silent pod may be days old."""
+        said = replica.said
+        is_current = not (self.nodes[replica.node_id].has_missed_poll or said.get("rebuilding"))
+        return replica.has_counted, is_current, said["term"], said["leads"]
 
     def _take_replicas(self, node: NodeView, report: dict[str, Any], *, is_first: bool) -> None:
         """Keep the replicas that a report lists, and drop those that the node no longer holds."""

@@ -43,8 +43,7 @@ NEWS_SECONDS: Final = 2 * POLL_SECONDS  # until every gateway that reaches a pod
 REPORT_SECONDS_MAX: Final = 1.0
 MANY_NODES: Final = 10  # with more, first reports that arrive close together are combined once
 WHOLE_REPORT_SECONDS: Final = 0.1  # the timeout of a first report, for each pod of the pool
-POLLED_NODES_MAX = 10  # A larger pool is long-polled.
-REPORTS_PER_SECOND = 12  # from all of such a pool to one reader, while there is no news
+REPORTS_PER_SECOND = 40  # from a pool without news to one reader; larger pools are long-polled
 HELD_SECONDS_MAX: Final = 3.0
 LOOK_SECONDS: Final = 0.05
 TRANSACTIONS: Final = "transactions"  # a member in the report of every node that supports them
@@ -61,7 +60,7 @@ NOT_INFORMED: Final = "The storage pods that may know of it have not been heard 
 
 def hold_seconds(nodes: int) -> float:
     """Return for how long the pods of a pool of this size may hold a report that has no news."""
-    return min(nodes / REPORTS_PER_SECOND, HELD_SECONDS_MAX) if nodes > POLLED_NODES_MAX else 0.0
+    return max(0.0, min(nodes / REPORTS_PER_SECOND - POLL_SECONDS, HELD_SECONDS_MAX))
 
 
 class ClusterView(PartitionView):
@@ -212,7 +211,6 @@ class ClusterView(PartitionView):
 
         In a large pool they hold their answers until they have news.
         """
-        self.links.for_requests_only = self.nodes.keys()
         while True:
             if self._is_informed():
                 self.long_poll(hold_seconds(len(self.nodes)), with_figures=False)

@@ -13,14 +13,11 @@ import math
 
 from stator_core.raft.quorum import joint_reached
 from stator_core.raft.state import LONG_AGO
-from stator_node import periodic
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.transport.contacts import Contacts
 
 logger = logging.getLogger(__name__)
-
-SHARING_SECONDS = 1.0  # between two looks at which nodes share a partition with this one
 
 
 class PeerContact:
@@ -31,20 +28,6 @@ class PeerContact:
         self.contacts = contacts
         contacts.on_lost, contacts.on_made = self._lost, self._made
         contacts.on_busy = self._busy
-
-    async def run(self) -> None:
-        """Keep the links informed of the nodes on which no Raft group depends, until cancelled."""
-        await periodic.every(SHARING_SECONDS, self._note_unshared)
-
-    def _note_unshared(self) -> None:
-        links = self._host.links
-        unshared = {link.node_id for link in links.all()}
-        for hosted in self._host.partitions.values():
-            if not unshared:
-                break
-            if hosted.state is not None:
-                unshared.difference_update(hosted.state.descriptor.node_ids)
-        links.for_requests_only = unshared
 
     def age_of(self, hosted: HostedReplica) -> int:
         """Return how many milliseconds ago a replica was last sure to have all committed writes.

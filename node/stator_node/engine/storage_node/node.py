@@ -164,7 +164,7 @@ class Node:
         self.run(tombstone_sweep.run, host.partitions, view, clock)
         self.run(expiries.run)
         self.background += transaction_requests.register(host, items, requests, lock_resolver)
-        self.server = self._server(contact, tls)
+        self.server = self._server(contact.contacts, tls)
         level_requests.register(level or StoredLevel(), requests, links, self.server)
         self.recoveries = self._take_part_in_recoveries()
         self.peers = self._watch_disks()
@@ -237,9 +237,9 @@ class Node:
         self.host.stop()
         self.ended.set()
 
-    def _server(self, contact: PeerContact, tls: TlsFiles | None) -> FrameServer:
+    def _server(self, contacts: Contacts, tls: TlsFiles | None) -> FrameServer:
         """Make the server for other pods, and start watching its connections."""
-        links, requests, contacts = self.links, self.requests, contact.contacts
+        links, requests = self.links, self.requests
         hello = replace(links.hello, knows_files=True, knows_batches=True)
         server = FrameServer(hello, requests, tls=for_listening(tls), relays_by=links)
         contacts.listen_to(server)
@@ -249,7 +249,6 @@ class Node:
         requests.on_reached.append(cuts.said_to_run)
         self.run(contacts.run)
         self.run(cuts.run)
-        self.run(contact.run)
         self.background += renewing(tls, links, server)
         return server
 

@@ -48,10 +48,6 @@ FORMAT_LEVEL: Final = 3  # Nodes that support it know the request, whatever the 
 MARK_SECONDS: Final = 0.5
 ANSWER_SECONDS: Final = 2.0
 PEERS_AT_ONCE: Final = 8  # In a larger pool they take turns.
-# With more peers the turns would be slower than the PONGs, which carry the mark too. So they are
-# taken only after a replica has changed, and once in GAPS_SECONDS for peers that lack the gaps.
-TOLD_PEERS_MAX = 2 * PEERS_AT_ONCE
-GAPS_SECONDS: Final = 30.0
 GAPS_TOLD: Final = 3
 ADVICE: Final = (
     "so it serves nothing. If the other pods serve all tables, give this one an empty volume "
@@ -75,8 +71,6 @@ class VolumeWatch:
         self._syncs, self._applied = 0, 0  # at the last look
         self._urgent: set[str] = set()  # the nodes of the replicas that have changed
         self._untold: dict[str, None] = {}  # those that lack the durable mark, in their turns
-        self._queue_at = 0.0  # when a large pool's peers get their next turns
-        self._stored_marks: dict[str, int] = {}  # those of peers in the record
         self._remembered.on_met = self._compare
         self._tell_others, node.host.on_changed = node.host.on_changed, self._replica_changed
         node.host.on_diverged = partial(self._send, has_diverged=True)
@@ -115,8 +109,6 @@ class VolumeWatch:
             if self._applied != before:
                 self._advance(takes_turn=True)
                 return
-        if self._stored_marks != self._remembered.by_node:
-            self._store()
         if self._untold:
             self._tell(self._next_peers())
 
@@ -136,10 +128,8 @@ class VolumeWatch:
         def durable() -> None:
             self._is_syncing = False
             if not self._is_rewound():
-                self._durable_mark = self._remembered.own = mark
-                is_large = len(self._node.view.nodes) - 1 > TOLD_PEERS_MAX
-                if urgent or not is_large or self._host.clock.monotonic() >= self._queue_at:
-                    self._queue_peers()
+                self._durable_mark = mark
+                self._queue_peers()
                 self._tell(sorted(urgent.union(self._next_peers() if takes_turn else ())))
             if self._urgent:
                 self._advance()
@@ -148,7 +138,6 @@ class VolumeWatch:
         self._store(durable)
 
     def _queue_peers(self) -> None:
-        self._queue_at = self._host.clock.monotonic() + GAPS_SECONDS
         peers = [each for each in self._node.view.nodes if each != self._host.node_id]
         waiting = (each for each in self._untold if each in self._node.view.nodes)
         self._untold = dict.fromkeys((*waiting, *peers))
@@ -205,7 +194,6 @@ class VolumeWatch:
 
     def _withdraw(self) -> None:
         host, server = self._host, self._node.server
-        self._remembered.own = 0  # It must not replace the mark that has exposed this copy.
         server.inbound = _Gate(server.inbound, self._is_rewound)
         host.problems.set(Cause.VOLUME_REWOUND, self._problem().detail)
         for hosted in tuple(host.partitions.values()):
@@ -239,8 +227,7 @@ class VolumeWatch:
 
     def _store(self, durable: Callable[[], None] | None = None) -> None:
         """Write the record before any later entry. It gets a sync of its own only for `durable`."""
-        self._stored_marks = dict(self._remembered.by_node)
-        peers = {"peers": self._stored_marks, "gaps_of_peers": self._known_gaps()}
+        peers = {"peers": self._remembered.by_node, "gaps_of_peers": self._known_gaps()}
         members = {"version": VERSION, **asdict(self._history), **peers}
         stored = log_format.with_checksum(VOLUME_KEY, orjson.dumps(members))
         try:

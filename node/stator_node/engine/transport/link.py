@@ -127,7 +127,6 @@ class Link:
         self.links = links
         self._attempt = _Attempt(self)
         self._requests: dict[int, tuple[Answered, float]] = {}  # with their deadlines
-        self._newest_taken = 0  # a request's number
         self._woken = asyncio.Event()
         self._task = periodic.start(self._keep_up)
 
@@ -194,12 +193,6 @@ class Link:
             self._requests[number] = answered, deadline
         else:
             answered(*NOT_SENT)
-
-    def take_new_request(self) -> bool:
-        """Return whether a request waits that was sent after the previous call."""
-        before = self._newest_taken
-        self._newest_taken = max([before, *self._requests])
-        return self._newest_taken > before
 
     def needs_follow_up(self, now: float) -> bool:
         if (connection := self._attempt.connection) is None or not connection.is_open:

@@ -12,8 +12,9 @@ from __future__ import annotations
 import asyncio
 import itertools
 import ssl
-from collections.abc import Callable, Container, Iterable
+from collections.abc import Callable, Iterable
 from functools import partial
+from typing import Final
 
 from stator_core.engine import starvation
 from stator_core.format_level import FIRST
@@ -42,11 +43,16 @@ from stator_node.engine.transport.link import (
     Link,
 )
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
-from stator_node.engine.transport.pings import SWEEP_SECONDS, sweeps_per_ping
+from stator_node.engine.transport.pings import SWEEP_SECONDS
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending
 
 __all__ = ["LOST", "NOT_SENT", "Address", "Answer", "Answered", "Link", "Links"]
+
+# More links than this take turns, so that an idle pool's PINGs per process do not grow. But each
+# pings often enough that the other side keeps refusing a second process with its id (`server.py`).
+PINGS_PER_SWEEP: Final = 25
+SWEEPS_PER_PING_MAX: Final = 4
 
 
 class Links:
@@ -67,8 +73,6 @@ class Links:
         """
         self.patience = patience
         self.is_idle: Callable[[], bool] = bool  # whether every second PING may be skipped
-        # The nodes whose loss matters only to requests, so that their links need fewer PINGs.
-        self.for_requests_only: Container[str] = ()
         self.grace_seconds = 0.0  # added to timeouts while most peers are slow: `starvation.py`
         self.hello = hello
         self.format_level = FIRST  # the cluster's, as far as this process has learned it
@@ -267,15 +271,10 @@ class Links:
         now, links = self.clock.monotonic(), tuple(self._links.values())
         if self.patience == 1 and (peaks := [it.pings.peak_seconds for it in links if it.is_up]):
             self.grace_seconds = starvation.grace_seconds(peaks)
-        turns, slow_turns = sweeps_per_ping(len(links))
+        turns = min(-(-len(links) // PINGS_PER_SWEEP), SWEEPS_PER_PING_MAX)
         may_skip = turns == 1 and round(self._time() / SWEEP_SECONDS) % 2 == 1 and self.is_idle()
         for number, link in enumerate(links, next(self._sweeps)):
-            is_due = number % turns == 0
-            if slow_turns > turns and link.node_id in self.for_requests_only:
-                is_due = is_due and (link.take_new_request() or number % slow_turns == 0)
-                link.sweep(now, pings=is_due)
-            else:
-                link.sweep(now, pings=is_due, may_skip=may_skip)
+            link.sweep(now, pings=number % turns == 0, may_skip=may_skip)
         self._detours.sweep(now)
         return any(it.needs_follow_up(now) for it in links)
 

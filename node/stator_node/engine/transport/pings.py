@@ -13,21 +13,6 @@ SWEEP_SECONDS: Final = 0.25
 # A connection is dropped after this many sweeps without a byte since a PING. A Raft leader that
 # hears nobody steps down earlier (after 1.1 s), so it can still send its last messages.
 SILENT_SWEEPS_MAX: Final = 5
-# More links than this take turns, so that an idle pool's PINGs per process do not grow. But each
-# pings often enough that the other side keeps refusing a second process with its id (`server.py`).
-PINGS_PER_SWEEP: Final = 25
-SWEEPS_PER_PING_MAX: Final = 4
-FEW_LINKS = 11  # So many are all watched alike, whether or not anything depends on them.
-
-
-def sweeps_per_ping(links: int) -> tuple[int, int]:
-    """Return the sweeps between two PINGs on each of so many links.
-
-    The second number is a multiple of the first. It holds while no request or Raft group would wait
-    for the link's loss to be noticed.
-    """
-    turns = min(max(1, -(-links // PINGS_PER_SWEEP)), SWEEPS_PER_PING_MAX)
-    return turns, turns if links <= FEW_LINKS else turns * (SWEEPS_PER_PING_MAX // turns)
 
 
 class Pings:

@@ -19,7 +19,6 @@ class RememberedMarks:
     ) -> None:
         """Raises ValueError, TypeError."""
         self.by_node, self.passed_on = _checked(by_node), _checked(passed_on)
-        self.own = 0  # the mark that a storage node appends to its PONGs
         self.on_met: Callable[[RememberedMarks], None] = lambda _: None
 
     def note(self, node_id: str, mark: int) -> None:

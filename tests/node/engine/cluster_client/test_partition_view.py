@@ -220,3 +220,14 @@ def test_a_recovered_partitions_shards_replace_those_of_a_lost_node_with_a_longe
     seen.receive(n2=[replica(table, recovered, leads=True, term=9) | {"applied": 20}])
 
     assert [each.descriptor for each in seen.view.feeds.values()] == [recovered]
+
+
+def test_the_old_count_of_a_silent_leader_gives_way_to_one_that_was_just_fetched(seen):
+    table = music()
+
+    def says(count, **more):
+        return [replica(table, partition(table), **more) | {"item_count": count, "size_bytes": 9}]
+
+    seen.receive(n1=says(1, leads=True), n2=says(1))
+    partial = [says(7)[0] | {"rebuilding": True}]
+    assert seen.receive(n2=says(5000), n3=partial).statistics(table).item_count == 5000

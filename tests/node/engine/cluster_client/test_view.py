@@ -350,3 +350,25 @@ def test_a_short_network_partition_also_keeps_a_gateway_from_denying_a_table(see
         seen.receive(n1=[]).serving("CreatedMeanwhile")
     with pytest.raises(ResourceNotFoundException):
         seen.receive(n1=[], n2=[], n3=[]).serving("NeverCreated")
+
+
+def test_a_gateway_of_thirty_pods_makes_up_for_a_lost_report_within_two_seconds():
+    async def main():
+        links = ScriptedLinks()
+        view = ClusterView(links, LoopClock(), "z1")
+        for number in range(30):
+            view.join(f"n{number}", f"z{number % 3}", Address("127.0.0.1", 1))
+        report = {"book": ["first", 1], "members": view.members()}
+        links.answer = lambda _: result(report)
+        await view.poll()
+
+        links.answer = lambda _: None
+        following = asyncio.create_task(view.run())
+        await asyncio.sleep(0.1)
+        table = music()
+        links.answer = lambda _: result(report | {"partitions": [replica(table, partition(table))]})
+        await asyncio.sleep(2)
+        following.cancel()
+        assert table.name in view.tables
+
+    run(main())

@@ -1,6 +1,5 @@
 """A replica serves eventual reads while it is sure to be current, or when no other can."""
 
-import asyncio
 import math
 from dataclasses import replace
 from functools import partial
@@ -17,13 +16,11 @@ from simulation.workloads import SPREAD, STREAMED, execute
 from stator_core.raft.messages import Quiesce
 from stator_core.raft.state import LONG_AGO
 from stator_node.engine.replicas.peer_contact import PeerContact
-from support import virtual_hosts
 from support.engine.lone_pod import STATE, on_lone_pod
 from support.engine.lone_raft import (
     follower_of_two,
     leading,
 )
-from support.small_cluster import QuietCluster
 
 
 @pytest.fixture
@@ -195,14 +192,3 @@ def test_a_leader_sends_a_round_once_it_can_call_a_node_again(is_quiet, node, se
         it.lone.do("disconnected", 2)
     it.on_made(node, True)
     assert bool(it.lone.work()) is bool(it.woken) is sends
-
-
-def test_only_links_to_nodes_that_share_no_partition_are_left_to_requests():
-    async def story():
-        async with QuietCluster(nodes=4) as cluster:
-            await cluster.create_table()
-            await asyncio.sleep(1.1)
-            (spare,) = (pod.node_id for pod in cluster.pods if 1 not in pod.partitions)
-            assert cluster.leader(1).node.links.for_requests_only == {spare}
-
-    virtual_hosts.run(story())

@@ -2,12 +2,13 @@
 
 import pytest
 
-from simulation.product import limits
 from simulation.quorum_recovery.recovery_world import TABLE, item_of
 from simulation.quorum_recovery.volume_copies import copied_pool
-from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.storage_node.volume_watch import MARK_SECONDS
+from stator_node.engine.cluster_client.reports import NodeView
+from stator_node.engine.cluster_client.view import MARK
+from stator_node.engine.storage_node.volume_watch import MARK_SECONDS, VOLUME_KEY
 from stator_node.engine.supervisor.pool_problems import pool_problems
+from stator_node.engine.transport.links import Address
 
 pytestmark = pytest.mark.long
 
@@ -229,22 +230,18 @@ def test_an_idle_pool_stores_no_marks(pool):
     assert before and pool.node("n1").links.hello.marks.by_node == before
 
 
-def test_a_large_pool_sends_no_requests_for_marks_and_still_finds_an_old_volume(pool):
-    links, asked = pool.node("n1").links, []
-    request = links.request
-    links.request = lambda *of: asked.append(of[2]) or request(*of)
-    with limits.in_force({"large_pool_replicas": 0}):
-        copies = pool.copy("n1")
-        pool.put("second")
-        pool.run(4 * MARK_SECONDS)
-        assert OperationCode.VOLUME_MARK not in asked
+def test_the_peers_of_a_large_pool_store_a_mark_in_their_next_turn(pool):
+    node = pool.node("n1")
+    for name in (f"absent{number}" for number in range(27)):
+        node.view.nodes[name] = NodeView(name, "z1", Address("127.0.0.1", 1))
+    mark = node.requests.reported[MARK]
+    before = mark()
 
-        for each in pool.machines:
-            each.disk.sync()
-        pool.put_back(copies | pool.copy("n2", "n3"))
-        pool.restart_others()
-        pool.start(*ALL)
-        pool.run(3)
+    pool.put("second")
+    for _ in range(30):
+        durable = mark()
+        pool.run(0.05)
+        record = pool.node("n2").host.store.get_from("meta", VOLUME_KEY)
+        assert mark() > durable or str(durable).encode() in record
 
-    assert pool.rewound() == ["n1"]
-    assert not pool.node("n1").links.hello.marks.own
+    assert mark() > before

@@ -1,12 +1,12 @@
 """An idle link saves half of its PINGs, and finds a lost peer no later for it."""
 
 import asyncio
-from collections import Counter
 
 import pytest
 
-from stator_node.engine.transport.links import LOST
-from stator_node.engine.transport.pings import FEW_LINKS, SWEEP_SECONDS, Pings
+from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.transport.pings import SWEEP_SECONDS, Pings
+from stator_node.pending import Pending
 from support import virtual_hosts
 from support.engine.frame_peers import Pod
 from support.engine.scripted_links import LoopClock
@@ -35,25 +35,28 @@ def test_a_skipped_ping_does_not_shorten_the_pause_that_a_request_survives(may_s
     assert (sent - 1) * SWEEP_SECONDS == 1.25
 
 
-def test_a_link_that_nothing_waits_for_pings_seldom_and_holds_up_no_request_for_longer():
+@pytest.mark.parametrize("pods, seconds", [(12, 1.5), (30, 1.75)])
+def test_a_gateway_of_a_large_pool_finds_silent_pods_before_a_request_needs_them(pods, seconds):
     async def run():
-        pod, *peers = [await Pod(f"n{number}").start() for number in range(FEW_LINKS + 2)]
-        links, pongs = pod.links, Counter()
-        links.clock = LoopClock()
+        gateway, *peers = [await Pod(f"n{number}").start() for number in range(1 + pods)]
+        links = gateway.links
+        links.clock, links.request = LoopClock(), lambda *_: Pending()  # All reports are held.
+        view = ClusterView(links, links.clock, "z1")
         for each in peers:
-            await pod.reach(each)
-        links.for_requests_only = {each.node_id for each in peers[1:]}
-        links.on_time = lambda node_id, *_: pongs.update([node_id])
-        await asyncio.sleep(3)
-        assert [pongs[each.node_id] for each in peers] == [12] + [3] * FEW_LINKS
+            await gateway.reach(each)
+            view.join(each.node_id, "z1", links.link(each.node_id).address)
+        following = asyncio.create_task(view.run())
+        await asyncio.sleep(1.1)
+        assert all(map(links.is_up, view.nodes))
 
         for each in peers:
             for connection in each.server._connections:
-                connection.send = lambda *_: True  # The peer falls silent.
-        asked = [pod.ask(each.node_id) for each in peers]
-        await asyncio.sleep(1.51)
-        assert all(each.done and each.result() == LOST for each in asked)
-        for each in (pod, *peers):
+                connection.send = lambda *_: True
+        await asyncio.sleep(seconds)
+
+        assert all(each.has_failed for each in links.all())
+        following.cancel()
+        for each in (gateway, *peers):
             await each.stop()
 
     virtual_hosts.run(run())
