@@ -16,6 +16,7 @@ PART_BYTES: Final = SEGMENT_BYTES // 3
 BASE_WEIGHT_MIN = 64 << 20
 # A restore reads a base in the time that it takes for changes of this share of the base's size.
 BASE_COST: Final = 0.5
+BASE_BYTES_PER_SECOND: Final = 10e6  # assumed for writing a base, which goes slice by slice
 
 DAY_SECONDS: Final = 86_400
 REQUESTS_AT_REST: Final = 2_000
@@ -34,9 +35,10 @@ def days_between_bases(base_bytes: float, daily_bytes: float, window_days: int) 
     as from a recent base: one that lacks a day's changes, but no more than it weighs itself.
 
     A deleted item stays until the window begins after the next base. That must be within twice the
-    window, of which some is left for taking that base and for the removal.
+    window, of which some is left for writing both bases and for the removal.
     """
-    for_deletions = max(window_days - 1, 0.9)
+    writing_days = base_bytes / BASE_BYTES_PER_SECOND / DAY_SECONDS
+    for_deletions = max(window_days - max(2 * writing_days + 0.1, 1), 0.9)
     if not daily_bytes:
         return for_deletions
     recent_bytes = min(daily_bytes, max(base_bytes, BASE_WEIGHT_MIN))

@@ -54,3 +54,10 @@ def test_no_restore_takes_over_twice_as_long_as_from_a_daily_base(base, daily):
 
     after_a_day = min(daily, max(base, 64 << 20))
     assert seconds(days_between_bases(base, daily, 35) * daily) <= 2.001 * seconds(after_a_day)
+
+
+@pytest.mark.parametrize("base, window", [(1e12, 4), (1e12, 7), (1e13, 35)])
+def test_a_deleted_item_leaves_in_time_though_a_large_base_takes_days(base, window):
+    """The item is deleted as one base begins, so it stays a window after the next has ended."""
+    writing_days = base / 10e6 / 86_400
+    assert 2 * writing_days + days_between_bases(base, base / 100, window) < window

@@ -16,12 +16,13 @@ from typing import NamedTuple
 from stator_core.engine.partitions.archive_coverage import Cover, Covers
 from stator_core.features.backups.archive import bundles, pool_objects
 from stator_core.features.backups.archive.bundles import Part
+from stator_core.features.backups.archive.schedule import BUNDLE_BYTES, PART_BYTES
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, ReadableObjects
 from stator_node.features.backups.archive.reading.listing import numbers_under
 
 GETS_AT_ONCE = 8
-BYTES_AT_ONCE = 48 << 20  # judged by the largest bundle so far
+BYTES_AT_ONCE = 48 << 20  # judged by the largest bundle so far, and at first by a full one
 
 Take = Callable[[str, Part], Awaitable[None]]  # with the name of its bundle
 
@@ -55,7 +56,7 @@ class BundleIndex:
         self._store = store
         self._owner = owner
         self._reading = asyncio.Lock()
-        self._largest_bytes = 1
+        self._largest_bytes = 0
         self._read: set[str] = set()
         self._timelines: dict[str, Bundled] = defaultdict(Bundled)
         self.damaged: list[str] = []
@@ -111,7 +112,8 @@ class BundleIndex:
         return True
 
     def _gets_at_once(self) -> int:
-        return max(1, min(GETS_AT_ONCE, BYTES_AT_ONCE // self._largest_bytes))
+        expected_bytes = self._largest_bytes or BUNDLE_BYTES + PART_BYTES
+        return max(1, min(GETS_AT_ONCE, BYTES_AT_ONCE // expected_bytes))
 
     async def _parts(self, name: str) -> Iterable[Part] | None:
         try:

@@ -36,6 +36,7 @@ from stator_node.engine.object_store.bucket import ObjectDamaged, Objects
 from stator_node.engine.object_store.retries import hedged, seconds_to_write
 from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest, Progress
 from stator_node.features.backups.archive.problems import Problems
+from stator_node.features.backups.archive.writing.packing import packed_in_steps
 from stator_node.features.backups.archive.writing.segment_memory import SegmentMemory
 from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
 from stator_node.interfaces import Clock, StorageDamaged, StorageFailed
@@ -45,6 +46,7 @@ logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.05
 LATE_SECONDS = 10.0  # An archiver that is this late counts the bytes that wait.
 WAITING_SECONDS_MAX = 3 * 86_400.0
+RETRIED_PART_BYTES = 256 << 10  # More is not read again at every try while the store fails.
 
 # Adds a part, if any, to the next bundle and waits until that is stored. The flag is `has_changes`.
 Join = Callable[[Part | None, bool], Awaitable[None]]
@@ -224,7 +226,8 @@ class Archiver:
         # A new leader reports a move too: the siblings may not know what its predecessor stored.
         has_update = bool(self._oldest()) or not self._watermark_now()
         stored = self._stored()
-        skips_bundle = self._lacks_watermark() or self._turn_bytes > PART_BYTES
+        part_bytes = RETRIED_PART_BYTES if self.work in self._problems.present else PART_BYTES
+        skips_bundle = self._lacks_watermark() or self._turn_bytes > part_bytes
         if skips_bundle or not (checkpoint.watermark and await self._bundle(checkpoint, join)):
             self._turn_bytes = await self._write_segments(checkpoint, held, join)
         elif self._needs_segment() or self._expected_bytes() > SEGMENT_BYTES:
@@ -303,7 +306,9 @@ class Archiver:
         until, watermark = checkpoint if is_all else (stamp_of(records[-1][0]), 0)
         name = objects.segment_name(feed.timeline, feed.partition_id, after)
         content = objects.encode_segment(
-            name, archive_spans.covers(owed, after, until, watermark), records
+            name,
+            archive_spans.covers(owed, after, until, watermark),
+            packed=await packed_in_steps(records),
         )
         create = partial(self._archive.create, name, content)
         if after < until and not await hedged(create, seconds_to_write(content)):

@@ -215,24 +215,25 @@ class Archivers:
     async def _run(self) -> None:
         loop = asyncio.get_running_loop()
         while True:
-            began = loop.time()
+            began, skips_some = loop.time(), any(each.is_busy for each in self._running.values())
             self._hurry.clear()
             with self.problems.noted(WORK) as attempt:
                 attempt.was_idle = not await self._round()
             if WORK in self.problems.present:
                 await asyncio.sleep(min(RETRY_SECONDS, self.interval_seconds))
             elif self._running or not self.is_original:
-                await self._until_next_round(began)
+                await self._until_next_round(began, has_skipped=skips_some)
             else:
                 await rest(self._hurry, ALONE_SECONDS)
 
-    async def _until_next_round(self, began: float) -> None:
+    async def _until_next_round(self, began: float, *, has_skipped: bool) -> None:
+        """`has_skipped` says that an archiver has got no turn, because its last had not ended."""
         now = asyncio.get_running_loop().time
         await wait_until_set(self._hurry, began + min(RETRY_SECONDS, self.interval_seconds) - now())
         has_work_left = self._writer.is_awaited or any(
             each.work in self.problems.present for each in self._running.values()
         )
-        if not has_work_left and self.interval_seconds > RETRY_SECONDS:
+        if not (has_skipped or has_work_left) and self.interval_seconds > RETRY_SECONDS:
             await wait_until_set(self._hurry, began + self.interval_seconds - now())
 
     async def _round(self) -> bool:

@@ -28,6 +28,7 @@ from stator_node import machine
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, Objects
 from stator_node.engine.object_store.retries import retried, seconds_to_write
+from stator_node.features.backups.archive.writing.packing import packed_in_steps
 from stator_node.interfaces import ItemStore, Operation
 
 logger = logging.getLogger(__name__)
@@ -167,7 +168,9 @@ class BundleWriter:
             self._is_number_used = False
         name = bundles.bundle_name(*self._position[:3])
         kept = [each for each in parts if each.timeline not in self.lost]
-        content = bundles.encode_bundle(name, Bundle(self._run, has_changes, kept))
+        bundle = Bundle(self._run, has_changes, kept)
+        records = (each for part in kept for each in part.records)
+        content = bundles.encode_bundle(name, bundle, await packed_in_steps(records))
         create = partial(self._archive.create, name, content)
         is_stored = await retried(create, seconds_to_write(content))
         is_stored = is_stored or await self._pass(name) == content

@@ -259,7 +259,7 @@ async def test_changes_go_into_a_segment_if_they_are_many_or_would_fill_one(monk
 @in_virtual_time
 async def test_segments_grow_in_number_with_the_bytes_as_the_formula_says(changes, monkeypatch):
     """Each turn has so many changes of 128 KB. Only their sizes matter, so none is encoded."""
-    monkeypatch.setattr(objects, "encode_segment", lambda *_: b"")
+    monkeypatch.setattr(archiver, "packed_in_steps", lambda _: asyncio.sleep(0, []))
     feed, turns = Feed(value=bytes(128_000)), 40
     await feed.turn()
     for _ in range(turns):
@@ -411,3 +411,28 @@ async def test_an_archiver_that_is_not_late_counts_no_waiting_bytes(monkeypatch)
     feed.archive.before = lambda *_: asyncio.sleep(0, counted.add(feed.archiver.waiting_bytes))
     await feed.turn()
     assert counted == {0}
+
+
+@pytest.mark.parametrize("size, reads, parts", [(1_000, 4, 1), (1 << 20, 1, 0)])
+@in_virtual_time
+async def test_an_outage_has_only_a_small_backlog_read_at_every_try(size, reads, parts):
+    feed, asked = Feed(value=bytes(size)), []
+    await feed.turn()
+    feed.changes = lambda *given: asked.append(given) or Feed.changes(feed, *given)
+    feed.archive.before, feed.stamps = away, [110]
+    for _ in range(4):
+        await feed.turn(time=200)
+    assert len(asked) == reads
+
+    feed.archive.before = at_once
+    await feed.turn()
+    assert (len(feed.parts), feed.archiver.has_work()) == (parts, False)
+
+
+@in_virtual_time
+async def test_a_large_segment_is_whole_and_takes_many_iterations_of_the_loop():
+    feed, iterations = Feed(*range(1, 30_000)), 0
+    turn = asyncio.create_task(feed.turn(time=30_000))
+    while not turn.done():
+        iterations += await asyncio.sleep(0, 1)
+    assert iterations > 30 and feed.segments()[0][-1] == feed.stamps

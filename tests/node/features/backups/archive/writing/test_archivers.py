@@ -126,8 +126,9 @@ def test_a_store_that_fails_or_stalls_one_request_in_ten_delays_little():
     async def story():
         numbers = itertools.count()
 
-        async def trouble(_verb, _name):
-            if (number := next(numbers)) % 10 == 0:
+        async def trouble(_verb, name):
+            # A failed claim delays nothing, but is rightly shown as trouble.
+            if (number := next(numbers)) % 10 == 0 and not name.startswith("claims/"):
                 await asyncio.sleep(60 if number % 20 else 0)
                 raise StoreFailed("503")
 
@@ -386,3 +387,15 @@ async def test_a_turns_problem_is_dropped_if_its_leadership_has_ended(running, l
 async def test_a_process_without_archivers_shows_no_lag_and_no_failures(running):
     shown = page(running().families())
     assert "\nstator_archive_lag_seconds 0" in shown and "stator_archive_failures_total" in shown
+
+
+@in_virtual_time
+async def test_a_partition_that_has_missed_a_round_does_not_wait_a_whole_interval_more(running):
+    led = Led(1)
+    led.is_busy, led.parts = True, [Part(LINE, led.cover)]  # It still uploads a segment.
+    (archivers := running(led)).progress({})
+    archivers.interval_seconds = 5
+    await asyncio.sleep(0.1)
+    led.is_busy = False
+    await asyncio.sleep(2)
+    assert bundled_by(archivers)
