@@ -400,6 +400,13 @@ class HostedReplica(ReplicaParts):
                 return True
         return False
 
+    def step_down(self) -> None:
+        """Have a peer campaign at once, and follow it to learn the outcome of proposed writes."""
+        if self.raft.leads:
+            self.commit.expected_term = self.raft.term + 1
+            self.raft.resign(self._context.now())
+            self._context.process_soon(self)
+
     def resign(self) -> None:
         """Step down and have a peer campaign at once, because this replica will pause or end.
 
