@@ -232,6 +232,10 @@ class HostedReplica(ReplicaParts):
         # proposed, another partition may come to serve these keys before this replica applies it.
         return self.raft.lease_valid(now) and not self._proposing.barrier
 
+    def note_diverted_read(self) -> None:
+        """Note an eventual read that only a replica with all answered writes may serve."""
+        self._proposing.gaps.note_diverted_read(self._context.now())
+
     def propose_change(self, kind: EntryKind, body: bytes) -> int:
         """Propose an entry of any kind but writes. Raises raft.refusals.Refusal."""
         return self._proposing.propose_change(kind, body)

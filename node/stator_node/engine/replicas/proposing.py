@@ -50,7 +50,7 @@ class Proposing(Generic[Hosted]):
         self.description = 0  # index of a DESCRIBE that this leader has proposed, until applied
         self.last_merge = 0  # index of the last MERGE that this leader has proposed
         self._state_all_known: PartitionState | None = None  # Raft knows all of its replicas
-        self._gaps = WriteGaps(replica_context.settings)
+        self.gaps = WriteGaps(replica_context.settings)
 
     def lead(self) -> None:
         """Note that the replica has been elected."""
@@ -134,7 +134,7 @@ class Proposing(Generic[Hosted]):
         if state is not None and state.is_of_index and items <= IDLE_INDEX_ENTRIES:
             index = raft.propose(now, data, announce=not is_busy)
             raft.announce_at_once(index)
-        elif is_busy or (next_write_by := self._gaps.note_write(now)) is None:
+        elif is_busy or (next_write_by := self.gaps.note_write(now)) is None:
             index = raft.propose(now, data, announce=not is_busy)
         else:
             index = raft.propose(now, data, announce=False)

@@ -20,15 +20,23 @@ class WriteGaps:
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
-        self._written_at = LONG_AGO
+        self._written_at = self._diverted_at = LONG_AGO
         self._mean = float(settings.heartbeat_interval)
 
+    def note_diverted_read(self, now: int) -> None:
+        """Have the next writes announced, because a gateway waits for a follower to catch up.
+
+        Without notices a follower always lacks the last commit, and the gateway's eventual reads
+        would stay at the leader (`cluster_client/recent_keys.py`).
+        """
+        self._diverted_at = now
+
     def note_write(self, now: int) -> int | None:
-        """Return by when the next write is expected, or None if writes are not steady."""
+        """Return by when the next write is expected, or None if this one must be announced."""
         longest = self._settings.heartbeat_interval
         gap, self._written_at = now - self._written_at, now
         self._mean = min(self._mean + (gap - self._mean) * WEIGHT, float(longest))
-        if self._mean > longest / 2:
+        if self._mean > longest / 2 or now < self._diverted_at + longest:
             return None
         patience = self._settings.commit_notice_delay + int(GAPS_AWAITED * self._mean)
         return now + min(patience, longest)

@@ -232,9 +232,12 @@ class PartitionRequests:
                 and (age := self._age_of(hosted)) > AGE_MILLISECONDS_MAX
             ):
                 request.answer(Status.UNAVAILABLE, orjson.dumps({"age": age}))
-            elif request.flags & CAUGHT_UP and _may_lack_answered_writes(hosted):
+            elif not request.flags & CAUGHT_UP:
+                self._execute(hosted, request, asked)
+            elif _may_lack_answered_writes(hosted):
                 request.answer(Status.REDIRECT, redirect(hosted))
             else:
+                hosted.note_diverted_read()
                 self._execute(hosted, request, asked)
             return
         if not hosted.raft.leads:
