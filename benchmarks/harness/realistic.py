@@ -134,8 +134,10 @@ def key_of(number: int) -> Item:
 
 
 def realistic_item(table: str, number: int, chance: random.Random) -> Item:
+    """The table is one of TABLES, with or without a suffix such as `-2`."""
+    shape = SHAPES[table.partition("-")[0]]
     own: Item = {"status": chance.choice(STATES), "createdAt": _time(chance), "revision": 1}
-    own |= {"updatedAt": _time(chance), **SHAPES[table](chance), "notes": ""}
+    own |= {"updatedAt": _time(chance), **shape(chance), "notes": ""}
     item: Item = key_of(number) | _typed(own)["M"]
     room = max(0, BILLED_BYTES - item_size(item))
     return item | {"notes": {"S": _text(chance, room // 4 + 1)[:room]}}
@@ -175,7 +177,7 @@ class Application:
         return self._put(self.numbers[-1])
 
     def overwrite(self) -> Request:
-        return self._put(self._chance.choice(self.numbers))
+        return self._put(self._existing())
 
     def update(self) -> Request:
         values = {":status": self._chance.choice(STATES), ":now": _time(self._chance), ":one": 1}
@@ -188,12 +190,15 @@ class Application:
     def read(self) -> Request:
         return "GetItem", self._any_item()
 
+    def _existing(self) -> int:
+        return self._chance.choice(self.numbers)
+
     def _put(self, number: int) -> Request:
         table = self._table_of(number)
         return "PutItem", {"TableName": table, "Item": self._item(table, number, self._chance)}
 
     def _any_item(self) -> Item:
-        number = self._chance.choice(self.numbers)
+        number = self._existing()
         return {"TableName": self._table_of(number), "Key": key_of(number)}
 
     def _table_of(self, number: int) -> str:
