@@ -5,14 +5,11 @@ from __future__ import annotations
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 from harness.servers import CACHE, ROOT
 
-RELEASE, RELEASE_NAME = "4f512e1e", "0.4.0"
-RELEASE_0_3 = "0c4d3587"  # the last without a compiled build and without housekeeping
+RELEASE = "0c4d3587"
 PACKAGES = ("core", "node")
 COMPILED = ROOT / ".compiled"  # as `make compiled` leaves it
 
@@ -21,41 +18,21 @@ def tree_of(commit: str | None) -> Path:
     """The packages of a commit, unpacked once into the cache; for None, this working tree."""
     if commit is None:
         return ROOT
-    tree = CACHE / f"commit-{_whole(commit)}"
+    named = git("rev-parse", "--verify", "--end-of-options", f"{commit}^{{commit}}")
+    tree = CACHE / f"commit-{(whole := named.decode().strip())}"
     if not tree.exists():
-        with _unpacked(commit, *PACKAGES) as own:
+        CACHE.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=CACHE) as scratch:
+            (own := Path(scratch, "tree")).mkdir()
+            packed = git("archive", whole, *PACKAGES)
+            subprocess.run(["tar", "-x"], cwd=own, input=packed, check=True)
             subprocess.run([sys.executable, "-m", "compileall", "-q", "."], cwd=own, check=True)
             own.rename(tree)
     return tree
 
 
-def compiled_of(commit: str) -> Path:
-    """Return a commit's compiled build. Its own `compiling` package makes it once, in minutes."""
-    build = CACHE / f"compiled-{_whole(commit)}-{sys.implementation.cache_tag}"
-    if not build.exists():
-        with _unpacked(commit, *PACKAGES, "compiling", "pyproject.toml") as own:
-            subprocess.run([sys.executable, "-m", "compiling", "build"], cwd=own, check=True)
-            (own / "build").rename(build)
-    return build
-
-
 def import_path(tree: Path) -> list[Path]:
-    is_build = (tree / "stator_node").exists()
-    return [tree] if is_build else [tree / each for each in PACKAGES]
-
-
-def _whole(commit: str) -> str:
-    return git("rev-parse", "--verify", "--end-of-options", f"{commit}^{{commit}}").decode().strip()
-
-
-@contextmanager
-def _unpacked(commit: str, *paths: str) -> Iterator[Path]:
-    CACHE.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=CACHE) as scratch:
-        (own := Path(scratch, "tree")).mkdir()
-        packed = git("archive", _whole(commit), *paths)
-        subprocess.run(["tar", "-x"], cwd=own, input=packed, check=True)
-        yield own
+    return [tree] if tree == COMPILED else [tree / each for each in PACKAGES]
 
 
 def git(*words: str) -> bytes:

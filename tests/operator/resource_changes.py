@@ -86,7 +86,6 @@ def full_pool() -> Object:
             "audit": {"table": "audit", "data": ["reads"], "dataTables": ["abc"], "values": "keys"},
             "telemetry": {"otlpEndpoint": "https://otel.example:65535/in", "traceSampleRatio": 0.5},
             "slowRequestSeconds": 0.25,
-            "linkCompression": False,
             "functions": [{"name": "mail", "url": "https://mail.example:8443/send"}],
             "kinesis": {"endpoint": "https://kinesis.example", "credentialsSecretName": "kinesis"},
             "pricesConfigMapName": "prices",
@@ -445,8 +444,8 @@ NEW = (
     Case(
         "fewest gateways over most",
         pool,
-        _set("gateway.autoScaling", {"maxReplicas": 2}),
-        "minReplicas is at most maxReplicas, and 3 unless you set it",
+        _set("gateway.autoScaling", {"minReplicas": 3, "maxReplicas": 2}),
+        "minReplicas is at most maxReplicas",
     ),
     Case("two zones", pool, _set("zones", ["a", "b"]), "should have at least 3 items"),
     Case("one zone twice", pool, _set("zones", ["a", "b", "b"]), "Duplicate value"),

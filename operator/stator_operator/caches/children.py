@@ -45,7 +45,10 @@ def cache_deployment(cache: Cache, pool: Pool) -> Object:
     )
     arguments = [f"--{name}={value}" for name, value in flags.items()]
     own = _metadata(cache, cache.service)
-    return serving_deployment(as_gateways, own, cache.selector, arguments, _ports(cache))
+    made = serving_deployment(as_gateways, own, cache.selector, arguments, _ports(cache))
+    for spread in made["spec"]["template"]["spec"]["topologySpreadConstraints"]:
+        spread.setdefault("matchLabelKeys", ["pod-template-hash"])  # also after a rollout
+    return made
 
 
 def other_children(cache: Cache, pool: Pool) -> list[Object]:

@@ -70,7 +70,6 @@ class Archive(TypedDict):
     credentialsSecretName: NotRequired[str]
     endpoint: NotRequired[str]
     region: NotRequired[str]
-    intervalSeconds: NotRequired[int]
 
 
 class CaBundle(TypedDict):
@@ -209,7 +208,6 @@ class Pool:
     is_in_maintenance: bool = False
     enforces_capacity: bool = False
     has_network_policies: bool = True
-    compresses_links: bool = True
     archive: Archive | None = None
     encryption: Encryption | None = None
     region: Region | None = None
@@ -304,7 +302,6 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         ),
         enforces_capacity=spec.get("enforceCapacity", False),
         has_network_policies=spec.get("networkPolicy", {}).get("enabled", True),
-        compresses_links=spec.get("linkCompression", True),
         archive=spec.get("archive"),
         encryption=spec.get("encryption"),
         telemetry=spec.get("telemetry"),

@@ -138,10 +138,6 @@ SPEC = Structure(
                 )
             },
         ),
-        "linkCompression": Boolean(
-            "Whether links to other zones and Regions use zstd streams. Without it they do."
-            " A change restarts the pods one by one."
-        ),
         "gateway": GATEWAY,
         "supervisor": SUPERVISOR,
         "tls": TLS,

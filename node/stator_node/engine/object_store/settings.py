@@ -24,7 +24,6 @@ class StoreSettings:
     endpoint: str | None = None
     region: str | None = None
     credentials: Path | None = None
-    interval_seconds: int | None = None  # between the archive's bundles
 
 
 class Place(NamedTuple):

@@ -13,8 +13,7 @@ from dataclasses import replace
 
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import FrameRefused, Hello, Kind, encode_hello
-from stator_node.engine.transport.link import CONNECT_SECONDS
-from stator_node.engine.transport.links import Address, Links
+from stator_node.engine.transport.links import CONNECT_SECONDS, Address, Links
 
 
 class Relay:

@@ -1,1 +1,0 @@
-"""When the replicas of a pod work: the timers that they share."""
