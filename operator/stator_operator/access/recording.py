@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from http import HTTPStatus
 
 from stator_core.features.access.manifests.manifest import KEY, KINDS, POLICY, ROLE, USER, Manifest
@@ -31,7 +31,7 @@ class AccessRecords:
     records: ObjectRecords
 
     async def read(self, pool: Object, bodies: list[Object]) -> Past:
-        own, forgotten = pool["metadata"], []
+        own, forgotten, deleted = pool["metadata"], [], set()
         declaration = await self._declaration(own["namespace"], own["name"])
         uids = {(it["kind"], it["metadata"]["name"]): it["metadata"]["uid"] for it in bodies}
         for kind in KINDS:
@@ -43,7 +43,13 @@ class AccessRecords:
                     forgotten.append(record)
                 elif is_known and uid != record.uid:
                     await self._note_absence(pool, record, is_replaced=uid is not None)
+                    deleted.add(record.identity)
         present = {each.uid: each for each in await self.records.identify_all(pool, bodies)}
+        present |= {  # A pool whose records are at their bound has not saved this fact.
+            each.uid: replace(each, facts={REVOKED: True})
+            for each in present.values()
+            if each.kind == KEY and each.identity in deleted
+        }
         return Past(present, forgotten, declaration)
 
     async def _note_absence(self, pool: Object, record: ObjectRecord, *, is_replaced: bool) -> None:

@@ -167,3 +167,14 @@ async def test_a_deleted_key_does_not_return_if_the_first_declaration_without_it
     await asyncio.sleep(5)
 
     assert (scene.signers(), scene.ready(*KEY)) == ([], "SecretAwaited")
+
+
+@played
+async def test_a_deleted_key_does_not_return_if_its_record_has_no_room_to_say_so(scene):
+    async def refuse(_):
+        raise SupervisorRefused(409, "NoRoom", "the records are at their bound")
+
+    scene.records["POST", "objects", 4] = refuse
+    await bring(scene, restore, lose(scene.server, "AccessKey", "Secret"), "AccessKey")
+
+    assert (scene.signers(), scene.ready(*KEY)) == ([], "SecretAwaited")
