@@ -116,6 +116,19 @@ def main() -> None:
 def start(
     run: Run, tree: Path, python: str, kind: Callable[[], Server], production: bool, partitions: int
 ) -> tuple[Server, Signer]:
+    """A filled server on one core, and who asks it."""
+    server, signer = filled(run, tree, python, kind, production, partitions)
+    core = {min(os.sched_getaffinity(0))}
+    for process in processes_of(server):
+        for thread in Path(f"/proc/{process}/task").iterdir():
+            with suppress(ProcessLookupError):  # It has ended meanwhile.
+                os.sched_setaffinity(int(thread.name), core)
+    return server, signer
+
+
+def filled(
+    run: Run, tree: Path, python: str, kind: Callable[[], Server], production: bool, partitions: int
+) -> tuple[Server, Signer]:
     """A filled server as the headline cases have it, and who asks it."""
     os.environ["PYTHONHASHSEED"] = "0"  # The servers' dictionaries then collide alike.
     plain = kind()
@@ -132,11 +145,6 @@ def start(
     if production:
         backups.switch_on(server, TABLE)
         backups.catch_up(server, TABLE)
-    core = {min(os.sched_getaffinity(0))}
-    for process in processes_of(server):
-        for thread in Path(f"/proc/{process}/task").iterdir():
-            with suppress(ProcessLookupError):  # It has ended meanwhile.
-                os.sched_setaffinity(int(thread.name), core)
     return server, access.user(server, "keys") if production else SIGNER
 
 

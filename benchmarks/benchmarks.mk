@@ -1,5 +1,5 @@
 # The benchmarks, for the Makefile. `make bench NAME=cost` and `make bench-cost` are the same.
-# Only `all` and `pages` change the manual. Every other benchmark prints.
+# Only `all`, `parts`, `bill` and `pages` change the manual. Every other benchmark prints.
 
 DYNOXIDE := $(STATOR_CACHE)/dynoxide-3.2.0/bin/dynoxide
 ETCD_LOAD := $(STATOR_CACHE)/etcd_load/etcd_load
@@ -13,11 +13,20 @@ VALKEY := $(STATOR_CACHE)/valkey/bin/valkey-server
 bench-list: ## name the benchmarks
 	@awk -F ':.*## ' '/^bench-[a-z-]+:.*## / { printf "  %-15s %s\n", substr($$1, 7), $$2 }' benchmarks/benchmarks.mk
 
-bench-all: setup compiled $(DYNOXIDE) etcd ## write docs/performance.md and the figures of other pages, for both builds, in 45 minutes; resumes (OPTIONS="--again overload")
+bench-all: setup compiled $(DYNOXIDE) etcd ## write docs/performance.md and the figures of other pages, for both builds, in an hour; resumes (OPTIONS="--again overload")
 	$(BIN)/python benchmarks/page_run.py $(OPTIONS)
 
 bench-smoke: setup compiled $(DYNOXIDE) etcd ## the same with tiny durations, written into .bench/
 	$(BIN)/python benchmarks/page_run.py --smoke $(OPTIONS)
+
+bench-parts: setup compiled $(if $(filter speed no-sync,$(PARTS)),$(DYNOXIDE)) $(if $(filter speed partitions-100,$(PARTS)),etcd) ## measure some parts into those pages, and keep the others: PARTS="release overload"
+	$(BIN)/python benchmarks/page_run.py --only $(PARTS) $(OPTIONS)
+
+bench-bill: setup compiled ## write the monthly bill of this tree and of the last release into the sizing page, in ten minutes
+	$(BIN)/python benchmarks/page_run.py --only bill $(OPTIONS)
+
+bench-bill-quick: setup compiled ## print this tree's bill, in three minutes
+	PYTHONPATH=benchmarks $(BIN)/python -m bill $(OPTIONS)
 
 bench-pages: setup ## write those pages again from docs/performance.json, without measuring
 	$(BIN)/python benchmarks/write_pages.py

@@ -1,4 +1,4 @@
-"""The part of `make bench` that compares both builds with the last release, and with each other."""
+"""The part of `make bench` that compares both builds with release 0.3.0, and with each other."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 import against
 from cluster_events import TABLE
 from harness.clusters import NO_HOT_SPLITS, stator_single, stator_zones
-from harness.commits import COMPILED, RELEASE, tree_of
+from harness.commits import COMPILED, RELEASE_0_3, tree_of
 from harness.comparison import Line, Load, Run, by_rate, of_pairs, processes_of
 from harness.processor_time import given_nanoseconds, of_tree
 from harness.servers import SIGNER, memory_of
@@ -39,7 +39,7 @@ STARTS_EACH_ROUND = 3
 
 def over_release(run: Run, tree: Path) -> Iterator[Line]:
     """The CPU time of requests, the memory and the start of one build, over the release's."""
-    trees = tree, tree_of(RELEASE)
+    trees = tree, tree_of(RELEASE_0_3)
     yield _starts(run, trees)
     for case, requests in REQUESTS.items():
         started = [against.start(run, it, sys.executable, *against.CASES[case]) for it in trees]

@@ -155,22 +155,23 @@ def started(parent: Path) -> Server:
 
 
 def measure_recovery(parent: Path, kills: int) -> list[float]:
-    """The seconds from kill -9 of the leader's process to the first write that succeeds."""
-    server, recoveries = started(parent), []
+    server = started(parent)
     try:
-        zones = Zones(server)
-        for number in range(kills):
-            zones.wait("three replicas", zones.is_whole)
-            leader = zones.wait("a leader", zones.leader_zone)
-            term, pid = zones.partitions()[0]["term"], storage_pid(zones.data, leader)
-            os.kill(pid, signal.SIGKILL)
-            seconds = first_write(server.port, number)
-            zones.wait("a new process and term", partial(has_recovered, zones, leader, pid, term))
-            recoveries.append(seconds)
-            print(f"kill {number + 1} of {kills}, {leader}: {seconds:.2f} s", flush=True)
+        return [kill_leader(Zones(server), number) for number in range(kills)]
     finally:
         server.stop()
-    return recoveries
+
+
+def kill_leader(zones: Zones, number: int) -> float:
+    """The seconds from kill -9 of the leader's process to the first write that succeeds."""
+    zones.wait("three replicas", zones.is_whole)
+    leader = zones.wait("a leader", zones.leader_zone)
+    term, pid = zones.partitions()[0]["term"], storage_pid(zones.data, leader)
+    os.kill(pid, signal.SIGKILL)
+    seconds = first_write(zones.server.port, number)
+    zones.wait("a new process and term", partial(has_recovered, zones, leader, pid, term))
+    print(f"kill {number + 1}, {leader}: {seconds:.2f} s", flush=True)
+    return seconds
 
 
 def has_recovered(zones: Zones, zone: str, killed: int, term: int) -> bool:

@@ -150,7 +150,8 @@ def load(server: Server, parent: Path, items: int, key: Path | None) -> None:
     server.stop()
     asyncio.run(put_items([*data.glob("node-*")], items, key))
     (parent / "sitecustomize.py").write_text(WITHOUT_QUIET_START)
-    server.words = ["env", f"PYTHONPATH={parent}", *server.words]
+    path = ":".join(filter(None, [str(parent), os.environ.get("PYTHONPATH")]))
+    server.words = ["env", f"PYTHONPATH={path}", *server.words]
     server.start(parent, data)
     shutil.rmtree(data)
     rest(Zones(server))

@@ -1,11 +1,12 @@
 """`make bench`: measures all that docs/performance.md shows, and then writes the pages.
 
-    python benchmarks/page_run.py [--smoke] [--again PART ...]
+    python benchmarks/page_run.py [--smoke] [--again PART ...] [--only PART ...]
 
 Servers run the compiled build, as the image does, unless a part compares the builds.
 Each part runs in a process of its own, and saves its figures in a folder below .bench/ that is
 named by the commit and the machine. A part that has its file there is not measured again. After
-a part fails the others go on, and no page is written.
+a part fails the others go on, and no page is written. With `--only`, the parts that succeed are
+written into the pages, with their own commit, date and CPU.
 """
 
 from __future__ import annotations
@@ -32,57 +33,78 @@ import cluster_events
 import fixture
 import headline
 import headline_cases
+import last_release
 import moves
 import overload
-import pool_costs
 import write_pages
 import ycsb
+from bill import measuring
 from features import large_restore
 from harness.clusters import Etcd
-from harness.commits import COMPILED, PACKAGES, git
+from harness.commits import COMPILED, PACKAGES, RELEASE, RELEASE_NAME, compiled_of, git
 from harness.comparison import Line, Run
 from harness.servers import ROOT
-from pages.performance_page import RATIOS
+from pages import bill_tables
+from pages.performance_page import RATIOS, row
 
 WHOLE = {"clients": 64, "rounds": 5, "seconds": 1.5, "items": 300_000, "megabytes": 500}
 SMOKE = {"clients": 64, "rounds": 1, "seconds": 0.1, "items": 2_000, "megabytes": 20}
 PART_SECONDS_MAX = 900
+WITH_ETCD, WITH_RELEASE = {"speed", "partitions-100"}, {"bill", "release"}
 
 Part = Callable[[Run], object]
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description="Measure, and write the pages")
+    parser, names = argparse.ArgumentParser(description="Measure, and write the pages"), parts_of()
     parser.add_argument("--smoke", action="store_true", help="tiny, and written into .bench/")
-    parser.add_argument("--again", nargs="+", default=[], choices=parts_of(0), help="measure anew")
+    parser.add_argument("--again", nargs="+", default=[], choices=names, help="measure anew")
+    parser.add_argument("--only", nargs="+", choices=names, help="keep the other parts' figures")
     options = parser.parse_args()
-    if why := Etcd.missing():
+    wanted = options.only or [*names]
+    if WITH_ETCD.intersection(wanted) and (why := Etcd.missing()):
         sys.exit(why)
+    if WITH_RELEASE.intersection(wanted):
+        compiled_of(RELEASE)
     os.environ["PYTHONPATH"] = str(COMPILED)  # for the servers
     sizes: dict[str, Any] = SMOKE if options.smoke else WHOLE
     origin = origin_now(options.smoke) | sizes
     folder = ROOT / ".bench" / f"{origin['commit']}-{zlib.crc32(repr(origin).encode()):08x}"
     folder.mkdir(parents=True, exist_ok=True)
-    parts = parts_of(sizes["megabytes"])
-    files = {name: folder / f"{name}.json" for name in parts}
-    for name in options.again:
-        files[name].unlink(missing_ok=True)
-    for name in [name for name in parts if not files[name].exists()]:
-        began, arguments = time.monotonic(), (parts[name], sizes, files[name])
-        process = multiprocessing.get_context("fork").Process(target=measure, args=arguments)
-        process.start()
-        process.join()
+    parts, pages = parts_of(sizes), folder / "pages" if options.smoke else ROOT
+    files = {name: folder / f"{name}.json" for name in wanted}
+    for name, file in files.items():
+        if name in options.again:
+            file.unlink(missing_ok=True)
+        if not file.exists():
+            measure_apart(parts[name], sizes, file)
         if origin_now(options.smoke) | sizes != origin:
-            files[name].unlink(missing_ok=True)
+            file.unlink(missing_ok=True)
             sys.exit("the commit has changed during the run")
-        verb = "failed after" if process.exitcode else "took"
-        print(f"{name} {verb} {time.monotonic() - began:.0f} s", flush=True)
-    if failed := [name for name in parts if not files[name].exists()]:
-        sys.exit(f"No page is written. Run this again to measure only: {', '.join(failed)}")
-    ended = datetime.fromtimestamp(max(each.stat().st_mtime for each in files.values()), UTC)
-    figures = {"origin": origin | {"date": f"{ended:%Y-%m-%d}"}}
-    figures |= {name: rounded(each.read_text()) for name, each in files.items()}
-    write_pages.write(figures, folder / "pages" if options.smoke else ROOT)
+    done = {name: file for name, file in files.items() if file.exists()}
+    figures = {name: rounded(file.read_text()) for name, file in done.items()}
+    if options.only and done:
+        kept = json.loads((ROOT / write_pages.FIGURES).read_text(encoding="utf-8"))
+        origins = kept.get("origins", {}) | dict.fromkeys(done, dated(origin, done.values()))
+        write_pages.write(kept | figures | {"origins": origins}, pages)
+    elif done == files:
+        write_pages.write({"origin": dated(origin, done.values())} | figures, pages)
+    if failed := [name for name in files if name not in done]:
+        sys.exit(f"Run this again to measure only what has failed: {', '.join(failed)}")
+
+
+def measure_apart(part: Part, sizes: dict[str, Any], file: Path) -> None:
+    began = time.monotonic()
+    process = multiprocessing.get_context("fork").Process(target=measure, args=(part, sizes, file))
+    process.start()
+    process.join()
+    verb = "failed after" if process.exitcode else "took"
+    print(f"{file.stem} {verb} {time.monotonic() - began:.0f} s", flush=True)
+
+
+def dated(origin: dict[str, Any], files: Iterable[Path]) -> dict[str, Any]:
+    ended = datetime.fromtimestamp(max(each.stat().st_mtime for each in files), UTC)
+    return origin | {"date": f"{ended:%Y-%m-%d}"}
 
 
 def origin_now(is_smoke: bool) -> dict[str, Any]:
@@ -98,7 +120,8 @@ def origin_now(is_smoke: bool) -> dict[str, Any]:
     }
 
 
-def parts_of(megabytes: int) -> dict[str, Part]:
+def parts_of(sizes: dict[str, Any] = WHOLE) -> dict[str, Part]:
+    megabytes = sizes["megabytes"]
     shown = [name for names in RATIOS.values() for name in names if name != "speed"]
     return {
         "speed": speed,
@@ -106,7 +129,8 @@ def parts_of(megabytes: int) -> dict[str, Part]:
         "compiled": partial(ratios, partial(builds.over_release, tree=COMPILED)),
         "interpreted": partial(ratios, partial(builds.over_release, tree=ROOT)),
         "builds": partial(ratios, builds.compiled_over_interpreted),
-        "pool": pool_costs.figures,
+        "bill": lambda _: bill(measuring.SMOKE if sizes is SMOKE else measuring.WHOLE),
+        "release": partial(ratios, last_release.lines),
         "ycsb": ycsb.figures,
         "overload": lambda run: overload.figures(7 * run.seconds),
         "failover": failover,
@@ -125,18 +149,22 @@ def measure(part: Part, sizes: dict[str, Any], file: Path) -> None:
     file.with_suffix(".new").rename(file)
 
 
+def bill(length: measuring.Length) -> dict[str, Any]:
+    trees = {bill_tables.THIS: COMPILED, RELEASE_NAME: compiled_of(RELEASE)}
+    print(bill_tables.text(found := measuring.figures(trees, length)))
+    return found
+
+
 def speed(run: Run) -> dict[str, Any]:
     servers, lines = headline_cases.speed(run)
     return {"servers": servers} | ratios(lambda _: lines, run)
 
 
 def ratios(case: Callable[[Run], Iterable[Line]], run: Run) -> dict[str, Any]:
-    lines = {
-        line.case: {
-            name: getattr(line, name) for name in ("ratio", "spread", "figures", "processor")
-        }
-        for line in case(run)
-    }
+    lines, kept = {}, ("ratio", "spread", "figures", "processor")
+    for line in case(run):
+        print(row(*line.cells()), flush=True)
+        lines[line.case] = {name: getattr(line, name) for name in kept}
     return {"lines": lines}
 
 

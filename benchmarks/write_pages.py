@@ -2,7 +2,7 @@
 
     python benchmarks/write_pages.py [--figures FILE] [--into FOLDER]
 
-Of the README and the pages on sizing and the compiled build, it replaces what is between
+Of the README and the pages on sizing, the bill and the compiled build, it replaces what is between
 `<!-- make bench: NAME -->` and `<!-- end -->`.
 """
 
@@ -13,8 +13,17 @@ import json
 import statistics
 from pathlib import Path
 
-from pages import sizing
-from pages.performance_page import Figures, builds_table, milliseconds, page, text_table, whole
+from bill.sizing import EXAMPLE, sized
+from pages import bill_tables, copy_times
+from pages.performance_page import (
+    Figures,
+    builds_table,
+    milliseconds,
+    origin_of,
+    page,
+    text_table,
+    whole,
+)
 from pages.shapes_table import shapes_table
 from pages.soak_table import soak_table
 from pages.speed_picture import picture
@@ -23,7 +32,7 @@ from soak.verdict import results_in
 
 ROOT = Path(__file__).resolve().parents[1]
 FIGURES, README, SIZING = "docs/performance.json", "README.md", "docs/production/sizing.md"
-BUILDS = "docs/production/compiled-build.md"
+BUILDS, BILL = "docs/production/compiled-build.md", "docs/production/bill.md"
 SHAPES, SOAKS = "docs/shapes.json", "docs/soak.json"
 
 
@@ -43,7 +52,8 @@ def write(figures: Figures, folder: Path) -> None:
         "docs/performance.md": page(figures, shapes, soaks),
         "docs/performance.svg": picture(figures["speed"]["servers"], figures["origin"]["clients"]),
         README: with_blocks(README, {"summary": summary(figures)}),
-        SIZING: with_blocks(SIZING, sizing.blocks(figures)),
+        SIZING: with_blocks(SIZING, sizing(figures)),
+        BILL: with_blocks(BILL, bill(figures)),
         BUILDS: with_blocks(BUILDS, builds(figures)),
     }
     for name, text in texts.items():
@@ -61,6 +71,20 @@ def with_blocks(path: str, blocks: dict[str, str]) -> str:
             raise SystemExit(f"{path} lacks a mark of the figures {name!r}")
         text = f"{before}{start}\n\n{block}\n\n{end}{after}"
     return text
+
+
+def sizing(figures: Figures) -> dict[str, str]:
+    pods = sized(figures["bill"][bill_tables.THIS], EXAMPLE).storage.pods
+    megabytes = figures["origin"]["megabytes"]
+    return bill_tables.of_sizing(figures["bill"]) | {
+        "restores": copy_times.restores(figures["restores"], pods),
+        "replacement": copy_times.replacement(figures["lost-volume"], megabytes),
+    }
+
+
+def bill(figures: Figures) -> dict[str, str]:
+    origin = f"The figures are from {origin_of(figures, 'bill')}."
+    return bill_tables.of_method(figures["bill"]) | {"origin": origin}
 
 
 def builds(figures: Figures) -> dict[str, str]:

@@ -11,6 +11,7 @@ import argparse
 import contextlib
 import statistics
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -19,7 +20,7 @@ import boto3
 from harness.load import Connections, Signer
 from harness.processor_time import given_nanoseconds
 from harness.servers import ACCESS_KEY, SECRET, SIGNER, Server, servers
-from harness.workloads import OWN_KEYS, item, policy, prepare, requests
+from harness.workloads import OWN_KEYS, TABLES, item, policy, prepare, requests
 
 CLIENTS = 16
 TURN_SECONDS = 0.25
@@ -51,7 +52,7 @@ def main() -> None:
     print("\n".join(lines))
 
 
-def user(server: Server, name: str) -> Signer:
+def user(server: Server, name: str, tables: Sequence[str] = TABLES) -> Signer:
     """A new user with the condition of this name. A tag says whose the items are."""
     iam = boto3.client(
         "iam",
@@ -60,7 +61,7 @@ def user(server: Server, name: str) -> Signer:
         aws_access_key_id=ACCESS_KEY,
         aws_secret_access_key=SECRET,
     )
-    document = policy(CONDITIONS[name])
+    document = policy(CONDITIONS[name], tables)
     with contextlib.closing(iam):
         iam.create_user(UserName=name, Tags=[{"Key": "tenant", "Value": "customer"}])
         iam.put_user_policy(UserName=name, PolicyName="own", PolicyDocument=document)

@@ -30,6 +30,7 @@ from pages.performance_page import table
 from stator_core.features.backups.archive.schedule import (
     COMPACTION_SECONDS,
     DAY_SECONDS,
+    INTERVAL_SECONDS_MAX,
     ArchivedLoad,
     requests_per_day,
 )
@@ -107,7 +108,7 @@ def turn(server: Server, seen: list[Any], count: int, writes: int, seconds: int)
         lag = max(lag, time.time() - reached)
         time.sleep(LOOK_SECONDS)
     print(writes, dict(Counter(each.method for each in seen)), flush=True)
-    formula = requests_per_day([ArchivedLoad(count, writes / 2)], ZONES)
+    formula = requests_per_day([ArchivedLoad(count, writes / 2)], ZONES, INTERVAL_SECONDS_MAX)
     daily = f"{len(seen) / seconds * DAY_SECONDS:,.0f}"
     return [str(len(seen)), daily, f"{formula:,}", f"{lag:.1f} s ago"]
 

@@ -5,11 +5,14 @@ from __future__ import annotations
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from harness.servers import CACHE, ROOT
 
-RELEASE = "0c4d3587"
+RELEASE, RELEASE_NAME = "4f512e1e", "0.4.0"
+RELEASE_0_3 = "0c4d3587"  # the last without a compiled build and without housekeeping
 PACKAGES = ("core", "node")
 COMPILED = ROOT / ".compiled"  # as `make compiled` leaves it
 
@@ -18,21 +21,41 @@ def tree_of(commit: str | None) -> Path:
     """The packages of a commit, unpacked once into the cache; for None, this working tree."""
     if commit is None:
         return ROOT
-    named = git("rev-parse", "--verify", "--end-of-options", f"{commit}^{{commit}}")
-    tree = CACHE / f"commit-{(whole := named.decode().strip())}"
+    tree = CACHE / f"commit-{_whole(commit)}"
     if not tree.exists():
-        CACHE.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=CACHE) as scratch:
-            (own := Path(scratch, "tree")).mkdir()
-            packed = git("archive", whole, *PACKAGES)
-            subprocess.run(["tar", "-x"], cwd=own, input=packed, check=True)
+        with _unpacked(commit, *PACKAGES) as own:
             subprocess.run([sys.executable, "-m", "compileall", "-q", "."], cwd=own, check=True)
             own.rename(tree)
     return tree
 
 
+def compiled_of(commit: str) -> Path:
+    """Return a commit's compiled build. Its own `compiling` package makes it once, in minutes."""
+    build = CACHE / f"compiled-{_whole(commit)}-{sys.implementation.cache_tag}"
+    if not build.exists():
+        with _unpacked(commit, *PACKAGES, "compiling", "pyproject.toml") as own:
+            subprocess.run([sys.executable, "-m", "compiling", "build"], cwd=own, check=True)
+            (own / "build").rename(build)
+    return build
+
+
 def import_path(tree: Path) -> list[Path]:
-    return [tree] if tree == COMPILED else [tree / each for each in PACKAGES]
+    is_build = (tree / "stator_node").exists()
+    return [tree] if is_build else [tree / each for each in PACKAGES]
+
+
+def _whole(commit: str) -> str:
+    return git("rev-parse", "--verify", "--end-of-options", f"{commit}^{{commit}}").decode().strip()
+
+
+@contextmanager
+def _unpacked(commit: str, *paths: str) -> Iterator[Path]:
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=CACHE) as scratch:
+        (own := Path(scratch, "tree")).mkdir()
+        packed = git("archive", _whole(commit), *paths)
+        subprocess.run(["tar", "-x"], cwd=own, input=packed, check=True)
+        yield own
 
 
 def git(*words: str) -> bytes:

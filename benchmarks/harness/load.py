@@ -22,6 +22,7 @@ from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from itertools import cycle
 from typing import Any
 
 import orjson
@@ -132,19 +133,19 @@ def ask(
 
 
 class Connections:
-    """N connections to one server, each with one request under way once `run` has begun."""
+    """N connections to one server, or to several in turn. Each has one request under way."""
 
-    def __init__(self, port: int, count: int) -> None:
+    def __init__(self, port: int | Sequence[int], count: int) -> None:
         self.poller = select.epoll()
         self.sockets: dict[int, socket.socket] = {}
-        self._port = port
+        self._ports = cycle([port] if isinstance(port, int) else port)
         for _ in range(count):
             opened = self._connect()
             self.sockets[opened.fileno()] = opened
             self.poller.register(opened.fileno(), select.EPOLLIN)
 
     def _connect(self) -> socket.socket:
-        opened = socket.create_connection(("127.0.0.1", self._port))
+        opened = socket.create_connection(("127.0.0.1", next(self._ports)))
         opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         opened.setblocking(False)
         return opened
@@ -212,12 +213,16 @@ class Connections:
         return Outcome((now - started) / NANOSECONDS, latencies, errors, first_error, cancelled)
 
     def run_at(self, requests: Sequence[bytes], seconds: float, rate: float) -> Outcome:
-        """An open loop: send requests in turn, `rate` a second at even intervals, for that long.
+        """An open loop: send requests in turn, `rate` a second at even intervals, for that long."""
+        return self.run_due(requests, [each / rate for each in range(int(seconds * rate))])
+
+    def run_due(self, requests: Sequence[bytes], moments: Sequence[float]) -> Outcome:
+        """An open loop: send requests in turn, so many seconds from now.
 
         A latency counts from when its request was due, so it includes any wait for a free
         connection. Returns when all are answered.
         """
-        count, interval = int(seconds * rate), NANOSECONDS / rate
+        count, offsets = len(moments), [int(each * NANOSECONDS) for each in moments]
         free = deque(self.sockets)
         due_at: dict[int, int] = {}
         partial: dict[int, bytes] = {}
@@ -226,7 +231,7 @@ class Connections:
         clock = time.perf_counter_ns
         started = clock()
         while len(latencies) < count:
-            while free and sent < count and (due := started + int(sent * interval)) <= clock():
+            while free and sent < count and (due := started + offsets[sent]) <= clock():
                 descriptor = free.popleft()
                 due_at[descriptor] = due
                 self._send(descriptor, requests[sent % len(requests)])

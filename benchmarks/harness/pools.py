@@ -1,19 +1,23 @@
 """A pool as it runs on Kubernetes, but on loopback: each pod is a process, and they speak TLS.
 
-It has encryption at rest, an archive in a directory and enforced units. Its supervisor and its
-gateway are in the first zone.
+It has encryption at rest, an archive in a directory and enforced units. Its supervisor
+is in the first zone.
 """
 
 from __future__ import annotations
 
+import os
 import re
 import secrets
+import signal
 import subprocess
 import time
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
+from typing import NamedTuple
 
 from harness.clusters import ZONES
 from harness.servers import STATOR, Server, free_port
@@ -26,22 +30,80 @@ PACKET_PAYLOAD_BYTES = 1_448  # in Ethernet's 1,500. Loopback's packets are larg
 _SOCKET = re.compile(r"(\S+)\s+(\S+)\s+users:\(\(\S+?,pid=(\d+).*\n(.*)")
 
 
-@dataclass(frozen=True)
-class Pool:
-    gateway: Server  # `data` in its folder is the supervisor's, as with `stator local`
-    nodes: list[int]  # process ids
-    zones: dict[int, str]  # by process id, of all processes
+class Pod(NamedTuple):
+    role: str  # node, gateway or supervisor
+    zone: str
+    process_id: int
 
-    def bytes_between_zones(self) -> int:
-        """Return what open connections have carried from zone to zone, with packets' headers."""
+
+@dataclass
+class Pool:
+    """Starts pods in a directory. They end when `stack` closes."""
+
+    parent: Path
+    stack: ExitStack
+    command: Sequence[str] = (str(STATOR),)
+    pods: list[Pod] = field(default_factory=list)
+    gateways: dict[Pod, Server] = field(default_factory=dict)
+
+    @property
+    def gateway(self) -> Server:
+        """The first gateway. `data` in its folder is the supervisor's, as with `stator local`."""
+        return next(iter(self.gateways.values()))
+
+    def start(
+        self, nodes: Sequence[Sequence[str]], gateways: Sequence[str], *of_supervisor: str
+    ) -> None:
+        """Each node is given by its zone and its own flags, and each gateway by its zone."""
+        parent = self.parent
+        ports, supervisor = [free_port() for _ in nodes], free_port()
+        seeds = ",".join(f"127.0.0.1:{port}" for port in ports)
+        of_all = ["--cluster-id=benchmark", f"--seeds={seeds}", "--enforce-capacity", *_tls(parent)]
+        of_disks = [*of_all, f"--archive=file://{parent}/archive", _key(parent, "archive-keys")]
+        of_disks.append(_key(parent, "encryption-key"))
+        for number, (zone, *flags) in enumerate(nodes):
+            own = f"--folder={parent}/node-{number}", f"--port={ports[number]}", f"--zone={zone}"
+            self._start("node", zone, *own, *of_disks, *flags)
+
+        pool_key = _key(parent, "pool-key")
+        words = [*self.command, "gateway", *of_all, pool_key, "--access-keys={FOLDER}/access-keys"]
+        words += ["--port={PORT}", "--grpc-port={GRPC_PORT}"]
+        words.append(f"--supervisor=127.0.0.1:{supervisor}")
+        for number, zone in enumerate(gateways):
+            gateway = Server(f"gateway-{number}", "", [*words, f"--zone={zone}"], STATOR)
+            self.stack.callback(gateway.end)
+            gateway.prepare(parent)
+            if number == 0:
+                own = f"--folder={gateway.folder}/data", f"--port={supervisor}", pool_key
+                self._start("supervisor", FIRST_ZONE, *own, *of_disks, *of_supervisor)
+            gateway.launch()
+            assert gateway.process is not None
+            self.pods.append(Pod("gateway", zone, gateway.process.pid))
+            self.gateways[self.pods[-1]] = gateway
+
+    def _start(self, role: str, zone: str, *flags: str) -> None:
+        with (self.parent / f"{role}-{len(self.pods)}.log").open("wb") as log:
+            process = subprocess.Popen([*self.command, role, *flags], stdout=log, stderr=log)
+        self.stack.callback(process.wait)
+        self.stack.callback(process.kill)
+        self.pods.append(Pod(role, zone, process.pid))
+
+    def kill(self, zone: str) -> None:
+        for pod in [each for each in self.pods if each.zone == zone]:
+            os.kill(pod.process_id, signal.SIGKILL)
+            self.pods.remove(pod)
+
+    def bytes_between_zones(self) -> Counter[tuple[Pod, Pod]]:
+        """Return what open connections have carried from pod to pod, with packets' headers."""
+        pods = {str(each.process_id): each for each in self.pods}
         listed = subprocess.check_output(["ss", "-Htinp", "state", "established"], text=True)
-        sockets = [each for each in _SOCKET.findall(listed) if int(each[2]) in self.zones]
-        zone_at = {(own, peer): self.zones[int(pid)] for own, peer, pid, _ in sockets}
-        return sum(
-            _bytes_sent(counts)
-            for own, peer, _, counts in sockets
-            if zone_at.get((peer, own), zone_at[own, peer]) != zone_at[own, peer]
-        )
+        sockets = [each for each in _SOCKET.findall(listed) if each[2] in pods]
+        pod_at = {(own, peer): pods[pid] for own, peer, pid, _ in sockets}
+        sent = Counter[tuple[Pod, Pod]]()
+        for own, peer, pid, counts in sockets:
+            if (receiver := pod_at.get((peer, own), pods[pid])).zone != pods[pid].zone:
+                sent[pods[pid], receiver] += _bytes_sent(counts)
+        return sent
 
 
 def _bytes_sent(counts: str) -> int:
@@ -53,38 +115,10 @@ def _bytes_sent(counts: str) -> int:
 @contextmanager
 def running(parent: Path, nodes: int, *flags: str) -> Iterator[Pool]:
     """Start the processes in a directory, and end them afterwards. The supervisor gets `flags`."""
-    ports, supervisor_port = [free_port() for _ in range(nodes)], free_port()
-    seeds = ",".join(f"127.0.0.1:{port}" for port in ports)
-    of_all = ["--cluster-id=benchmark", f"--seeds={seeds}", "--enforce-capacity", *_tls(parent)]
-    of_disks = [f"--archive=file://{parent}/archive", _key(parent, "archive-keys")]
-    of_disks.append(_key(parent, "encryption-key"))
-    pool_key = _key(parent, "pool-key")
-    words = [str(STATOR), "gateway", *of_all, f"--zone={FIRST_ZONE}", pool_key, "--port={PORT}"]
-    words += ["--grpc-port={GRPC_PORT}", "--access-keys={FOLDER}/access-keys"]
-    gateway = Server("gateway", "", [*words, f"--supervisor=127.0.0.1:{supervisor_port}"], STATOR)
-
     with ExitStack() as stack:
-
-        def start(name: str, *words: str) -> int:
-            log = stack.enter_context((parent / f"{name}.log").open("wb"))
-            process = subprocess.Popen([STATOR, *words, *of_all, *of_disks], stdout=log, stderr=log)
-            stack.callback(process.wait)
-            stack.callback(process.kill)
-            return process.pid
-
-        zones = {}
-        for number, port in enumerate(ports):
-            zone, name = f"zone-{number % ZONES + 1}", f"node-{number}"
-            own = f"--folder={parent / name}", f"--port={port}", f"--zone={zone}"
-            zones[start(name, "node", *own)] = zone
-        node_ids = list(zones)
-        stack.callback(gateway.stop)
-        gateway.prepare(parent)
-        own = f"--folder={gateway.folder}/data", f"--port={supervisor_port}", pool_key
-        zones[start("supervisor", "supervisor", *own, *flags)] = FIRST_ZONE
-        gateway.launch()
-        assert gateway.process is not None
-        yield Pool(gateway, node_ids, zones | {gateway.process.pid: FIRST_ZONE})
+        pool = Pool(parent, stack)
+        pool.start([[f"zone-{each % ZONES + 1}"] for each in range(nodes)], [FIRST_ZONE], *flags)
+        yield pool
 
 
 def _key(parent: Path, flag: str) -> str:

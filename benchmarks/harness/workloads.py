@@ -10,12 +10,13 @@ from __future__ import annotations
 import json
 import random
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from harness.load import Connections, Signer, ask
 
 SEED = 20_26
+TABLES = ("items", "counters", "events")
 ITEMS = 10_000
 PARTITIONS = 1_000
 ITEMS_EACH = 10
@@ -84,12 +85,12 @@ def query_orders(table: str, due_from: int) -> Request:
     }
 
 
-def policy(condition: dict[str, Any]) -> str:
+def policy(condition: dict[str, Any], tables: Sequence[str] = TABLES) -> str:
     """Return a user's policy that allows the workloads, under a condition unless that is empty."""
     statement = {
         "Effect": "Allow",
         "Action": [f"dynamodb:{each}" for each in ("GetItem", "PutItem", "UpdateItem", "Query")],
-        "Resource": [f"arn:aws:dynamodb:*:*:table/{it}" for it in ("items", "counters", "events")],
+        "Resource": [f"arn:aws:dynamodb:*:*:table/{it}" for it in tables],
         **({"Condition": condition} if condition else {}),
     }
     return json.dumps({"Version": "2012-10-17", "Statement": [statement]})

@@ -9,6 +9,8 @@ from pathlib import Path
 from string import Template
 from typing import Any
 
+from harness.commits import RELEASE_NAME
+
 Figures = dict[str, Any]
 
 RATIOS = {  # the parts of the run whose lines each table has
@@ -52,6 +54,8 @@ def page(figures: Figures, shapes: str, soaks: str) -> str:
     return Template(template).substitute(
         origin,
         **{name: ratio_table(figures, parts) for name, parts in RATIOS.items()},
+        origins=origins(figures),
+        release=builds_table(figures, "release", ("this version", RELEASE_NAME)),
         items=whole(origin["items"]),
         speed=speed_table(figures["speed"]["servers"], origin["clients"]),
         ycsb=ycsb_table(figures["ycsb"]),
@@ -64,6 +68,20 @@ def page(figures: Figures, shapes: str, soaks: str) -> str:
         soaks=soaks,
         fixture=fixture_table(figures["fixture"]),
     )
+
+
+def origins(figures: Figures) -> str:
+    """Say where the figures come from. Parts that were measured again have their own origin."""
+    parts: dict[str, list[str]] = {}
+    for name in figures.get("origins", {}):
+        parts.setdefault(origin_of(figures, name), []).append(f"`{name}`")
+    again = [f"It measured {', '.join(names)} again from {it}." for it, names in parts.items()]
+    return "\n".join([f"`make bench` wrote this page from {origin_of(figures)}.", *again])
+
+
+def origin_of(figures: Figures, part: str = "") -> str:
+    form = "commit `{commit}` on {date}: {processor}, {cores} cores, Python {python}"
+    return form.format_map(figures.get("origins", {}).get(part, figures["origin"]))
 
 
 def speed_table(servers: Figures, clients: int) -> str:

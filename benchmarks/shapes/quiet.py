@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
-from harness.commits import RELEASE
+from harness.commits import RELEASE_0_3
 from shapes.client import STREAM, item, table
 from shapes.figures import Figure
 from shapes.quiet_day import DAY_MINUTES, STEP_SECONDS
@@ -65,7 +65,7 @@ def quiet_tables(run: Run) -> Iterator[Figure]:
 def at_rest(run: Run) -> Iterator[Figure]:
     if run.zones == 1:
         return
-    both = run.start(), replace(run, commit=RELEASE).start()
+    both = run.start(), replace(run, commit=RELEASE_0_3).start()
 
     def write(subject: Subject, number: int) -> None:
         name = RESTING_TABLES[number % len(RESTING_TABLES)]

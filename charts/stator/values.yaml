@@ -91,7 +91,8 @@ pool:
     # Storage pods follow load and data, and gateways their CPU time, within these bounds.
     # autoScaling: {minPodsPerZone: 1, maxPodsPerZone: 10}
     # gateway:
-    #   autoScaling: {minReplicas: 2, maxReplicas: 20}
+    #   replicas: 3  # Without it, a new pool has one for each zone.
+    #   autoScaling: {minReplicas: 3, maxReplicas: 20}
     #   service: {type: LoadBalancer, dnsNames: [dynamodb.example.com]}
     #   shutdownDelaySeconds: 30
     # A ResourceQuota may demand limits here, in `resources` and in `gateway.resources`.
@@ -106,6 +107,9 @@ pool:
     #   url: s3://BUCKET/PREFIX
     #   credentialsSecretName: store-credentials
     #   keysSecretName: archive-keys
+    #   intervalSeconds: 5  # The RPO for a lost pool: 1 to 5. A shorter one costs more requests.
+    # Links to other zones and Regions use zstd streams, unless this is false.
+    # linkCompression: false
     # What all pods get, as a cloud's identity or a store with a private authority needs it.
     # podLabels: {azure.workload.identity/use: "true"}
     # podAnnotations: {}

@@ -7,4 +7,4 @@ pool:
       requests: {cpu: "1", memory: 2Gi}
     gateway:
       # This needs the cluster's metrics API.
-      autoScaling: {minReplicas: 2, maxReplicas: 20}
+      autoScaling: {minReplicas: 3, maxReplicas: 20}

@@ -13,7 +13,7 @@ import pytest
 from docs.pages import ROOT, table_rows
 
 PAGE, FIGURES, SIZING = "docs/performance.md", "docs/performance.json", "docs/production/sizing.md"
-BUILDS = "docs/production/compiled-build.md"
+BUILDS, BILL = "docs/production/compiled-build.md", "docs/production/bill.md"
 
 
 def text_of(name: str, folder: Path = ROOT) -> str:
@@ -26,15 +26,17 @@ def write_pages(figures: Path, folder: Path) -> None:
     subprocess.run([sys.executable, program, "--figures", figures, "--into", folder], check=True)
 
 
-@pytest.mark.parametrize("name", [PAGE, "docs/performance.svg", "README.md", SIZING, BUILDS])
-def test_a_page_has_the_figures_of_the_run(name: str, tmp_path: Path) -> None:
+def test_each_page_has_the_figures_of_the_run(tmp_path: Path) -> None:
     write_pages(ROOT / FIGURES, tmp_path)
 
-    assert text_of(name) == text_of(name, tmp_path), "`make bench-pages` writes it"
+    for name in (PAGE, "docs/performance.svg", "README.md", SIZING, BILL, BUILDS):
+        assert text_of(name) == text_of(name, tmp_path), f"`make bench-pages` writes {name}"
 
 
 def test_the_figures_are_not_of_a_smoke_run() -> None:
-    assert not json.loads(text_of(FIGURES))["origin"]["smoke"]
+    figures = json.loads(text_of(FIGURES))
+
+    assert not any(it["smoke"] for it in (figures["origin"], *figures.get("origins", {}).values()))
 
 
 def test_the_readme_has_the_rates_and_latencies_of_the_page() -> None:
@@ -46,11 +48,8 @@ def test_the_readme_has_the_rates_and_latencies_of_the_page() -> None:
     assert "Stator, three zones" in [row[0] for row in expected]
 
 
-def test_the_sizing_page_computes_pods_prices_and_times(tmp_path: Path) -> None:
+def test_the_sizing_page_computes_the_times_of_copies(tmp_path: Path) -> None:
     figures = json.loads(text_of(FIGURES))
-    figures["pool"]["requests"]["write"] |= {"gateway": 0.6, "storage": 1.5, "between_zones": 6_000}
-    read = {"gateway": 0.3, "storage": 0.15, "between_zones": -7}
-    figures["pool"]["requests"]["eventual read"] |= read
     figures["origin"]["megabytes"] = 500
     figures["restores"]["zones"]["megabytes_per_processor_second"] = 25
     figures["lost-volume"]["plain"] |= {"seconds": 12, "megabytes_per_processor_second": 10}
@@ -59,22 +58,17 @@ def test_the_sizing_page_computes_pods_prices_and_times(tmp_path: Path) -> None:
     write_pages(tmp_path / "figures", tmp_path)
 
     text = text_of(SIZING, tmp_path)
-    assert "= 9.0 | 18 |" in text
-    assert "= 10.5 | 21, or 7 in a zone | 1 core, 2Gi, 210 GB |" in text
-    assert "| 42 pods | 30,660 core hours | 0.045 | 1,380 |" in text
-    assert "| traffic between zones | 78,840 GB | 0.02 | 1,577 |" in text
-    assert "| **DynamoDB, provisioned** | | | **5,195** |" in text
-    assert "| **DynamoDB, on demand** | | | **11,947** |" in text
+    pods = int(re.findall(r"\| (\d+) storage pods", text)[0])
     assert "| a restore on three zones | 11 hours |" in text
-    assert "restore should take about 32 minutes" in text
+    assert f"restore should take about {40_000 / 60 / pods:.0f} minutes" in text
     assert "| plain | 40 minutes | 2.8 hours |" in text
 
 
-def test_the_page_is_short_and_has_one_date_and_no_aims() -> None:
+def test_the_page_is_short_and_dates_only_its_runs_and_has_no_aims() -> None:
     text = text_of(PAGE)
 
     assert len(text.splitlines()) <= 300
-    assert len(re.findall(r"\b20\d\d-\d\d-\d\d\b", text)) == 1
+    assert len(re.findall(r"\b20\d\d-\d\d-\d\d\b", text)) == text.count("from commit `")
     assert not re.search(r"\baims?\b", text, re.IGNORECASE)
 
 
@@ -95,4 +89,4 @@ def test_the_page_says_how_to_run_every_benchmark_that_it_lacks() -> None:
     targets = set(re.findall(r"^bench-([a-z-]+)(?<!quick):", rules, re.MULTILINE))
     named = set(re.findall(r"`make bench-([a-z-]+)", text_of(PAGE)))
 
-    assert named == targets - {"all", "list", "smoke", "pages", "overload", "fixture"}
+    assert named == targets - {"all", "list", "smoke", "parts", "pages", "overload", "fixture"}

@@ -16,7 +16,7 @@ from typing import Any
 import orjson
 from google.protobuf.message import DecodeError
 
-from fuzz import dax, policies, seeds, statements, vectors
+from fuzz import dax, links, policies, seeds, statements, vectors
 from fuzz.mutation import mutate
 from fuzz.world import ACCOUNT, ITEMS, World, run
 from stator_core.errors import DynamoDBError, InternalServerError, ValidationException
@@ -363,6 +363,7 @@ TARGETS: dict[str, Target] = {
         message,
         members,
         stored_item,
+        links.packed_frames,
         dax.dax_frames,
         dax.dax_requests,
         vectors.search_request,
@@ -434,6 +435,7 @@ SEEDS: dict[str, list[bytes]] = {
     "members": [_choice(operation) + orjson.dumps(body) for operation, body in _ALL],
     "stored_item": [b"\0" * 40],
     "dax_frames": [b"\0" + each for each in dax.REQUESTS],
+    "packed_frames": links.SEEDS,
     "dax_requests": dax.REQUESTS,
     "search_request": vectors.SEARCHES,
     "saved_links": vectors.SAVED,

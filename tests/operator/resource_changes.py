@@ -86,6 +86,7 @@ def full_pool() -> Object:
             "audit": {"table": "audit", "data": ["reads"], "dataTables": ["abc"], "values": "keys"},
             "telemetry": {"otlpEndpoint": "https://otel.example:65535/in", "traceSampleRatio": 0.5},
             "slowRequestSeconds": 0.25,
+            "linkCompression": False,
             "functions": [{"name": "mail", "url": "https://mail.example:8443/send"}],
             "kinesis": {"endpoint": "https://kinesis.example", "credentialsSecretName": "kinesis"},
             "pricesConfigMapName": "prices",
@@ -444,8 +445,8 @@ NEW = (
     Case(
         "fewest gateways over most",
         pool,
-        _set("gateway.autoScaling", {"minReplicas": 3, "maxReplicas": 2}),
-        "minReplicas is at most maxReplicas",
+        _set("gateway.autoScaling", {"maxReplicas": 2}),
+        "minReplicas is at most maxReplicas, and 3 unless you set it",
     ),
     Case("two zones", pool, _set("zones", ["a", "b"]), "should have at least 3 items"),
     Case("one zone twice", pool, _set("zones", ["a", "b", "b"]), "Duplicate value"),

@@ -121,6 +121,10 @@ HARMLESS |= {
     f"{spec}.tls.issuedBy: rules (self == 'None') == (oldSelf == 'None')": "it could never change"
     for spec in POOL_SPECS[:2]
 }
+HARMLESS |= {
+    f"{spec}.gateway.replicas: default": "the API server has stored the old one in existing objects"
+    for spec in POOL_SPECS[:2]
+}
 HARMLESS["command stator archive restore word 1: nargs"] = "only --all goes without it"
 HARMLESS["chart values.operator: default"] = "a second operator waits for the Lease"
 

@@ -55,6 +55,8 @@ PATIENCE_SECONDS = 120.0
 COMMON = {"host": "", "port": PORT, "cluster_id": CLUSTER_ID, "seeds": (), "tls": None}
 COMMON |= {"account": ACCOUNT, "region": "us-east-1", "health_port": None}
 
+Placement = list[tuple[str, ...]]  # the pods of each partition, with its leader first
+
 
 @dataclass(frozen=True)
 class Size:
@@ -73,6 +75,12 @@ class Rest:
     messages: float
 
 
+def loop_of_turn(args: tuple) -> NodeLoop | None:
+    """Return the loop whose turn an event with these arguments runs, if it runs one."""
+    is_turn = args and getattr(args[0], "__func__", None) is NodeLoop._turn
+    return args[0].__self__ if is_turn else None
+
+
 class MeasuredWorld(World):
     """Counts each node's processor time and messages. With `is_timed` that time passes too."""
 
@@ -85,7 +93,7 @@ class MeasuredWorld(World):
         send = self.network.streams.send
 
         def counted(end, piece) -> None:
-            self.messages += 1
+            self.record_sent(piece or b"")
             send(end, piece)
 
         self.network.streams.send = counted
@@ -94,6 +102,9 @@ class MeasuredWorld(World):
         """No trace is kept: it would count as the nodes' time."""
 
     record_callback = record
+
+    def record_sent(self, _piece: bytes) -> None:
+        self.messages += 1
 
     def in_thread(self, loop: NodeLoop, _executor, work, *arguments) -> asyncio.Future:
         """`run_in_executor` for long work, which shares the interpreter with its loop."""
@@ -105,12 +116,12 @@ class MeasuredWorld(World):
         return future
 
     def _do(self, action, args) -> None:
-        if getattr(action, "__func__", None) is not NodeLoop._turn:
+        if (loop := loop_of_turn(args)) is None:
             super()._do(action, args)
             return
-        name = action.__self__.node.name
+        name = loop.node.name
         if self.now < self._busy_until[name]:
-            self.at(self._busy_until[name], action)
+            self.at(self._busy_until[name], action, *args)
             return
         self._busy_until[name], began = self.now, time.thread_time()
         super()._do(action, args)
@@ -122,8 +133,10 @@ class MeasuredWorld(World):
 class LargePool:
     """Pods n1, n2, … with empty tables, gateways g1, g2, …, and two supervisors."""
 
-    def __init__(self, size: Size, seed: int = 1) -> None:
-        self.size, self.world = size, MeasuredWorld(seed)
+    def __init__(
+        self, size: Size, world: MeasuredWorld | None = None, placement: Placement | None = None
+    ) -> None:
+        self.size, self.world = size, world or MeasuredWorld(1)
         self.gateways: dict[str, Gateway] = {}  # those that serve
         self.supervisors = {}  # those that have led
         self._pool_key = PoolKey()
@@ -137,7 +150,7 @@ class LargePool:
             make_table(f"table{number}", number, attribute_definitions=(HASH, RANGE))
             for number in range(1, size.tables + 1)
         ]
-        self._store_partitions()
+        self._store_partitions(placement or self._even_placement())
 
     def start(self) -> None:
         """Until all serve and rest. The first elections are not followed by seconds awake."""
@@ -201,22 +214,31 @@ class LargePool:
 
     # The processes.
 
-    def _store_partitions(self) -> None:
+    def _even_placement(self) -> Placement:
         """Evenly over each zone's pods, but not always with the same peers."""
-        chance, numbers = self.world.random, itertools.count(1)
-        zones = [[pod for pod in self.pods if pod.zone == zone] for zone in ZONES]
+        chance = self.world.random
+        zones = [[pod.name for pod in self.pods if pod.zone == zone] for zone in ZONES]
         turns = [
             itertools.chain.from_iterable(chance.sample(of, len(of)) for of in itertools.repeat(it))
             for it in zones
         ]
-        led = self._first_leaders = {pod.name: [] for pod in self.pods}
+        led, placement = Counter[str](), []
+        for _ in range(self.size.tables * self.size.partitions_each):
+            names = sorted((next(each) for each in turns), key=lambda name: led[name])
+            led[names[0]] += 1
+            placement.append(tuple(names))
+        return placement
+
+    def _store_partitions(self, placement: Placement) -> None:
+        numbered = enumerate(placement, 1)
+        self._first_leaders = {pod.name: [] for pod in self.pods}
         for table in self.tables:
             for held in even_ranges(self.size.partitions_each):
-                pods, number = [next(each) for each in turns], next(numbers)
-                names = tuple(pod.name for pod in pods)
+                number, names = next(numbered)
+                pods = [self.world.nodes[name] for name in names]
                 descriptor = new_partition(number, table.name, table.identifier, held, names)
                 state = begun(PartitionState(descriptor, table), 0)
-                led[min(names, key=lambda name: len(led[name]))].append(number)
+                self._first_leaders[names[0]].append(number)
                 for pod, member in zip(pods, descriptor.replicas, strict=True):
                     record = ReplicaRecord(
                         member.replica_id, state, first_configuration(descriptor)

@@ -10,7 +10,9 @@ def test_messages_grow_no_faster_than_the_pool_and_a_lost_zone_is_led_again():
     for pods in (10, 30):  # From 26 links on, they take turns to send PINGs.
         pool = LargePool(Size(pods, gateways=3 * pods // 10, tables=1))
         pool.start()
-        assert pool.rest(2.0).messages < 275 * pods
+        rest = pool.rest(2.0)
+        assert rest.messages < 275 * pods
+        assert rest.cores.keys() == {"n", "g", "s"}, "the benchmark times every role"
 
     led_after, known_after = pool.lose_zone()
     assert led_after <= 4.0

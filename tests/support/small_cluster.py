@@ -38,6 +38,7 @@ from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.features.backups.archive.cluster import ClusterPartitions
@@ -83,6 +84,7 @@ class Pod:
     keys: Any = None  # the steward, where `store` is sealed
     format_level: int = NEWEST  # that its HELLO names
     level: Any = None  # the `StoredLevel` of its directory
+    compression: LinkCompression | None = None
 
     async def start(self) -> None:
         hello = Hello(CLUSTER, self.node_id, "node", self.zone, format_level=self.format_level)
@@ -97,6 +99,7 @@ class Pod:
             thread=ExecutorSyncs,
             level=self.level,
         )
+        self.node.links.compression = self.node.server.compression = self.compression
         features = Features()
         features.triggers.call = self.call
         self.role = storage_role(features, self.node, self.object_store)
@@ -155,6 +158,7 @@ class SmallCluster:
             await pod.start()
         hello = Hello(CLUSTER, "gateway", "gateway", "z0")
         self.links = Links(hello, clock, random.Random(1).random)
+        self.links.compression = self.pods[0].compression and LinkCompression()
         self.view = ClusterView(self.links, clock, "z0")
         for pod in self.pods:
             self.view.join(pod.node_id, pod.zone, Address("127.0.0.1", pod.port))

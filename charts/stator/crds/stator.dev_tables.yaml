@@ -1404,6 +1404,10 @@ spec:
                         type: boolean
                         description: Whether there are any. Without it there are. False removes them,
                           and every pod of the cluster can then connect to the storage pods and supervisors.
+                  linkCompression:
+                    type: boolean
+                    description: Whether links to other zones and Regions use zstd streams. Without it
+                      they do. A change restarts the pods one by one.
                   gateway:
                     type: object
                     description: The pods that clients speak to.
@@ -1411,10 +1415,11 @@ spec:
                       replicas:
                         type: integer
                         format: int64
-                        description: How many gateway pods there are.
+                        description: How many gateway pods there are. With one for each zone, clients
+                          stay in their zone.
                         minimum: 1
                         maximum: 100
-                        default: 2
+                        default: 3
                       autoScaling:
                         type: object
                         description: Has a HorizontalPodAutoscaler set the number of gateways, in place
@@ -1423,9 +1428,10 @@ spec:
                           minReplicas:
                             type: integer
                             format: int64
-                            description: The fewest gateways.
+                            description: The fewest gateways. Keep one for each zone.
                             minimum: 1
                             maximum: 100
+                            default: 3
                           maxReplicas:
                             type: integer
                             format: int64
@@ -1442,11 +1448,10 @@ spec:
                             maximum: 10000
                             default: 70
                         required:
-                        - minReplicas
                         - maxReplicas
                         x-kubernetes-validations:
                         - rule: self.minReplicas <= self.maxReplicas
-                          message: minReplicas is at most maxReplicas
+                          message: minReplicas is at most maxReplicas, and 3 unless you set it
                           fieldPath: .minReplicas
                       resources:
                         type: object
@@ -2653,6 +2658,15 @@ spec:
                         minLength: 1
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      intervalSeconds:
+                        type: integer
+                        format: int64
+                        description: 'How often the latest writes are uploaded. This is the recovery point
+                          objective (RPO) for a lost pool: it loses the writes of this long, and of the
+                          upload under way. Without it, 5, or 2 in a pool that was created by 0.4.0 or
+                          earlier. A change restarts the supervisors.'
+                        minimum: 1
+                        maximum: 5
                     required:
                     - url
                     - keysSecretName

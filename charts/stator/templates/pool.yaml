@@ -22,25 +22,26 @@
 {{- $_ := set $spec.volume "size" $there.spec.volume.size }}
 {{- end }}
 {{- end }}
+{{- $isNew := false }}
+{{- if not $there }}
+{{- /* Where Helm only renders, it gets no list at all, and cannot know whether the pool is new.
+       Volumes of that name are a deleted pool's, whose tables come back. */}}
+{{- $claims := lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}
+{{- $isNew = not (empty $claims) }}
+{{- range $claims.items }}
+{{- if eq (dig "metadata" "labels" "stator.dev/pool" "" .) $.Values.pool.name }}
+{{- $isNew = false }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- if hasKey $spec "enforceCapacity" }}
 {{- else if $there }}
 {{- /* An upgrade throttles nobody, and ends no throttling: the pool keeps what it says. */}}
 {{- if hasKey $there.spec "enforceCapacity" }}
 {{- $_ := set $spec "enforceCapacity" $there.spec.enforceCapacity }}
 {{- end }}
-{{- else }}
-{{- /* Only a pool that is known to be new enforces. Where Helm only renders, it gets no list at all,
-       and cannot know. Volumes of that name are a deleted pool's, whose tables come back. */}}
-{{- $claims := lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}
-{{- $isNew := not (empty $claims) }}
-{{- range $claims.items }}
-{{- if eq (dig "metadata" "labels" "stator.dev/pool" "" .) $.Values.pool.name }}
-{{- $isNew = false }}
-{{- end }}
-{{- end }}
-{{- if $isNew }}
+{{- else if $isNew }}
 {{- $_ := set $spec "enforceCapacity" true }}
-{{- end }}
 {{- end }}
 {{- if not $spec.zones }}
 {{- /* A pool keeps its zones: those that it has come before those that nodes have by now. */}}
@@ -63,6 +64,7 @@
 {{- $_ := unset $spec "zones" }}
 {{- end }}
 {{- end }}
+{{- include "stator.setGateways" (dict "spec" $spec "there" $there "isNew" $isNew) }}
 {{- $account := default dict .Values.pool.serviceAccount }}
 {{- if $account.create }}
 {{- $_ := set $spec "serviceAccountName" (default (printf "%s-pods" .Values.pool.name) $spec.serviceAccountName) }}

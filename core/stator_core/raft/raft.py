@@ -279,6 +279,11 @@ class Raft:
         """Announce this entry's commit without the usual delay, unless another entry follows it."""
         self._state.urgent_index = index
 
+    def announce_at(self, moment: int) -> None:
+        """Move the next commit notice to `moment`, after a proposal that was not announced."""
+        if self._state.others:
+            self._state.commit_notice_at = moment
+
     def has_room_for(self, size: int) -> bool:
         """Return whether `propose` would accept data of this size on top of the uncommitted."""
         waiting, limit = self._state.uncommitted_bytes, self._state.settings.uncommitted_bytes_max

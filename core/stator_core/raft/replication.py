@@ -11,7 +11,7 @@ entry of the leader's own term (section 5.4.2).
 from __future__ import annotations
 
 from stator_core.raft.currency import note_commit
-from stator_core.raft.lease import hand_over, renew_lease
+from stator_core.raft.lease import hand_over, in_touch, renew_lease
 from stator_core.raft.messages import (
     ENTRY_OVERHEAD_BYTES,
     LEADER,
@@ -147,11 +147,14 @@ def postpone_heartbeat(state: ReplicaState) -> bool:
     Every peer must have answered a message of the last interval. That has renewed the lease and
     restarted the peer's election timer, as a heartbeat would. A peer that is slow, or has lost an
     append, stops answering, so heartbeats resume within an interval, and check-quorum with them.
+    A peer without a link does not count, since it gets a heartbeat when its link is back.
     """
     if state.announced_index == state.log.last_index or state.reads.has_batches:
         return False
-    answered = min(peer.acknowledged_send_time for peer in state.others)
-    due = answered + state.settings.heartbeat_interval
+    answered = [peer.acknowledged_send_time for peer in state.others if not peer.is_disconnected]
+    if not answered or (len(answered) < len(state.others) and not in_touch(state)):
+        return False
+    due = min(answered) + state.settings.heartbeat_interval
     if due <= state.now:
         return False
     state.heartbeat_at = due
@@ -259,8 +262,10 @@ def advance_commit(state: ReplicaState) -> None:
 def _plan_commit_notice(state: ReplicaState) -> None:
     if state.urgent_index == state.log.last_index:
         state.commit_notice_at, state.append_due = state.now, True  # The next Ready sends it.
-    elif state.commit_notice_at is None:
-        state.commit_notice_at = state.now + state.settings.commit_notice_delay
+        return
+    due = state.now + state.settings.commit_notice_delay
+    if state.commit_notice_at is None or due < state.commit_notice_at:
+        state.commit_notice_at = due
 
 
 def release_committed_bytes(state: ReplicaState, entries: list[Entry]) -> None:

@@ -117,6 +117,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     )
     options.add_pool_key(parser)
     options.add_telemetry(parser)
+    options.add_link_compression(parser)
     options.add_tls(parser, "with --zones 3: ")
     _add_features(parser, "local")
 
@@ -225,6 +226,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
     )
     options.add_health_port(parser, required=False)
     options.add_telemetry(parser)
+    options.add_link_compression(parser)
     options.add_tls(parser, "")
     _add_features(parser, "node")
 
@@ -253,6 +255,7 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
     )
     options.add_health_port(parser, required=False)
     options.add_telemetry(parser)
+    options.add_link_compression(parser)
     options.add_tls(parser, "")
 
 

@@ -220,6 +220,23 @@ def add_ttl_round_seconds(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_link_compression(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.CLUSTER).add_argument(
+        "--link-compression",
+        type=_is_on,
+        metavar="on|off",
+        default=os.environ.get("STATOR_LINK_COMPRESSION") or "on",
+        help="compress items between zones and Regions, if the other end does too "
+        "(STATOR_LINK_COMPRESSION, or on)",
+    )
+
+
+def _is_on(text: str) -> bool:
+    if text not in ("on", "off"):
+        raise argparse.ArgumentTypeError(f"{text!r} must be on or off")
+    return text == "on"
+
+
 def add_pool_key(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.ACCESS).add_argument(
         "--pool-key",

@@ -27,6 +27,7 @@ from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams, KnownTables
 from stator_node.engine.routing.unknown_tables import UnknownTables
 from stator_node.engine.tables.describing import TableReading
+from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.link_cuts import LinkCuts
 from stator_node.engine.transport.links import Links
@@ -90,6 +91,7 @@ async def _serve(settings: GatewaySettings) -> int:
     name = process.process_name(next(names, "gateway"))
     hello = Hello(settings.cluster_id, name, "gateway", settings.zone)
     links = Links(hello, clock, chance.random, tls=tls)
+    links.compression = LinkCompression() if settings.link_compression else None
     links.too_large.problems = health.problems
     view = ClusterView(links, clock, settings.zone, health.problems)
     reading = TableReading(partial(ShownTables, view), view.statistics, clock, settings.account)
@@ -100,6 +102,7 @@ async def _serve(settings: GatewaySettings) -> int:
     control = ControlLink(remote.operation, remote, seeks_supervisor=bool(settings.supervisor))
     operations = remote.operations(features.names())
     role = GatewayRole(settings, view, control, operations, Sources(), clock, view.problems)
+    role.compress_links(links.compression)
     _poll_for_unknown_tables(role, view)
     router = partial(cluster_router, features, partition_calls, view, clock)
     seeds = partial(Seeds, hello=hello, is_linked=links.is_direct, tls=lambda: links.tls)

@@ -79,7 +79,10 @@ async def _serve(settings: LocalSettings) -> int:
         budget = MemoryBudget.of(allowance(settings.memory))
         encryption, settings = features.encryption.open_local(folder, settings)
         below = machine.part(RocksItemStore)(
-            folder.database_path, forgetful=encryption.forgetful, budget=budget
+            folder.database_path,
+            forgetful=encryption.forgetful,
+            encrypted=encryption.is_whole,
+            budget=budget,
         )
         store = encryption.over(below)
     except (FolderRefused, StorageFailed) as error:

@@ -42,6 +42,7 @@ from stator_node.engine.supervisor.old_record import RecordRefused
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.system_partition.epochs import SupervisorLinks
 from stator_node.engine.system_partition.leadership import Leadership
+from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.server import FrameServer
@@ -206,6 +207,7 @@ def node_flags(settings: LocalSettings, features: Features) -> tuple[str, ...]:
     flags = ["--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)]
     if settings.disk_reserve is not None:
         flags += ["--disk-reserve", str(settings.disk_reserve)]
+    flags += ["--link-compression", "on" if settings.link_compression else "off"]
     flags += telemetry_flags(settings.telemetry)
     flags += [flag for feature in features.all for flag in feature.node_flags(settings)]
     return (*flags, "--test-clock") if settings.test_clock else tuple(flags)
@@ -232,6 +234,7 @@ class _Zones:
         cluster_id, tls = _cluster_id(settings, folder), settings.tls
         hello = Hello(cluster_id, f"gateway-{os.getpid()}", "gateway", GATEWAY_ZONE)
         links = SupervisorLinks(hello, clock, random.Random().random, tls=for_connecting(tls))
+        links.compression = LinkCompression() if settings.link_compression else None
         self._view = ClusterView(links, clock, GATEWAY_ZONE)
         self._record, self._lost = ClusterFileWriter(folder, hello, tls), LostNodes()
         self._processes = NodeProcesses(
@@ -311,6 +314,7 @@ class _Zones:
         router = partial(cluster_router, features, partition_calls, role.catalog, clock)
         waiting = partial(waiting_for_store, grace=lambda: view.links.grace_seconds)
         asked = waiting(control.operations), waiting(control.internal)
+        role.link_compression = view.links.compression
         gateway = gateway_beside(settings, role, *asked, self._clock)
         try:
             ports = await serve_locally(settings, features, role, gateway, router, ended, view=view)

@@ -85,9 +85,11 @@ def gateway_beside(
 ) -> GatewayRole:
     """Make the gateway of `stator local`, which calls these operations of its own control role."""
     link, catalog = ControlLink(internal.__getitem__), control.catalog
-    return GatewayRole(
+    gateway = GatewayRole(
         settings, catalog, link, operations, control.sources, clock, control.problems
     )
+    gateway.compress_links(control.link_compression)
+    return gateway
 
 
 async def serve_locally(

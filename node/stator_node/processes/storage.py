@@ -51,6 +51,7 @@ from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.resource_use import ResourceUse
 from stator_node.engine.storage_node.time_keeping import keep_time
 from stator_node.engine.storage_node.volume_watch import VolumeWatch
+from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.seeds import Seeds
@@ -102,6 +103,7 @@ def storage_role(
 ) -> StorageRole:
     """Add all features to a node that has not started yet."""
     role = StorageRole(node, objects, regions, folder)
+    role.compress_links(node.links.compression)
     for feature in features.all:
         feature.storage(role)
     return role
@@ -145,9 +147,9 @@ async def _serve_folder(
         budget = node_budget(settings.memory, settings.memory_request)
         features = Features(settings)
         encryption = features.encryption.open(folder, settings)
-        path, forgetful = folder.database_path, encryption.forgetful
+        path, forgetful, is_whole = folder.database_path, encryption.forgetful, encryption.is_whole
         rocks = machine.part(RocksItemStore)(
-            path, buffered_log=True, forgetful=forgetful, budget=budget
+            path, buffered_log=True, forgetful=forgetful, encrypted=is_whole, budget=budget
         )
         queued = QueuedStore(rocks)
         unwatched = encryption.over(queued)
@@ -178,7 +180,7 @@ async def _serve_folder(
         )
         workers.serve(node)
         node.host.sync.times.throttled = lambda: rocks.throttle.refusals
-        node.host.snapshot_resources.limit.bytes_per_second = settings.move_bytes_per_second
+        _limit_traffic(node, settings)
         keep_time(node, agreed)
         VolumeWatch(node)
         node.requests.reported[RESOURCES] = machine.part(ResourceUse)(folder.path, clock).report
@@ -202,6 +204,12 @@ async def _serve_folder(
         disk_reads.close()
         store.close()
         folder.close()
+
+
+def _limit_traffic(node: Node, settings: NodeSettings) -> None:
+    node.host.snapshot_resources.limit.bytes_per_second = settings.move_bytes_per_second
+    if settings.link_compression:
+        node.links.compression = node.server.compression = LinkCompression()
 
 
 def _exit_code(node: Node, folder: Path, identity: NodeIdentity) -> int:

@@ -5,12 +5,15 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
 from contextlib import AsyncExitStack, contextmanager
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.exposition import Family
 from stator_node import periodic
 from stator_node.printing import host_and_port
 from stator_node.problems import Problems
+
+if TYPE_CHECKING:
+    from stator_node.engine.transport.compression import LinkCompression
 
 CANCEL_SECONDS: Final = 5.0  # for cancelled work to end
 
@@ -48,6 +51,7 @@ class Role:
 
     def __init__(self, problems: Problems | None = None) -> None:
         self.problems = problems or Problems()  # The roles of a process share them.
+        self.link_compression: LinkCompression | None = None  # They share this too. None: off.
         self._opens: list[Callable[[], Awaitable[object]]] = []
         self._work: list[Work] = []
         self._tasks: list[asyncio.Task[Any]] | None = None
@@ -82,6 +86,12 @@ class Role:
 
     def add_metrics(self, metrics: Metrics) -> None:
         self._metrics.append(metrics)
+
+    def compress_links(self, compression: LinkCompression | None) -> None:
+        """Use this for the links that features open, and show its metrics."""
+        self.link_compression = compression
+        if compression is not None:
+            self.add_metrics(compression.families)
 
     def families(self) -> Iterator[Family]:
         """Other work may run between two families, so each part is asked for all of its at once."""

@@ -58,6 +58,7 @@ class ServerSettings:
     host: str
     memory: int | None = None  # bytes, where items are held; None: by the container's limit
     tls: TlsFiles | None = None
+    link_compression: bool = True
     enforce_capacity: bool = False
     strict: bool = False  # Only `stator local` has the flag.
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)

@@ -45,10 +45,7 @@ def cache_deployment(cache: Cache, pool: Pool) -> Object:
     )
     arguments = [f"--{name}={value}" for name, value in flags.items()]
     own = _metadata(cache, cache.service)
-    made = serving_deployment(as_gateways, own, cache.selector, arguments, _ports(cache))
-    for spread in made["spec"]["template"]["spec"]["topologySpreadConstraints"]:
-        spread.setdefault("matchLabelKeys", ["pod-template-hash"])  # also after a rollout
-    return made
+    return serving_deployment(as_gateways, own, cache.selector, arguments, _ports(cache))
 
 
 def other_children(cache: Cache, pool: Pool) -> list[Object]:

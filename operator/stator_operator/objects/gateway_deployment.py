@@ -21,6 +21,7 @@ from stator_operator.objects.pod import (
 from stator_operator.objects.pod_features import with_pool_key, with_region
 from stator_operator.objects.secrets import ACCESS_KEYS_KEY
 from stator_operator.objects.stateful_set import FRAMES_PORT, seeds
+from stator_operator.resources.pool_schema.placement import PREFERRED, ZONE_KEY_DEFAULT
 from stator_operator.resources.storage_pool import Audit, Pool, audit_sink
 
 HTTP_PORT = 8_000
@@ -38,7 +39,22 @@ def gateway_deployment(pool: Pool) -> Object:
     if pool.region is not None:
         flags.append(f"--region-port={REGION_PORT}")
         ports["region"] = REGION_PORT
-    return serving_deployment(pool, own, naming.selector(pool.name, naming.GATEWAY), flags, ports)
+    made = serving_deployment(pool, own, naming.selector(pool.name, naming.GATEWAY), flags, ports)
+    _prefer_own_zones(pool, made["spec"]["template"]["spec"])
+    return made
+
+
+def _prefer_own_zones(pool: Pool, spec: Object) -> None:
+    """A cluster may have more zones than the pool, and a gateway there has no replica nearby.
+
+    The spec's own preference for nodes, or its own spread over zones, replaces this.
+    """
+    spread_keys = {each["topologyKey"] for each in pool.gateway_pod_options.spread}
+    if pool.zone_key != ZONE_KEY_DEFAULT or pool.zone_key in spread_keys:
+        return
+    in_zones = {"key": pool.zone_key, "operator": "In", "values": sorted(pool.zones)}
+    nodes = spec.setdefault("affinity", {}).setdefault("nodeAffinity", {})
+    nodes.setdefault(PREFERRED, [{"weight": 100, "preference": {"matchExpressions": [in_zones]}}])
 
 
 def serving_deployment(
@@ -79,7 +95,10 @@ def serving_deployment(
     if pool.gateway_tls_secret is not None:
         mount_secret(spec, pool.gateway_tls_secret, HTTPS_PATH)
     domains = dict.fromkeys((pool.zone_key, HOSTNAME))  # Machines may serve as the zones.
-    spec["topologySpreadConstraints"] = [spread_over(each, selector) for each in domains]
+    # If old pods counted, a rollout could end with two gateways in one zone and none in another.
+    spec["topologySpreadConstraints"] = [
+        spread_over(each, selector) | {"matchLabelKeys": ["pod-template-hash"]} for each in domains
+    ]
     return deployment(pool, own, selector, spec, pool.gateways)
 
 

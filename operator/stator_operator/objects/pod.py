@@ -52,7 +52,7 @@ def container(pool: Pool, name: str, arguments: list[str], ports: dict[str, int]
         "args": arguments,
         # What a process says at its end is in the pod's status, for `pod_reading.py`.
         "terminationMessagePolicy": "FallbackToLogsOnError",
-        "env": _variables(pool),
+        "env": _variables(pool, name),
         "ports": [
             {"name": name, "containerPort": port, "protocol": "TCP"}
             for name, port in {**ports, "health": HEALTH_PORT}.items()
@@ -171,18 +171,27 @@ def _ca_bundle_volume(bundle: CaBundle) -> Object:
     return volume
 
 
-def _variables(pool: Pool) -> list[Object]:
+def _variables(pool: Pool, container_name: str) -> list[Object]:
     """Those of the spec come last, and take the place of others of their name."""
     trust = TRUST_VARIABLES if pool.ca_bundle else {}
     own: list[Object] = [
         {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
         *_telemetry_variables(pool),
         *({"name": name, "value": value} for name, value in trust.items()),
+        *_setting_variables(pool, container_name),
     ]
-    if pool.slow_request_seconds is not None:  # An older image would refuse the flag.
-        own.append({"name": "STATOR_SLOW_REQUEST_SECONDS", "value": str(pool.slow_request_seconds)})
     given = {each["name"] for each in pool.variables}
     return [*(each for each in own if each["name"] not in given), *map(dict, pool.variables)]
+
+
+def _setting_variables(pool: Pool, container_name: str) -> list[Object]:
+    """These settings are variables, because an older image would refuse their flags."""
+    values: dict[str, object] = {"STATOR_SLOW_REQUEST_SECONDS": pool.slow_request_seconds}
+    if not pool.compresses_links:
+        values["STATOR_LINK_COMPRESSION"] = "off"
+    if pool.archive is not None and container_name == naming.SUPERVISOR:
+        values["STATOR_ARCHIVE_INTERVAL_SECONDS"] = pool.archive.get("intervalSeconds")
+    return [{"name": name, "value": str(each)} for name, each in values.items() if each is not None]
 
 
 def _telemetry_variables(pool: Pool) -> list[Object]:

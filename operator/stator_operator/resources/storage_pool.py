@@ -70,6 +70,7 @@ class Archive(TypedDict):
     credentialsSecretName: NotRequired[str]
     endpoint: NotRequired[str]
     region: NotRequired[str]
+    intervalSeconds: NotRequired[int]
 
 
 class CaBundle(TypedDict):
@@ -208,6 +209,7 @@ class Pool:
     is_in_maintenance: bool = False
     enforces_capacity: bool = False
     has_network_policies: bool = True
+    compresses_links: bool = True
     archive: Archive | None = None
     encryption: Encryption | None = None
     region: Region | None = None
@@ -302,6 +304,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         ),
         enforces_capacity=spec.get("enforceCapacity", False),
         has_network_policies=spec.get("networkPolicy", {}).get("enabled", True),
+        compresses_links=spec.get("linkCompression", True),
         archive=spec.get("archive"),
         encryption=spec.get("encryption"),
         telemetry=spec.get("telemetry"),

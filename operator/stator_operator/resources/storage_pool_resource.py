@@ -138,6 +138,10 @@ SPEC = Structure(
                 )
             },
         ),
+        "linkCompression": Boolean(
+            "Whether links to other zones and Regions use zstd streams. Without it they do."
+            " A change restarts the pods one by one."
+        ),
         "gateway": GATEWAY,
         "supervisor": SUPERVISOR,
         "tls": TLS,

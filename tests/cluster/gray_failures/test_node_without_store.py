@@ -26,7 +26,9 @@ def test_the_node_is_named_unasked_and_the_restorable_time_goes_on(tmp_path):
     ):
         for zone, way in zip(ZONES, (proxy, store, store), strict=True):
             pool.pods.start_node(zone, *flags, way.url, awaited="/started")
-        pool.steering.log = pool.pods.start_supervisor(*flags, store.url).log
+        pool.steering.log = pool.pods.start_supervisor(
+            *flags, store.url, "--archive-interval=2"
+        ).log
         pool.server = pool.pods.start_gateway()
         stator, status = Archived(pool.server, proxy), lambda: pool.pods.pool()["archive"]
         stator.make_table()

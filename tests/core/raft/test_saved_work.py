@@ -80,6 +80,26 @@ def test_heartbeats_resume_as_soon_as_one_peer_is_silent():
     assert (at, type(message)) == (1_000 + SETTINGS.heartbeat_interval, Heartbeat)
 
 
+def test_a_peer_without_a_link_causes_no_heartbeats():
+    leader = steady_leader()
+    leader.disconnected(1_000, 3)
+
+    assert lead(leader, 3_000, writes_until=3_000, answering=(2,)) == []
+    assert leader.lease_valid(3_000)
+
+
+@pytest.mark.parametrize("voters", [3, 5])
+def test_a_leader_that_writes_without_links_to_a_quorum_steps_down(voters):
+    environment, ids = Environment(), ",".join(map(str, range(1, voters + 1)))
+    environment.run_block([f"add-nodes {voters} voters=({ids})", "campaign 1", "stabilize"])
+    leader = environment.nodes[1].running
+    for lost in range(voters // 2 + 1, voters + 1):
+        leader.disconnected(1_000, lost)
+    lead(leader, 1_001 + SETTINGS.election_timeout, writes_until=9_000)
+
+    assert not leader.leads
+
+
 def test_a_leader_that_writes_and_hears_nobody_steps_down_in_time():
     leader = steady_leader()
     lead(leader, 1_001 + SETTINGS.election_timeout, writes_until=9_000, answering=())

@@ -11,6 +11,7 @@ import pytest
 from gateways import MORE, create_table
 from operators import OperatorProcess, define_resources
 from pools import ZONES, Pool, is_serving
+from samples.sample_placement import REQUIRED
 from stator_operator import naming
 from testbed.cluster import MACHINE_CLASS, STORAGE_CLASS, Cluster
 from testbed.volumes import ZONE
@@ -127,9 +128,12 @@ def test_a_zone_is_exchanged_and_its_machine_is_lost_with_two_pods(pool, stator_
     fourth = cluster.add_node("zone-4")
     cluster.wait_until_ready(fourth)
     fourth.tag(stator_image, f"{stator_image}-own")
+    # New zones restart the pool's only gateway, which must not go to the machine that will be lost.
+    staying = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": [*ZONES[:2]]}]}
+    gateway = {"affinity": {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": [staying]}}}}
     with under_load(pool, tmp_path, seed=3) as load:
         with keeping_three_copies(pool):
-            pool.change(zones=[*ZONES[:2], "zone-4"], volume=LOCAL)
+            pool.change(zones=[*ZONES[:2], "zone-4"], volume=LOCAL, gateway=gateway)
             pool.await_that(lambda: f"default-{third.zone}" not in pool.storage("statefulsets"))
         pool.change(podsPerZone=2)
         pool.await_that(lambda: len(pool.serving()) == 6)

@@ -1,4 +1,4 @@
-"""The chart chooses a new pool's zones as the operator does."""
+"""The chart chooses a new pool's zones as the operator does, and gives each a gateway."""
 
 from __future__ import annotations
 
@@ -21,19 +21,63 @@ kind: Zones
 {{ $name }}: {{ include "stator.zones" $case }}
 {{- end }}
 """
+GATEWAYS = """
+{{- include "stator.setGateways" .Values }}
+kind: Gateways
+gateway: {{ toJson .Values.spec.gateway }}
+"""
+
+
+def rendered(helm, folder, template, given):
+    templates = folder / "chart" / "templates"
+    templates.mkdir(parents=True)
+    shutil.copy(CHART / "Chart.yaml", templates.parent)
+    for name in ("_zones.tpl", "_gateways.tpl"):
+        shutil.copy(CHART / "templates" / name, templates)
+    (templates / "cases.yaml").write_text(template)
+    (only,) = Helm(helm, folder).render(given, templates.parent)
+    return only
 
 
 def test_the_operators_cases(helm, tmp_path):
-    templates = tmp_path / "chart" / "templates"
-    templates.mkdir(parents=True)
-    shutil.copy(CHART / "Chart.yaml", templates.parent)
-    shutil.copy(CHART / "templates" / "_zones.tpl", templates)
-    (templates / "cases.yaml").write_text(EACH_CASE)
     given = {name: {"spec": it[0], "nodes": it[1], "earlier": []} for name, it in CASES.items()}
 
-    (chosen,) = Helm(helm, tmp_path).render(given, templates.parent)
+    chosen = rendered(helm, tmp_path, EACH_CASE, given)
 
     assert chosen == {"kind": "Zones"} | {name: list(it[2]) for name, it in CASES.items()}
+
+
+def existing(zones, gateways):
+    return {"there": {"spec": {"zones": list(zones), "gateway": {"replicas": gateways}}}}
+
+
+@pytest.mark.parametrize(
+    "known, gateway, expected",
+    [
+        ({"isNew": True}, None, {"replicas": 5}),
+        ({"isNew": True}, {"replicas": 1}, {"replicas": 1}),
+        (existing("abcd", 4), None, {"replicas": 5}),
+        (existing("abcde", 2), None, None),
+    ],
+)
+def test_five_zones_get_five_gateways_unless_the_pool_has_its_own_number(
+    helm, tmp_path, known, gateway, expected
+):
+    given = {"spec": {"zones": list("abcde"), "gateway": gateway}, **known}
+
+    assert rendered(helm, tmp_path, GATEWAYS, given)["gateway"] == expected
+
+
+@pytest.mark.parametrize(
+    "bounds, fewest",
+    [({"maxReplicas": 9}, 5), ({"maxReplicas": 4}, 4), ({"minReplicas": 2, "maxReplicas": 9}, 2)],
+)
+def test_auto_scaling_keeps_a_gateway_for_each_zone(helm, tmp_path, bounds, fewest):
+    spec = {"zones": list("abcde"), "gateway": {"autoScaling": bounds}}
+
+    pool = the_one(Helm(helm, tmp_path).render({"pool": {"spec": spec}}), "StoragePool")
+
+    assert pool["spec"]["gateway"] == {"autoScaling": bounds | {"minReplicas": fewest}}
 
 
 def test_an_install_obeys_the_selector_but_returns_to_earlier_volumes(api_server, helm, tmp_path):

@@ -31,3 +31,19 @@ def test_certificates_are_found_from_wherever_a_process_is_started(command: str)
 def test_memory_is_written_as_kubernetes_writes_it(size: str, expected: int) -> None:
     for command in ("local", "node --folder f --cluster-id c --zone z"):
         assert parse([*command.split(), "--memory", size]).memory == expected
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["local", "node --folder f --cluster-id c --zone z", "gateway --cluster-id c --seeds a:1"],
+)
+def test_link_compression_follows_the_flag_and_then_the_environment(command, monkeypatch, capsys):
+    assert parse(command.split()).link_compression is True
+    monkeypatch.setenv("STATOR_LINK_COMPRESSION", "off")
+    assert parse(command.split()).link_compression is False
+    assert parse([*command.split(), "--link-compression=on"]).link_compression is True
+
+    monkeypatch.setenv("STATOR_LINK_COMPRESSION", "no")
+    with pytest.raises(SystemExit):
+        parse(command.split())
+    assert "must be on or off" in capsys.readouterr().err

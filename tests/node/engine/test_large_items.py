@@ -13,6 +13,7 @@ from stator_core.model.formats import item_format
 from stator_core.model.sizes import STEP_BYTES_MAX
 from stator_core.problems import Cause
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.features.global_tables.links.protocol import packed
 from stator_node.features.global_tables.replication import receiver
 from support.backups.file_rows import read_chunks
 from support.encryption.sealed_pods import SealedPods
@@ -223,7 +224,7 @@ async def test_a_committed_write_waits_for_an_older_node_and_says_so(is_in_the_l
 def test_the_worst_item_fits_a_batch_and_a_copy_for_another_region():
     key = bytes(20)
     stored = item_format.encode(key, orjson.dumps(tiny_sets()), 1, 1)
-    assert len(receiver._unpacked(receiver.packed(stored))) == len(stored)
+    assert len(receiver._unpacked(packed(stored))) == len(stored)
     (found,) = copied_items.entries_of(copied_items.pack([(key, stored)]), key, END, 1)
     assert len(found) == 1
 

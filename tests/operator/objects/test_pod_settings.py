@@ -28,6 +28,7 @@ WORKLOADS = [
     lambda pool: stateful_set(pool, "zone-1", 1),
 ]
 EVICTABLE = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
+ARCHIVE = {"url": "s3://bucket", "keysSecretName": "keys"}
 FROM_SECRET = {"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}
 
 
@@ -199,3 +200,29 @@ def test_the_stores_client_trusts_the_bundle_and_the_images_authorities(tmp_path
         True,
         False,
     ]
+
+
+def added_variables(make, **spec):
+    """Return the variables that these fields add. They must change nothing else of the pods."""
+    made, plain = make(a_pool(**{"archive": ARCHIVE} | spec)), make(a_pool(archive=ARCHIVE))
+    after, before = (
+        it["spec"]["template"]["spec"]["containers"][0].pop("env") for it in (made, plain)
+    )
+    assert made == plain, "an older image would refuse a new flag"
+    assert all(each in after for each in before), "a pool without the field must get no variable"
+    return {each["name"]: each["value"] for each in after if each not in before}
+
+
+@pytest.mark.parametrize("make", WORKLOADS)
+def test_pods_change_only_when_link_compression_is_switched_off(make):
+    assert added_variables(make, linkCompression=True) == {}
+    assert added_variables(make, linkCompression=False) == {"STATOR_LINK_COMPRESSION": "off"}
+
+
+@pytest.mark.parametrize("make", WORKLOADS)
+def test_the_archives_interval_restarts_only_the_supervisors(make):
+    added = added_variables(make, archive=ARCHIVE | {"intervalSeconds": 1})
+
+    assert added == (
+        {"STATOR_ARCHIVE_INTERVAL_SECONDS": "1"} if make is supervisor_deployment else {}
+    )

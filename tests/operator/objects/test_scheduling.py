@@ -71,7 +71,44 @@ def test_the_gateways_own_options_reach_caches_and_restart_no_other_pod():
     before, after = templates(**common), templates(**common, gateway=BODY["spec"]["gateway"] | own)
 
     assert [name for name in after if after[name] != before[name]] == ["cache", "gateway"]
-    for each in (after["cache"], after["gateway"]):
-        assert (each["spec"]["priorityClassName"], "affinity" in each["spec"]) == ("low", False)
+    for name in ("cache", "gateway"):
+        each = after[name]
+        assert each["spec"]["priorityClassName"] == "low"
+        assert each["spec"].get("affinity") == templates()[name]["spec"].get("affinity")
         assert each["metadata"]["labels"].items() >= {"team": "a", "mesh": "yes"}.items()
         assert each["metadata"]["annotations"]["a"] == "b"
+
+
+def test_new_gateways_spread_over_the_pools_zones_but_may_run_anywhere():
+    spec = templates(zones=["c", "a", "b"])["gateway"]["spec"]
+
+    in_zones = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["a", "b", "c"]}]}
+    assert spec["affinity"] == {
+        "nodeAffinity": {PREFERRED: [{"weight": 100, "preference": in_zones}]}
+    }
+    assert spec["topologySpreadConstraints"][0]["topologyKey"] == ZONE
+    for spread in spec["topologySpreadConstraints"]:
+        assert spread["whenUnsatisfiable"] == "ScheduleAnyway"
+        assert spread["matchLabelKeys"] == ["pod-template-hash"]
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [
+        {
+            "affinity": {
+                "nodeAffinity": {
+                    PREFERRED: [{"weight": 1, "preference": {"matchExpressions": [FAST]}}]
+                }
+            }
+        },
+        {
+            "topologySpreadConstraints": [
+                {"topologyKey": ZONE, "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"}
+            ]
+        },
+        {"zoneKey": "kubernetes.io/hostname"},
+    ],
+)
+def test_gateways_prefer_no_zones_where_the_spec_places_them(spec):
+    assert templates(**spec)["gateway"]["spec"].get("affinity") == spec.get("affinity")

@@ -298,10 +298,10 @@ class SteppingLinks(SupervisorLinks):
 
     step: Any
 
-    def ask(self, node_id, partition_id, operation, flags, body, timeout_seconds, answered):
+    def ask(self, node_id, partition_id, operation, flags, body, timeout_seconds, answered, *more):
         def heard(status, answer):
             self.step((operation, "answered"))
             answered(status, answer)
 
         self.step((operation, "asked"))
-        super().ask(node_id, partition_id, operation, flags, body, timeout_seconds, heard)
+        super().ask(node_id, partition_id, operation, flags, body, timeout_seconds, heard, *more)

@@ -26,6 +26,7 @@ from simulation.transactions import bank
 from simulation.transactions.bank_world import BankWorld
 from simulation.workloads import TABLES
 from stator_core.errors import ServiceUnavailable
+from stator_core.features.backups.archive import schedule
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.entry_format import decode_writes, read_header
@@ -39,6 +40,7 @@ from stator_node.features.backups.archive.management import (
     timeline_maintenance,
 )
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
+from stator_node.features.backups.archive.management.interval import Interval
 from stator_node.features.backups.archive.reading import state
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.archive.writing import (
@@ -46,6 +48,7 @@ from stator_node.features.backups.archive.writing import (
     archivers,
     bundle_writer,
     pool_watermark,
+    segment_memory,
     slices,
 )
 from stator_node.interfaces import StorageFailed
@@ -61,19 +64,20 @@ COMMANDS = {"split": 4, "merge": 6, "transfer": 2, "learner": 1, "change": 1}
 SMALLER = (
     (slices, "OBJECT_BYTES", 400),
     (archiver, "PART_BYTES", 1000),
-    (archiver, "OBJECT_BYTES", 3000),
-    (archiver, "SEGMENT_BYTES", 400),
-    (bundle_writer, "OBJECT_BYTES", 1000),
-    (archivers, "BUNDLE_SECONDS", 0.2),
+    (archiver, "SEGMENT_BYTES", 3000),
+    (segment_memory, "SHARE_BYTES", 400),
+    (bundle_writer, "BUNDLE_BYTES", 1000),
+    (archivers, "INTERVAL_SECONDS", 0.2),
+    (archivers, "RETRY_SECONDS", 0.2),
     (archivers, "BEGIN_SECONDS", 0.5),
     (archivers, "CHECKPOINT_SECONDS", 0.05),
-    (pool_watermark, "BUNDLE_SECONDS", 0.2),
+    (pool_watermark, "ROUND_SECONDS", 0.2),
     (compaction, "LOOK_SECONDS", 0.2),
     (compaction, "SOON_SECONDS", 0.2),
     (compaction, "COMPACTION_SECONDS", 1.0),
     (archive_manager, "ROUND_SECONDS", 0.2),
     (timeline_maintenance, "RETRY_SECONDS", 0.3),
-    (timeline_maintenance, "BASE_WEIGHT_MIN", 3000),
+    (schedule, "BASE_WEIGHT_MIN", 1200),
     (state, "CHANGES_BYTES", 200),
     (state, "BATCH_ITEMS", 1),
 )
@@ -104,6 +108,7 @@ class ArchiveRun:
         self.tables = catalog.tables
         partitions = ClusterPartitions(view, supervisor.descriptions.describe, node.time)
         self.archive_manager = ArchiveManager(node.disk, catalog, partitions, self.store, node.time)
+        self.archive_manager.shared.interval = Interval(self.world.random.choice((0.2, 0.5)))
         node.loop.create_task(self.archive_manager.run())
         for table in TABLES:
             self.bank.start("s", self._administer(self.archive_manager, table))

@@ -239,6 +239,9 @@ class Region:
         key_flag = "kms-socket" if "kms" in features else "encryption-key"
         everywhere = {"host": process.host, "enforce-capacity": "capacity" in features}
         everywhere["slow-request-seconds"] = "0"  # That log measures real time.
+        is_odd = int(process.host.rpartition(".")[2]) % 2 == 1
+        is_plain = "plain links" in features or ("some plain links" in features and is_odd)
+        everywhere["link-compression"] = is_plain and process.command != "supervisor" and "off"
         in_pool = {"cluster-id": self.label, "seeds": f"{self.label}-nodes:7000"}
         in_pool["own-region"] = has_others and self.name
         stores = {"folder": process.directory, key_flag: "encryption" in features and keys}
@@ -254,10 +257,11 @@ class Region:
             "audit-data": "audit" in features and "writes,refusals",
         }
         zone, supervisors = {"zone": process.zone}, f"{self.label}-supervisors:7001"
+        controls = {"archive-interval": self.run.plan.limits.get("archive_interval")}
         by_command = {
-            "local": stores | holds_items | placed | serves,
+            "local": stores | holds_items | placed | serves | controls,
             "node": in_pool | stores | holds_items | zone | {"port": 7000},
             "gateway": in_pool | placed | serves | zone | {"supervisor": supervisors},
-            "supervisor": in_pool | stores | placed | {"port": 7001},
+            "supervisor": in_pool | stores | placed | controls | {"port": 7001},
         }
         return everywhere | by_command[process.command]

@@ -21,6 +21,7 @@ LIMITS = (
     {"append_bytes_max": (1, 700), "inflight_messages_max": (1, 3)},
     {"apply_bytes_max": (1, 3_000), "tail_bytes_max": (0, 2_000)},
     {"quiesce_after": (300, 1_000), "busy_groups": (1, 50)},
+    {"round_rate_min": (0,), "round_interval": (5, 20)},
     {"snapshot_chunk_bytes": (3_001, 20_000)},
     {"snapshot_files_from_bytes": (0,), "snapshot_file_bytes": (5_000, 1 << 20)},
     {"split_bytes": (5_000, 30_000), "partitions_per_table_max": (2, 4)},
@@ -29,6 +30,9 @@ LIMITS = (
     {"files_from_bytes": (0,), "run_bytes": (4_000, 1 << 20)},
     {"feed_batch_entries": (3, 7)},
     {"slice_bytes": (5_000,), "segment_bytes": (2_000, 9_000)},
+    {"part_bytes": (700, 3_000)},
+    {"base_weight": (5_000, 30_000)},
+    {"archive_interval": (1, 2, 5)},
     {"job_step_bytes": (3_000,), "export_file_bytes": (3_000,)},
     {"scrub_seconds": (2, 5)},
     {"backfill_seconds": (6,)},
@@ -43,6 +47,7 @@ LIMITS = (
     {"vector_changes": (2, 9)},
     {"large_pool_replicas": (0,), "reports_per_second": (1, 4)},
     {"pod_log_bytes_max": (2_000, 50_000), "pod_tail_bytes_max": (0, 5_000)},
+    {"link_streams": (1, 3, 256), "stream_sweep_seconds": (0.3, 3.0)},
     {"format_level": tuple(range(FIRST, NEWEST))},
     {"kept_seconds": (0, 0, 6, 30)},  # for which deleted tables are kept, instead of a day
 )
@@ -61,6 +66,8 @@ CONSTANTS = {
     ],
     "slice_bytes": [f"{FEATURES}.backups.archive.writing.slices.OBJECT_BYTES"],
     "segment_bytes": [f"{FEATURES}.backups.archive.writing.archiver.SEGMENT_BYTES"],
+    "part_bytes": [f"{FEATURES}.backups.archive.writing.archiver.PART_BYTES"],
+    "base_weight": ["stator_core.features.backups.archive.schedule.BASE_WEIGHT_MIN"],
     "job_step_bytes": [f"{FEATURES}.backups.jobs.tasks.STEP_BYTES"],
     "export_file_bytes": [f"{FEATURES}.backups.jobs.transfer.export_task.FILE_BYTES"],
     "undivided_bytes": [
@@ -94,6 +101,8 @@ CONSTANTS = {
         f"{ENGINE}.feeds.index_rounds.ROUND_BYTES",
         f"{ENGINE}.replicas.snapshot_source.LOG_BYTES_MAX",
     ],
+    "link_streams": [f"{ENGINE}.transport.compression.STREAMS_MAX"],
+    "stream_sweep_seconds": [f"{ENGINE}.transport.connection.SWEEP_SECONDS"],
     "roll_stamps": ["stator_core.model.feeds.stream_shards.ROLL_STAMPS"],
     "vector_changes": [f"{FEATURES}.vectors.loaded_range.CHANGES_MAX"],
     "large_pool_replicas": [

@@ -49,6 +49,8 @@ FEATURES = {
     "deduplication": 0.3,
     "second gateway": 0.4,
     "second supervisor": 0.3,
+    "plain links": 0.15,
+    "some plain links": 0.25,
     "slow reads": 0.2,
     "invariants": 0.4,
     "edges": 0.4,

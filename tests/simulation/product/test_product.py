@@ -36,6 +36,14 @@ def test_an_encrypted_index_of_one_key_keeps_every_promise_through_splits_a_move
 
 
 @pytest.mark.long
+def test_a_global_table_keeps_every_promise_while_links_compete_for_compression():
+    limits = {"link_streams": 3, "stream_sweep_seconds": 0.3}
+    features, steps = ("replica", "index", "some plain links"), (Step("burst", 1), Step("crash", 2))
+
+    assert simulate(Plan(1, (3, 1), features, limits, steps)).failure == ""
+
+
+@pytest.mark.long
 def test_nodes_become_ready_although_a_table_was_deleted_after_its_key():
     outcome = simulate(Plan(1, (3,), ("encryption",), {}, (Step("destroy_key", 7299),)))
 

@@ -50,11 +50,11 @@ class Moments:
         honest = links.ask
 
         def ask(node_id: str, partition: int, code: int, *more: Any) -> None:
-            *rest, answered = more
+            flags, body, seconds, answered, *history = more
             if code in REQUESTS:
                 self._tell(f"{REQUESTS[code]} sent", node, partition)
                 answered = self._telling(answered, f"{REQUESTS[code]} heard", node, partition)
-            honest(node_id, partition, code, *rest, answered)
+            honest(node_id, partition, code, flags, body, seconds, answered, *history)
 
         links.ask = ask
 

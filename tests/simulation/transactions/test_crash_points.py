@@ -18,7 +18,7 @@ from simulation.transactions.bank_world import LOOK_SECONDS, BankWorld, holds
 from simulation.transactions.moments import Moment
 from simulation.workloads import FOLLOWED, SPREAD
 from stator_core.model.formats.transaction_format import DECISION, LOCK
-from stator_node.engine.replicas.replica_host import TICK_SECONDS
+from stator_node.engine.replicas.timing.ticks import TICK_SECONDS
 
 TABLES = (SPREAD, FOLLOWED.changed(global_indexes=()))
 ROLES = {"gateway": "g1", "home": "n1", "participant": "n2"}

@@ -123,7 +123,7 @@ class ScriptedArchive:
     async def write_slice(self, table, began, start):
         return Slice("slice", start, place_key(table.identifier, HASH_SPACE), 0, 0), began + 1
 
-    async def progress(self, _owner, requests):
+    async def progress(self, _owner, requests, _interval_seconds):
         self.asked.append(requests)
         return [self._report(*each) for each in requests.items() if not self.is_silent]
 

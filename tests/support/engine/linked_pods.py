@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 
 from simulation.machines.world import World
+from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.contacts import Contacts
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.link_cuts import LinkCuts
@@ -18,11 +19,13 @@ PORT = 7000
 class Pod:
     """It answers a request after as many seconds as the body says, with the asker's host."""
 
-    def __init__(self, node, names, *, relays):
+    def __init__(self, node, names, *, relays, compresses):
         self.loop = node.loop
         hello = Hello("c", node.name, "node" if node.name in names else "gateway", node.zone)
         self.links = Links(hello, node.clock, random.Random(node.name).random)
         self.server = FrameServer(hello, self, relays_by=self.links if relays else None)
+        if compresses:
+            self.links.compression = self.server.compression = LinkCompression()
         self.contacts, self.problems, self.lost = Contacts(self.links), Problems(), []
         self.contacts.listen_to(self.server)
         self.contacts.on_lost = lambda node_id, _: self.lost.append(node_id)
@@ -54,11 +57,14 @@ class Pod:
 class LinkedPods:
     """Each node's zone is the first letter of its name. Nodes that are `old` do not relay."""
 
-    def __init__(self, names="a b c", old=""):
+    def __init__(self, names="a b c", old="", compressing=""):
         self.world = World(1)
         self.network, self.run = self.world.network, self.world.run
         boot = lambda node: Pod(
-            node, names.split(), relays=node.name not in f"{old} gateway".split()
+            node,
+            names.split(),
+            relays=node.name not in f"{old} gateway".split(),
+            compresses=node.name in compressing.split(),
         )
         for name in (*names.split(), "gateway"):
             self.world.add_node(name, boot, zone=name[0])

@@ -86,7 +86,7 @@ class ScriptedLinks:
         return node_id in self.addresses and node_id not in self.down
 
     def ask(self, *arguments: Any) -> None:
-        *request, answered = arguments
+        *request, answered = arguments[:7]
         self.request(*request).listen(lambda done: answered(*done.result()))
 
     def request(

@@ -104,18 +104,20 @@ class Pace:
     backlog, and a consumer that is current has none.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, current_seconds: float = CURRENT_SECONDS) -> None:
+        """`current_seconds` must exceed the usual pause between the consumer's reads."""
+        self._current_seconds = current_seconds
         self._read_at = self._since = self._caught_up_at = -math.inf
         self._caught_up_to = STAMPS
         self._oldest: int | None = None  # in milliseconds
 
     def is_current(self, after: int, now: float) -> bool:
         """Return whether all changes after the timestamp `after` were written a moment ago."""
-        return after >= self._caught_up_to and now - self._caught_up_at < CURRENT_SECONDS
+        return after >= self._caught_up_to and now - self._caught_up_at < self._current_seconds
 
     def begin(self, now: float) -> None:
-        """Begin a read. A long pause before it makes no more than CURRENT_SECONDS due."""
-        self._since, self._oldest = max(self._read_at, now - CURRENT_SECONDS), None
+        """Begin a read. A long pause before it makes no more than `current_seconds` due."""
+        self._since, self._oldest = max(self._read_at, now - self._current_seconds), None
 
     def is_due(self, stamp: int, now: float) -> bool:
         """Return whether a change is due. Call it for each change of the read, in order."""

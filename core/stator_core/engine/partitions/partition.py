@@ -38,6 +38,7 @@ from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item
 from stator_core.model.values.partial_item import PARTIAL_FROM_BYTES, parse_for
 from stator_core.requests.items.delete_item import DeleteItem
+from stator_core.requests.items.evaluated import Evaluated
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.items.put_item import PutItem
 from stator_core.requests.items.update_item import UpdateItem
@@ -162,8 +163,9 @@ def evaluate_write(
     before: Item | None = None
     before_size = 0
     before_payload = after_payload = b""
-    if not is_blind and table.limits_writes and not view.is_promised:
-        _check_limits(table, request, view, key)
+    is_limited = table.limits_writes and not view.is_promised
+    if is_limited and table.awaits_regions:
+        raise unconfirmed(table.name)
     stored = None if is_blind else view.item(key)
     if stored is not None:
         before_payload, before_size = item_format.payload_and_size(key, stored)
@@ -181,6 +183,8 @@ def evaluate_write(
         after_payload, unchanged = orjson.dumps(after), False
         if table.vector_indexes:
             evaluated.size = size_in_units(table, after)
+        if is_limited:
+            _check_quota(table, before, after, evaluated.size - before_size)
         value = item_format.encode(key, after_payload, evaluated.size, stamp, region)
     size = before_size if before_size > evaluated.size else evaluated.size
     if table.is_plain and not report and evaluated.attributes is None:
@@ -206,11 +210,7 @@ def evaluate_write(
     if table.expires_by is not None:
         seconds = map(expiry.second_of, (before, after), repeat(table.expires_by))
         beside += expiry.changes(_partition_of(table, view), key, *seconds)
-    answer: dict[str, Any] = {}
-    if evaluated.attributes is not None:
-        answer["Attributes"] = evaluated.attributes
-    if report:
-        answer["ConsumedCapacity"] = _consumed(request, before_size, evaluated.size, changes)
+    answer = _answer(request, evaluated, before_size, changes)
     if table.local_indexes:
         sizes = before_size, evaluated.size
         metrics = _grow_collection(table, request, view, changes, sizes, beside)
@@ -219,25 +219,11 @@ def evaluate_write(
     return Evaluation(key, value, beside, orjson.dumps(answer), unchanged, size, changes)
 
 
-def _check_limits(table: Table, request: WriteRequest, view: View, key: bytes) -> None:
-    """Raise DynamoDBError unless a table that `limits_writes` takes this one.
+def _check_quota(table: Table, before: Item | None, after: Item, growth: int) -> None:
+    """Refuse a write that adds bytes to a table over its quota. `growth` is the item's own.
 
-    Over its quota it takes those that add no bytes. SDKs do not retry a ValidationException.
+    SDKs do not retry a ValidationException.
     """
-    if table.awaits_regions:
-        raise unconfirmed(table.name)
-    if isinstance(request, DeleteItem):
-        return
-    before: Item | None = None
-    before_size = 0
-    if (stored := view.item(key)) is not None:
-        payload, before_size = item_format.payload_and_size(key, stored)
-        before = parse_item(table, request, payload)
-    evaluated = request.evaluate(table, before, before_size)
-    if (after := evaluated.item) is None:
-        return
-    # Without a vector index the items may be parsed only in part, and cannot be measured.
-    growth = (size_in_units(table, after) if table.vector_indexes else evaluated.size) - before_size
     for change in index_changes(table, before, after):
         growth += change.entry_size - change.old_entry_size
     if growth > 0:
@@ -277,16 +263,21 @@ def _index_work(
     return changes, writes
 
 
-def _consumed(
-    request: WriteRequest, before_size: int, size: int, changes: list[IndexChange]
-) -> object:
-    return capacity.consumed(
-        request.sent_name or request.table_name,
-        request.return_consumed_capacity,
-        capacity.write_units(before_size, size),
-        *capacity.index_units(changes),
-        capacity.vector_write_bytes(changes),
-    )
+def _answer(
+    request: WriteRequest, evaluated: Evaluated, before_size: int, changes: list[IndexChange]
+) -> dict[str, Any]:
+    answer: dict[str, Any] = {}
+    if evaluated.attributes is not None:
+        answer["Attributes"] = evaluated.attributes
+    if request.return_consumed_capacity != "NONE":
+        answer["ConsumedCapacity"] = capacity.consumed(
+            request.sent_name or request.table_name,
+            request.return_consumed_capacity,
+            capacity.write_units(before_size, evaluated.size),
+            *capacity.index_units(changes),
+            capacity.vector_write_bytes(changes),
+        )
+    return answer
 
 
 def evaluate_plain_put(

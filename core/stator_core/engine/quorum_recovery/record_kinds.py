@@ -57,6 +57,7 @@ RECORD_KINDS: Final[dict[str, Reconciled | Setting | Harmless]] = {
     "insight-rule": Setting("insight rules"),
     "cache-clusters": Setting("cache clusters"),
     "alarm-action": Harmless("an action may be delivered twice anyway"),
+    "archive-interval": Harmless("it is set when the pool is created or restored"),
     "asked": Harmless("only a spec that the operator has confirmed uses it"),
     "attribute-list": Harmless("an id follows from its names"),
     "dead-letters": Harmless("it names its table by id, and any other is refused"),

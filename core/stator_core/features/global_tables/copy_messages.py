@@ -24,7 +24,7 @@ import orjson
 from stator_core.errors import ValidationException
 from stator_core.features.global_tables.batches import Head, head_of, members_of
 
-MARK: Final = b"copy"  # A batch begins otherwise, with the mark of zstd.
+MARK: Final = b"copy"  # No form of a batch begins like this.
 VERSION: Final = 1
 _HEAD = struct.Struct(">4sBH")
 

@@ -6,9 +6,10 @@ import json
 import os
 import sys
 
-from stator_core.features.backups.archive.schedule import ArchivedLoad, requests_per_day
+from stator_core.features.backups.archive import schedule
 from stator_core.features.capacity.cost.estimate import MONTH_HOURS
 from stator_core.json_types import Json
+from stator_core.limits import RECOVERY_DAYS_MAX
 from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Refused
 from stator_node.cli.usage.arguments import CostSettings, HotSettings
 from stator_node.cli.usage.listing import cost_listing, hot_listing
@@ -55,11 +56,20 @@ def _archive_cost(answer: Json) -> Json:
     if "StorageNodes" not in answer:
         return {}
     loads = [
-        ArchivedLoad(table["ArchivedPartitions"], table["UnitsPerSecond"][0]["Write"]["Mean"])
+        schedule.ArchivedLoad(
+            table["ArchivedPartitions"],
+            table["UnitsPerSecond"][0]["Write"]["Mean"],
+            table_bytes=table["BilledBytes"],
+            days=table.get("RecoveryPeriodInDays", RECOVERY_DAYS_MAX),
+        )
         for table in answer["Tables"]
         if "ArchivedPartitions" in table
     ]
-    requests = requests_per_day(loads, answer["StorageNodes"])
-    dollars = requests * MONTH_HOURS / 24 * answer["DollarsPerMillionArchiveRequests"] / 1e6
-    cost = {"RequestsPerDay": requests, "DollarsPerMonth": round(dollars, 6)}
+    interval = answer.get("ArchiveIntervalSeconds", schedule.INTERVAL_SECONDS)
+    requests = schedule.requests_per_day(loads, answer["StorageNodes"], interval)
+    probes = schedule.probes_per_day(answer["StorageNodes"])
+    daily = requests * answer["DollarsPerMillionArchiveRequests"] / 1e6
+    daily += probes * answer.get("DollarsPerMillionArchiveReads", 0) / 1e6
+    dollars = round(daily * MONTH_HOURS / 24, 6)
+    cost = {"RequestsPerDay": requests + probes, "DollarsPerMonth": dollars}
     return {"Archive": cost} if loads else {}

@@ -35,6 +35,7 @@ from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavai
 from stator_core.model.keys.bounds import Bound, bounds_of
 from stator_core.services import ServiceError
 from stator_node import periodic
+from stator_node.engine.cluster_client.histories import request_history
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.recent_keys import RecentKeys, Route
 from stator_node.engine.cluster_client.undeletion_flags import NAMELESS
@@ -290,6 +291,7 @@ class PartitionCall(Pending[bytes]):
             self._body,
             seconds,
             answered,
+            request_history(self._identifier, self._operation),
         )
 
     def _answered(self, status: Status, body: bytes, second: str | None = None) -> None:

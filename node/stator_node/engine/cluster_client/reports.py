@@ -259,9 +259,15 @@ class NodeView:
     report: dict[str, Any] = field(default_factory=dict)
     replicas: dict[int, ReportedReplica] = field(default_factory=dict)  # by partition
     book: list[Any] | None = None  # the version of its reports that has been read
+    figures_version: int = 0  # the last version that was read with the replicas' figures
     members: dict[str, dict[str, Any]] = field(default_factory=dict)
     has_missed_poll: bool = False  # the latest request for its report has got none
     holds_report: bool = False  # a long poll is under way, which it answers when it has news
+
+    def is_continued_by(self, report: Members) -> bool:
+        """Return whether a report is of the series that has been read, and is no older."""
+        known, book = self.book, report.get("book")
+        return bool(known and book and book[0] == known[0] and book[1] >= known[1])
 
     @property
     def has_hanging_disk(self) -> bool:

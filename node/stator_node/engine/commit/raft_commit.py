@@ -9,9 +9,9 @@ their proposal. Success is answered only after the group is applied. A group tha
 fails together with all that were evaluated on top of it.
 
 When leadership is lost, groups that were not proposed fail with NotLeading, and may be retried. If
-a newer term is known, a proposed group becomes *uncertain*. An index and a term identify one entry
-(Ongaro's thesis, 3.5), so the group succeeded if that entry is committed, and failed if another
-replaces it. Without a newer term, or after a second, it fails with OutcomeUnknown. NotLeading
+a successor is known or expected, a proposed group becomes *uncertain*. An index and a term identify
+one entry (Ongaro's thesis, 3.5), so the group succeeded if that entry is committed, and failed if
+another replaces it. Otherwise, or after a second, it fails with OutcomeUnknown. NotLeading
 would be wrong there: the next leader may commit the entry, and a retry would write twice.
 """
 
@@ -100,6 +100,7 @@ class RaftCommit:
         # Proposed before leadership was lost, by (index, term). Later writes do not see these.
         self._uncertain: dict[tuple[int, int], Group] = {}
         self._uncertain_until = 0  # when they are given up, in milliseconds of Raft's clock
+        self.expected_term = 0  # of the successor that this replica has last asked to campaign
 
     @property
     def deadline(self) -> int | None:
@@ -373,7 +374,7 @@ class RaftCommit:
         """Settle all groups after this replica has stopped leading. `term` is its present term.
 
         Groups of an earlier term become uncertain, because the new leader's log will decide them. A
-        leader that stepped down in its own term has heard of no successor, so it does not wait.
+        leader that stepped down for lack of a quorum expects no successor, so it does not wait.
         """
         if not self._uncertain:
             self._uncertain_until = now + UNCERTAIN_MILLISECONDS_MAX
@@ -381,17 +382,31 @@ class RaftCommit:
         not_begun = self._not_proposed()
         for index, own_term, group in proposed:
             _note_replication(group)
-            if own_term < term:
+            if own_term < term or own_term < self.expected_term:
                 self._uncertain[index, own_term] = group
             else:
                 group.answer(OutcomeUnknown(OUTCOME_UNKNOWN))
         for group in not_begun:
             group.answer(NotLeading())
 
+    def after_proposed(self, done: Callable[[], None]) -> None:
+        """Call `done` once the groups that are in the log by now are answered, either way."""
+        groups = [*self._uncertain.values(), *[group for _, _, group in self._proposed]]
+        if not groups:
+            done()
+            return
+
+        def answered(_: Pending[bytes]) -> None:
+            asyncio.get_running_loop().call_soon(done)  # Their entries may be half applied now.
+
+        last: Pending[bytes] = Pending()
+        groups[-1].waiters.append((last, b""))
+        last.listen(answered)
+
     def stand_still(self) -> None:
         """Fail all groups at once, because this replica will apply no more entries."""
         self.open.clear()
-        self.lead_no_more(0, 0)  # No term is earlier, so nothing waits.
+        self.lead_no_more(0, 0)
         self._give_up_uncertain()
 
     def tick(self, now: int) -> None:

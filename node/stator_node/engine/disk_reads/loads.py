@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
-from dataclasses import dataclass, field
 from typing import Final
 
 from stator_core.errors import ServiceUnavailable
@@ -28,17 +27,19 @@ REQUESTS_MAX: Final = 4_096
 REQUEST_BYTES_MAX: Final = 32 * 1024 * 1024
 MISSES_MAX: Final = 16_384
 WARNING_SECONDS: Final = 60.0
-BOUNDS: Final = (0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.1, 0.5, 3.0)
+BOUNDS: Final = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.1, 0.5, 3.0]
 TOO_SLOW: Final = "The disk has not answered a read in time. Nothing was begun: try again."
 TOO_MANY: Final = "Too many requests wait for reads of a disk. Nothing was begun: try again."
 
 
-@dataclass(slots=True)
 class _Waiter:
-    lacks: int  # how many of its misses are not loaded yet
-    size: int | None  # a request's bytes; None for background work, which has no bounds
-    since: float
-    loaded: Pending[None] = field(default_factory=Pending)
+    __slots__ = ("lacks", "loaded", "since", "size")
+
+    def __init__(self, lacks: int, size: int | None, since: float) -> None:
+        self.lacks = lacks  # how many of its misses are not loaded yet
+        self.size = size  # a request's bytes; None for background work, which has no bounds
+        self.since = since
+        self.loaded: Pending[None] = Pending()
 
 
 class Loads:
@@ -48,7 +49,7 @@ class Loads:
         self, loop: asyncio.AbstractEventLoop, threads: type[ReaderThreads], threads_max: int
     ) -> None:
         self.threads = machine.part(threads)(loop, self._loaded, threads_max)
-        self.seconds = Histogram(BOUNDS)
+        self.seconds = Histogram(tuple(BOUNDS))
         self.refused = {"too_slow": 0, "too_many": 0}
         self.count = 0  # of the requests that wait
         self.loading: dict[Miss, list[_Waiter]] = {}

@@ -7,6 +7,9 @@ Most of a read's cost is that its thread must take the interpreter from the loop
 woken and once when the read has ended. So while many threads are reading, a new read waits for the
 first of them to end, which has the interpreter then anyway. It waits little longer than
 QUEUED_SECONDS, for those reads may hang.
+
+The loop and the threads wake each other through pipes, because a write releases the interpreter.
+With a queue or `call_soon_threadsafe`, the woken side would find it taken, and sleep a second time.
 Invariant: `loaded` is called by the loop, once for each `begin` whose read has ended.
 """
 
@@ -14,12 +17,12 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import os
 import resource
 import threading
 import time
 from collections import deque
 from collections.abc import Callable
-from queue import SimpleQueue
 from typing import Final
 
 from stator_node import periodic
@@ -31,8 +34,29 @@ EAGER_THREADS: Final = 4  # While no more are reading, a new read gets a thread 
 QUEUED_FOR_EACH: Final = 2  # For each awake thread beyond those, this many reads may wait.
 QUEUED_SECONDS: Final = 0.003
 OF_THREAD: Final[int] = getattr(resource, "RUSAGE_THREAD", resource.RUSAGE_SELF)
+_IGNORING_ERRORS: Final = contextlib.suppress(Exception)
 
 Loaded = Callable[[Miss, float], None]  # gets the seconds that the load took
+
+
+class _Pipe:
+    """Each `wake` ends one `wait`. It closes with its last reference, so never under a thread."""
+
+    reading_end = _writing_end = -1
+
+    def __init__(self) -> None:
+        self.reading_end, self._writing_end = os.pipe()
+
+    def wake(self) -> None:
+        os.write(self._writing_end, b"!")
+
+    def wait(self) -> None:
+        os.read(self.reading_end, 1)
+
+    def __del__(self) -> None:
+        if self.reading_end >= 0:
+            os.close(self.reading_end)
+            os.close(self._writing_end)
 
 
 class ReaderThreads:
@@ -45,7 +69,8 @@ class ReaderThreads:
         self._loop = loop
         self._loaded = loaded
         self._queued: deque[tuple[Miss, float]] = deque()  # with the time of queueing
-        self._wakes: SimpleQueue[bool] = SimpleQueue()  # False ends a thread
+        self._to_threads, self._to_loop = _Pipe(), _Pipe()
+        self._is_closed = False
         # An element for each thread that reads, or was woken to. Unlike `+=`, `pop` is atomic.
         self._awake: list[None] = []
         self._timer: asyncio.TimerHandle | None = None
@@ -54,6 +79,7 @@ class ReaderThreads:
         self._blocks_read = 0
         self.ended_count = 0  # reads that have ended, even if the loop does not know yet
         self._threads: list[threading.Thread] = []
+        loop.add_reader(self._to_loop.reading_end, self._tell)
 
     def blocks_read(self) -> int:
         """Return a count that grows when the loop or these threads read from a device.
@@ -76,9 +102,11 @@ class ReaderThreads:
         if self._timer is not None:
             self._timer.cancel()
         self._queued.clear()
+        self._is_closed = True
+        self._loop.remove_reader(self._to_loop.reading_end)
         threads, self._threads = self._threads, []
         for _ in threads:
-            self._wakes.put(False)
+            self._to_threads.wake()
         deadline = time.monotonic() + CLOSE_SECONDS
         for thread in threads:
             thread.join(max(0.0, deadline - time.monotonic()))
@@ -91,7 +119,7 @@ class ReaderThreads:
             with contextlib.suppress(RuntimeError):  # At a limit of threads, the others do it.
                 thread.start()
                 self._threads.append(thread)
-        self._wakes.put(True)
+        self._to_threads.wake()
 
     def _look_later(self) -> None:
         if self._timer is None and self._queued:
@@ -111,16 +139,18 @@ class ReaderThreads:
 
     def _run(self) -> None:
         blocks_before = _own_blocks_read()
-        while self._wakes.get():
-            while (miss := self._next()) is not None:
+        self._to_threads.wait()
+        while not self._is_closed:
+            while self._queued and (miss := self._next()) is not None:
                 began = time.monotonic()
-                with contextlib.suppress(Exception):  # The request's own read will raise it.
+                with _IGNORING_ERRORS:  # The request's own read will raise them.
                     miss.load(*miss.arguments)
                 blocks = _own_blocks_read()
                 self._blocks_read += blocks - blocks_before
                 blocks_before = blocks
                 self._end(miss, time.monotonic() - began)
             self._awake.pop()
+            self._to_threads.wait()
 
     def _next(self) -> Miss | None:
         try:
@@ -133,10 +163,10 @@ class ReaderThreads:
         self._ended.append((miss, seconds))
         if not self._is_woken:
             self._is_woken = True
-            with contextlib.suppress(RuntimeError):  # The loop is closed: nobody waits.
-                self._loop.call_soon_threadsafe(self._tell)
+            self._to_loop.wake()
 
     def _tell(self) -> None:
+        self._to_loop.wait()
         self._is_woken = False  # Cleared first, so a read that ends now wakes the loop again.
         for _ in range(len(self._ended)):
             self._loaded(*self._ended.popleft())

@@ -31,7 +31,7 @@ ALL_SECONDS = 15.0  # between two looks at a partition whose state stays the sam
 # A trim costs every replica more than a write does. So on a pod with many replicas, a feed that has
 # no stream and has hardly grown is trimmed only this often.
 MANY_REPLICAS, SMALL_FEED_BYTES, SMALL_FEED_SECONDS = 32, 32 << 10, 600.0
-ARCHIVE_LATE_MILLISECONDS = 3_000
+ARCHIVE_LATE_MILLISECONDS = 6_000  # a second more than the longest interval between bundles
 
 
 class FeedMaintenance:

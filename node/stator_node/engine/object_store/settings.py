@@ -24,6 +24,7 @@ class StoreSettings:
     endpoint: str | None = None
     region: str | None = None
     credentials: Path | None = None
+    interval_seconds: int | None = None  # between the archive's bundles
 
 
 class Place(NamedTuple):

@@ -73,6 +73,9 @@ class Host(ReplicaContext[HostedReplica]):
     @abstractmethod
     def keep_time(self, hosted: HostedReplica) -> None: ...
 
+    @abstractmethod
+    def process_now(self, hosted: HostedReplica) -> None: ...
+
     def is_locked(self, state: PartitionState | None) -> bool:
         """Return whether the encryption key of a partition's table has been missing since start."""
         keys = self.keys

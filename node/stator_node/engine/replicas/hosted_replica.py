@@ -27,6 +27,7 @@ from __future__ import annotations
 import contextlib
 import logging
 from collections.abc import Callable
+from typing import Final
 
 from stator_core.engine.ingestion.tickets import Tickets
 from stator_core.engine.partitions.state import PartitionState
@@ -56,6 +57,8 @@ from stator_node.interfaces import Operation, StorageFailed
 from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
+
+WAITING_BYTES_MAX: Final = 16 * 1024  # A larger write to the log is worth a sync of its own.
 
 
 class HostedReplica(ReplicaParts):
@@ -229,6 +232,10 @@ class HostedReplica(ReplicaParts):
         # proposed, another partition may come to serve these keys before this replica applies it.
         return self.raft.lease_valid(now) and not self._proposing.barrier
 
+    def note_diverted_read(self) -> None:
+        """Note an eventual read that only a replica with all answered writes may serve."""
+        self._proposing.gaps.note_diverted_read(self._context.now())
+
     def propose_change(self, kind: EntryKind, body: bytes) -> int:
         """Propose an entry of any kind but writes. Raises raft.refusals.Refusal."""
         return self._proposing.propose_change(kind, body)
@@ -322,7 +329,18 @@ class HostedReplica(ReplicaParts):
             if raft.persisted(self._context.now(), ready.number) or self.commit.has_more():
                 self._context.process_soon(self)
 
-        self._context.sync.append(operations, durable)
+        self._context.sync.append(operations, durable, self._seconds_to_round(raft, ready))
+
+    def _seconds_to_round(self, raft: Raft, ready: Ready) -> float:
+        """Return how long a Ready's write may wait. Only small writes of items ever do."""
+        entries, context = ready.entries, self._context
+        if not entries or not are_writes(entries):
+            return 0.0
+        if sum(len(entry.data) for entry in entries) > WAITING_BYTES_MAX:
+            return 0.0
+        if raft.leads:
+            context.rounds.note_proposal(raft)
+        return context.rounds.note_write(context.now_milliseconds()) / 1000
 
     # Taking part without a state.
 
@@ -385,6 +403,13 @@ class HostedReplica(ReplicaParts):
                 self._context.process_soon(self)
                 return True
         return False
+
+    def step_down(self) -> None:
+        """Have a peer campaign at once, and follow it to learn the outcome of proposed writes."""
+        if self.raft.leads:
+            self.commit.expected_term = self.raft.term + 1
+            self.raft.resign(self._context.now())
+            self._context.process_soon(self)
 
     def resign(self) -> None:
         """Step down and have a peer campaign at once, because this replica will pause or end.

@@ -1,5 +1,6 @@
-"""Collects a pod's Raft messages during a loop iteration, and sends one frame to each peer.
+"""Collects a pod's Raft messages during a loop iteration, and writes to each peer once.
 
+The messages share one frame, or on a compressed link one for each run of the same history.
 A peer whose HELLO lacks `knows_batches` gets a frame for each message, as releases expect.
 Invariants: the messages for one node leave in order. `lost` is called for each that cannot be sent.
 """
@@ -10,12 +11,15 @@ from collections.abc import Callable
 from typing import Final
 
 from stator_core.model.formats.raft_message_format import BATCH, encode_batch
+from stator_node.engine.transport.compression import PACKED_BYTES_MAX
+from stator_node.engine.transport.frame_format import COUNTERS, NO_HISTORY
 from stator_node.engine.transport.links import Links
 
-# Larger messages gain nothing from sharing a frame, and together they might not fit into one.
-BATCH_BYTES_MAX: Final = 1024 * 1024
+# Larger messages gain nothing from sharing a frame, and together they might not be compressed.
+BATCH_BYTES_MAX: Final = PACKED_BYTES_MAX * 3 // 4
 
-Addressed = tuple[int, int, bytes]  # the partition, the receiving replica, and the encoded message
+# The partition, the receiving replica, the encoded message and its history.
+Addressed = tuple[int, int, bytes, int]
 
 
 class Outbox:
@@ -27,10 +31,12 @@ class Outbox:
         self._lost = lost
         self.waiting: dict[str, list[Addressed]] = {}  # by node
 
-    def add(self, node_id: str, partition_id: int, receiver: int, data: bytes) -> None:
+    def add(
+        self, node_id: str, partition_id: int, receiver: int, data: bytes, history: int
+    ) -> None:
         if (messages := self.waiting.get(node_id)) is None:
             messages = self.waiting[node_id] = []
-        messages.append((partition_id, receiver, data))
+        messages.append((partition_id, receiver, data, history))
 
     def flush(self) -> None:
         """Write all that waits to the peers' sockets."""
@@ -38,7 +44,7 @@ class Outbox:
             return
         waiting, self.waiting = self.waiting, {}
         for node_id, messages in waiting.items():
-            for partition_id, receiver, _ in self._send(node_id, messages):
+            for partition_id, receiver, _, _ in self._send(node_id, messages):
                 self._lost(node_id, partition_id, receiver)
 
     def _send(self, node_id: str, messages: list[Addressed]) -> list[Addressed]:
@@ -46,17 +52,42 @@ class Outbox:
         link = self._links.route(node_id)
         if link is None:
             return messages
-        links, size = self._links, 0
-        partition_ids, encoded = [], []
-        for partition_id, _, data in messages:
+        link.cork()
+        if len(messages) == 1 or link.peer is None or not link.peer.knows_batches:
+            dropped = self._send_each(node_id, messages)
+        elif link.is_compressed:
+            dropped = self._send_runs(node_id, messages)
+        else:
+            dropped = self._send_batch(node_id, messages, NO_HISTORY)
+        link.flush()
+        return dropped
+
+    def _send_runs(self, node_id: str, messages: list[Addressed]) -> list[Addressed]:
+        dropped: list[Addressed] = []
+        start, history = 0, COUNTERS
+        for at, (_, _, _, own) in enumerate(messages):
+            if own != COUNTERS and own != history:
+                if history != COUNTERS:
+                    dropped += self._send_batch(node_id, messages[start:at], history)
+                    start = at
+                history = own
+        return dropped + self._send_batch(node_id, messages[start:], history)
+
+    def _send_batch(self, node_id: str, messages: list[Addressed], history: int) -> list[Addressed]:
+        partition_ids, encoded, size = [], [], 0
+        for partition_id, _, data, _ in messages:
             partition_ids.append(partition_id)
             encoded.append(data)
             size += len(data)
-        may_batch = len(messages) > 1 and link.peer is not None and link.peer.knows_batches
-        if may_batch and size <= BATCH_BYTES_MAX:
-            is_sent = links.send_raft(node_id, BATCH, encode_batch(partition_ids, encoded))
-            dropped = [] if is_sent else messages
-        else:
-            dropped = [each for each in messages if not links.send_raft(node_id, each[0], each[2])]
-        link.flush()
+        if len(messages) == 1 or size > BATCH_BYTES_MAX:
+            return self._send_each(node_id, messages)
+        batch = encode_batch(partition_ids, encoded)
+        return [] if self._links.send_raft(node_id, BATCH, batch, history) else messages
+
+    def _send_each(self, node_id: str, messages: list[Addressed]) -> list[Addressed]:
+        dropped = []
+        for message in messages:
+            partition_id, _, data, history = message
+            if not self._links.send_raft(node_id, partition_id, data, history):
+                dropped.append(message)
         return dropped

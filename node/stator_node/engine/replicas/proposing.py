@@ -27,6 +27,7 @@ from stator_core.raft.membership import Change, ChangeKind, MembershipChange
 from stator_core.raft.refusals import NotLeader, Refusal
 from stator_node.engine.commit.raft_commit import stored_writes
 from stator_node.engine.replicas.context import Hosted, ReplicaContext
+from stator_node.engine.replicas.timing.write_gaps import WriteGaps
 
 # While this many writes to the replica's own log are not durable, further items wait and share one.
 PROPOSED_MAX: Final = 2
@@ -49,6 +50,7 @@ class Proposing(Generic[Hosted]):
         self.description = 0  # index of a DESCRIBE that this leader has proposed, until applied
         self.last_merge = 0  # index of the last MERGE that this leader has proposed
         self._state_all_known: PartitionState | None = None  # Raft knows all of its replicas
+        self.gaps = WriteGaps(replica_context.settings)
 
     def lead(self) -> None:
         """Note that the replica has been elected."""
@@ -112,7 +114,7 @@ class Proposing(Generic[Hosted]):
             data = data or encode_writes(timestamp, writes)
             try:
                 self.check_entry_size(len(data))
-                index = hosted.raft.propose(context.now(), data, announce=not context.is_busy)
+                index = self._propose(data, len(group.values))
             except Refusal:
                 commit.refuse(group)
                 continue
@@ -120,13 +122,24 @@ class Proposing(Generic[Hosted]):
                 commit.refuse(group, too_large)
                 continue
             commit.was_proposed(index, hosted.raft.term, group)
-            state = hosted.state
-            if state is not None and state.is_of_index and len(group.values) <= IDLE_INDEX_ENTRIES:
-                hosted.raft.announce_at_once(index)
             if not commit.has_more():
                 return
             if (ready := hosted.raft.ready()) is not None:
                 hosted.handle(ready)  # This counts it in `writing`.
+
+    def _propose(self, data: bytes, items: int) -> int:
+        """Propose an entry of writes, and choose when the followers hear of its commit."""
+        raft, state, now = self._hosted.raft, self._hosted.state, self._context.now()
+        is_busy = self._context.is_busy
+        if state is not None and state.is_of_index and items <= IDLE_INDEX_ENTRIES:
+            index = raft.propose(now, data, announce=not is_busy)
+            raft.announce_at_once(index)
+        elif is_busy or (next_write_by := self.gaps.note_write(now)) is None:
+            index = raft.propose(now, data, announce=not is_busy)
+        else:
+            index = raft.propose(now, data, announce=False)
+            raft.announce_at(next_write_by)
+        return index
 
     def check_entry_size(self, size: int) -> None:
         """Raise ServiceUnavailable if a replica's node could not be sent an entry of this size.

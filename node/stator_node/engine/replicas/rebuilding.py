@@ -87,12 +87,14 @@ class DamagedReplicas:
         now = self._host.loop.time()
         if hosted.raft.leads and len(hosted.configuration.voters) > 1 and now >= waiting.resign_at:
             waiting.resign_at = now + next(waiting.pauses)
-            hosted.raft.resign(self._host.now())
-            self._host.process_soon(hosted)
+            hosted.step_down()
 
     async def _rebuild(self, hosted: HostedReplica) -> None:
         host, raft, has_logged = self._host, hosted.raft, False
         while True:
+            # A pause would leave the clients of its last writes without their outcome.
+            hosted.commit.after_proposed((answered := asyncio.Event()).set)
+            await answered.wait()
             hosted.asks_to_pause = True
             may_pause = await self._has_majority_without(hosted)
             hosted.asks_to_pause = False

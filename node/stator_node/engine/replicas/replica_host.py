@@ -3,7 +3,7 @@
 It delivers Raft messages, and creates an empty replica if a peer addresses one that is not here
 yet. Replicas with events do their work once per iteration of the event loop, so that the pod writes
 one batch for their logs, sends one frame to each peer, and stores one batch of applied writes.
-`lifecycle.py` creates and ends replicas, and `snapshots.py` copies them.
+`lifecycle.py` creates and ends replicas, `snapshots.py` copies them, and `timing/` wakes them.
 
 Invariant: damage that one replica finds stops no other (`guard`).
 """
@@ -37,6 +37,7 @@ from stator_core.raft.messages import (
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_core.raft.settings import Settings
 from stator_node import periodic
+from stator_node.engine.cluster_client.histories import raft_history
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import WritesInFlight
 from stator_node.engine.replicas.context import Applier
@@ -49,6 +50,8 @@ from stator_node.engine.replicas.registration import check_free
 from stator_node.engine.replicas.snapshot_resources import SnapshotResources
 from stator_node.engine.replicas.snapshots import Snapshots
 from stator_node.engine.replicas.sync_loop import SyncLoop
+from stator_node.engine.replicas.timing.rounds import Rounds
+from stator_node.engine.replicas.timing.ticks import Ticks
 from stator_node.engine.storage.log_store import LockedLog, LogStore, ReplicaRecord, read_replica
 from stator_node.engine.transport.frame_format import PARTITION_HEADER, Hello
 from stator_node.engine.transport.links import Links
@@ -66,14 +69,7 @@ TOO_LARGE_RETRY_MILLISECONDS: Final = 3_000  # Each try reads and encodes the en
 CATCH_UP_SECONDS: Final = 0.5  # A follower may learn of a commit only by the next heartbeat.
 CATCH_UP_LOOKS: Final = 25
 APPLIED_AT_ONCE: Final = 48  # Behind this many writes in a batch, the partitions of indexes wait.
-TICK_SECONDS: Final = 0.02
-LATE_TICK_SECONDS: Final = 0.25
-TICK_SECONDS_EACH: Final = 0.002  # for each partition that is awake
-STARVED_TICK_SECONDS_MAX: Final = 0.5  # below the election timeout of a peer that gives no grace
 FROM_LEADERS = AppendEntries | Heartbeat | InstallSnapshot
-# A merge waits this long for its right side on this pod, which may be behind. After that the left
-# replica is rebuilt from a snapshot instead.
-HELD_MILLISECONDS_MAX: Final = 10_000
 REPLICA_FAULTS: Final = ReplicaDamaged, EntryRefused, StorageFailed
 
 
@@ -92,6 +88,7 @@ class ReplicaHost(Host):
     ) -> None:
         self.store = store
         self.sync = sync
+        self.rounds = Rounds(settings)
         self.links = links
         self.clock = clock
         self.started_at = self.now()
@@ -119,16 +116,11 @@ class ReplicaHost(Host):
         self._dirty: dict[int, HostedReplica] = {}
         self._to_apply: list[HostedReplica] = []
         self._apply_share = IterationShare(self.loop)
-        # The partitions that may have a deadline. The others are quiet, and cost nothing, as an
-        # idle pod may have thousands. `guard` puts a partition back whenever it does any work.
-        self._timed: set[int] = set()
-        self._is_asleep = False  # No tick is scheduled, because all partitions are quiet.
-        self._late_tick: asyncio.TimerHandle | None = None  # for followers, while `_is_asleep`
-        links.is_idle = lambda: self._is_asleep
-        self._gone_quiet: set[int] = set()  # since `take_active`
         self._scheduled = False
         self._peer_nodes: dict[int, dict[int, str]] = defaultdict(dict)  # by partition, replica
         self._snapshot_requests = SnapshotRequests(links, self._peer_nodes)
+        self.ticks: Ticks = Ticks(self, self._snapshot_requests)
+        links.is_idle = lambda: self.ticks.is_asleep
         # Each is called with the id of a partition that has left this pod, to forget it.
         self.on_dropped: list[Callable[[int], None]] = [self._snapshot_requests.forget]
         self._outbox = Outbox(links, self._message_lost)
@@ -171,18 +163,18 @@ class ReplicaHost(Host):
 
     def take_active(self) -> set[int]:
         """Return the partitions that have done any work since the last call."""
-        active, self._gone_quiet = self._timed | self._gone_quiet, set()
-        return active
+        return self.ticks.take_active()
 
     def start(self) -> None:
         """Start the replicas that are on the disk. Raises log_format.LogDamaged."""
         self.lifecycle.take_up()
         self.is_started = True
-        self._tick()
+        self.ticks.start()
 
     def stop(self) -> None:
         """Stop all work, because the process is about to end."""
         self._stopped = True
+        self.ticks.stop()
         self.snapshots.stop()
         self._damaged.stop()
 
@@ -290,10 +282,7 @@ class ReplicaHost(Host):
 
     def keep_time(self, hosted: HostedReplica) -> None:
         """Have each tick look at a replica, until it is quiet."""
-        self._timed.add(hosted.partition_id)
-        if self._is_asleep:
-            self._is_asleep = False
-            self.loop.call_later(TICK_SECONDS / 2, self._tick)
+        self.ticks.add(hosted.partition_id)
 
     def campaign(self, hosted: HostedReplica) -> None:
         """Start a new partition's election, so that clients do not wait for an election timeout."""
@@ -330,7 +319,9 @@ class ReplicaHost(Host):
             node_id, partition_id, PARTITION_HEADER.size + len(data)
         ):
             partition.raft.withhold_entries(receiver, self.now() + TOO_LARGE_RETRY_MILLISECONDS)
-        self._outbox.add(node_id, partition_id, receiver, data)
+        self._outbox.add(
+            node_id, partition_id, receiver, data, raft_history(partition.state, message)
+        )
         if not self._scheduled:
             self._schedule()
 
@@ -386,8 +377,8 @@ class ReplicaHost(Host):
             hosted = self.lifecycle.begin_empty(partition_id, decoded.receiver)
         self._peer_nodes[partition_id][decoded.sender] = node_id
         if hosted.replica_id == decoded.receiver:
-            if self._is_asleep and type(decoded) in (AppendEntries, Heartbeat, Quiesce):
-                self._tick_late(partition_id)
+            if self.ticks.is_asleep and type(decoded) in (AppendEntries, Heartbeat, Quiesce):
+                self.ticks.add_follower(partition_id)
             try:
                 if self._may_work(hosted):
                     hosted.step(decoded)
@@ -399,7 +390,7 @@ class ReplicaHost(Host):
             if evidence := replica_replaced(partition_id, hosted.replica_id, decoded.receiver):
                 self.lifecycle.destroy(evidence, lambda: None)
 
-    # Iterations of the event loop, and time.
+    # Iterations of the event loop.
 
     def _schedule(self) -> None:
         self._scheduled = True
@@ -407,6 +398,8 @@ class ReplicaHost(Host):
 
     def _process(self) -> None:
         dirty, self._dirty = self._dirty, {}
+        if not self.is_busy:  # A busy pod lets the next iterations' writes share the sync.
+            self.sync.expect_begin()
         try:
             if not self._stopped:
                 for hosted in dirty.values():
@@ -418,12 +411,17 @@ class ReplicaHost(Host):
             while self._to_apply and not self._stopped:
                 if not self._apply_writes() or self._apply_share.is_used_up():
                     break
-            if not self.is_busy:  # A busy pod lets the next iterations' writes share the sync.
-                self.sync.begin_now()
         finally:
             self._scheduled = False
             if self._outbox.waiting or ((self._dirty or self._to_apply) and not self._stopped):
                 self._schedule()
+            if not self.is_busy:
+                self.sync.begin_now()
+
+    def process_now(self, hosted: HostedReplica) -> None:
+        """Do a replica's work at once, and not with the others'."""
+        self._dirty.pop(hosted.partition_id, None)
+        self._process_one(hosted)
 
     def _process_one(self, hosted: HostedReplica) -> None:
         try:
@@ -498,7 +496,7 @@ class ReplicaHost(Host):
         """Return whether this very replica runs here. If so, the ticks look at it from now on."""
         if self.partitions.get(hosted.partition_id) is not hosted or hosted.stopped:
             return False
-        if hosted.partition_id not in self._timed:
+        if hosted.partition_id not in self.ticks.timed:
             self.keep_time(hosted)
         return True
 
@@ -529,71 +527,3 @@ class ReplicaHost(Host):
         record = read_replica(self.store, hosted.partition_id)
         assert record is not None
         hosted.stop(record)
-
-    def _tick_late(self, partition_id: int) -> None:
-        """Stay asleep for a follower that has just heard its leader: it has no deadline soon."""
-
-        def tick() -> None:
-            self._late_tick = None
-            if self._is_asleep:
-                self._is_asleep = False
-                self._tick()
-
-        self._timed.add(partition_id)
-        if self._late_tick is None:
-            self._late_tick = self.loop.call_later(
-                periodic.seconds_to_tick(LATE_TICK_SECONDS), tick
-            )
-
-    @periodic.timer
-    def _tick(self) -> None:
-        if self._stopped:
-            return
-        now = self.now()
-        for partition_id in tuple(self._timed):
-            hosted = self.partitions.get(partition_id)
-            try:
-                if hosted is None:
-                    self._timed.discard(partition_id)
-                elif hosted.rebuilding:
-                    self._tick_rebuilding(hosted, now)
-                else:
-                    self._tick_one(hosted, now)
-            except Exception as error:  # noqa: BLE001  # The other replicas must get their ticks.
-                periodic.report(f"the tick of partition {partition_id}", error)
-        self.is_busy = len(self._timed) >= self.settings.busy_groups
-        if not self._timed:
-            self._is_asleep = True
-            return
-        # Tick less often the more are awake. Commit indexes then ride on appends more often, too.
-        seconds = min(len(self._timed) * TICK_SECONDS_EACH, self.settings.heartbeat_interval / 1000)
-        if self.is_busy:  # On a starved pod, the heartbeats of so many would take all the time.
-            seconds += min(self.links.grace_seconds / 4, STARVED_TICK_SECONDS_MAX)
-        self.loop.call_later(max(TICK_SECONDS, seconds), self._tick)
-
-    def _tick_rebuilding(self, hosted: HostedReplica, now: int) -> None:
-        self._snapshot_requests.ask(hosted, now)
-        if hosted.witness.raft is not None:
-            self.guard(hosted, hosted.tick)
-            self._snapshot_requests.ask_for_position(self, hosted, now)
-
-    def _tick_one(self, hosted: HostedReplica, now: int) -> None:
-        held_since, deadline = hosted.held_since, hosted.deadline()
-        if held_since is not None:
-            self._retry_held(hosted, now - held_since)
-        if deadline is not None and deadline <= now:
-            self.guard(hosted, hosted.tick, int(self.links.grace_seconds * 1000))
-            if hosted.raft.quiesced:
-                self._dirty.pop(hosted.partition_id, None)
-                self._process_one(hosted)  # Done later, it would cause another tick.
-                deadline = hosted.deadline()
-        if deadline is None and held_since is None:
-            self._timed.discard(hosted.partition_id)
-            self._gone_quiet.add(hosted.partition_id)
-
-    def _retry_held(self, hosted: HostedReplica, held: int) -> None:
-        """Retry an entry that has waited `held` milliseconds, or rebuild if that is too long."""
-        if held < HELD_MILLISECONDS_MAX or hosted.ingestions:
-            self.process_soon(hosted)
-        else:
-            self.guard(hosted, self.rebuild, hosted)

@@ -129,7 +129,11 @@ class RemoteTables:
 
     async def _read_from_reports(self, name: str, body: dict[str, Any], caller: Caller) -> bytes:
         answer = self._reads[name](body, caller)
-        if name == "DescribeTable" and self._reading.age_seconds(body) < NEW_TABLE_SECONDS:
+        if name != "DescribeTable":
+            return answer
+        await self._look()  # A gateway gets the counts of items only when it asks for them.
+        answer = self._reads[name](body, caller)
+        if self._reading.age_seconds(body) < NEW_TABLE_SECONDS:
             # The pods say ACTIVE first. The other gateways need a poll to learn of it, and the
             # supervisor records it after that.
             await asyncio.sleep(NEWS_SECONDS + POLL_SECONDS)

@@ -30,7 +30,6 @@ from rocksdict import (
     BottommostLevelCompaction,
     Cache,
     CompactOptions,
-    DBCompressionType,
     DBRecoveryMode,
     IngestExternalFileOptions,
     Options,
@@ -64,6 +63,7 @@ from stator_node.interfaces import (
 logger = logging.getLogger(__name__)
 
 WRITE_BUFFERS_MAX = 4
+BUFFER_FILTER_SHARE = 0.002  # of a write buffer: 16 bits for an entry of 1 KB
 # Flushes and compactions must fit into the reserve of a full disk (`full_disk.py`). So logs, levels
 # and compactions are sized in table files, and those are smaller on a volume of less than 16 GiB.
 TABLE_FILE_BYTES_MAX = 64 * 1024 * 1024
@@ -149,12 +149,15 @@ def database_options(
 
 
 def family_options(
-    cache: Cache, budget: MemoryBudget, file_bytes: int = TABLE_FILE_BYTES_MAX
+    cache: Cache,
+    budget: MemoryBudget,
+    file_bytes: int = TABLE_FILE_BYTES_MAX,
+    *,
+    encrypted: bool = False,
 ) -> Options:
     """Return the options of one column family; all share one block cache."""
     _, families = Options.load_latest(str(TABLE_OPTIONS), cache=cache)
-    options: Options = families["default"]
-    options.set_compression_type(DBCompressionType.lz4())
+    options: Options = families["encrypted" if encrypted else "default"]
     options.set_write_buffer_size(min(file_bytes, budget.write_buffers_bytes // len(COLUMNS)))
     options.set_target_file_size_base(file_bytes)
     options.set_max_bytes_for_level_base(BASE_LEVEL_FILES * file_bytes)
@@ -176,13 +179,15 @@ class RocksItemStore:
         strict_log: bool = False,
         buffered_log: bool = False,
         forgetful: bool = False,
+        encrypted: bool = False,
         budget: MemoryBudget | None = None,
     ) -> None:
         """Open the database at `path`, made first if `create` and there is none.
 
         `buffered_log`: the log's file is written by `sync`, and until then a write dies with the
         process. `forgetful`: MANIFEST is written again at each change, and so does not go on
-        quoting the keys of deleted files. Without a `budget`, that of the container's limit holds.
+        quoting the keys of deleted files. `encrypted`: all values are ciphertext. Without a
+        `budget`, that of the container's limit holds.
         Raises StorageFailed, with RocksDB's own text, or StorageDamaged, with the damaged log.
         """
         self.path = path
@@ -194,6 +199,7 @@ class RocksItemStore:
         self._read_only = read_only
         self._buffered_log = buffered_log
         self._forgetful = forgetful
+        self._encrypted = encrypted
         self._budget = budget or MemoryBudget.of(allowance(None))
         # Flushes begin at two thirds. RocksDB must not wait for room itself, or it could deadlock:
         # cursors keep flushed buffers alive, and cannot end while the write holds the GIL.
@@ -249,11 +255,10 @@ class RocksItemStore:
             options.set_max_file_opening_threads(min(max(files, 1), OPENING_THREADS_MAX))
             manifest_bytes = MANIFEST_BYTES + files * MANIFEST_BYTES_PER_FILE
             options.set_max_manifest_file_size(1 if self._forgetful else manifest_bytes)
-            of_family = family_options(cache, self._budget, file_bytes)
             database = Rdict(
                 str(self.path),
                 options,
-                column_families=dict.fromkeys(COLUMNS, of_family),
+                column_families=self._column_options(cache, file_bytes),
                 access_type=self._access(),
             )
         except Exception as error:  # rocksdict raises bare Exception with RocksDB's text.
@@ -271,6 +276,14 @@ class RocksItemStore:
         readers = {name: self._reader(name) for name in COLUMNS}
         self._readers = {name: readers[of] for name, of in COLUMN_OF.items()}
         self.get = readers["items"].get
+
+    def _column_options(self, cache: Cache, file_bytes: int) -> dict[str, Options]:
+        made = partial(family_options, cache, self._budget, file_bytes, encrypted=self._encrypted)
+        of_items, of_others = made(), made()
+        # Most items that are read are not in the write buffer, and a filter spares its search.
+        of_items.set_memtable_whole_key_filtering(True)
+        of_items.set_memtable_prefix_bloom_ratio(BUFFER_FILTER_SHARE)
+        return {name: of_items if name == "items" else of_others for name in COLUMNS}
 
     def _reader(self, column: Family) -> ColumnReader:
         on_slow = None if self._read_only else partial(self.backlog.note_slow_read, column)

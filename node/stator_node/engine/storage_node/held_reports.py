@@ -1,8 +1,9 @@
 """Holds back a report that has no news, for as long as its asker allows.
 
 In a large pool every gateway asks every pod. So gateways ask to be answered when a leader, a range,
-a table or a problem has changed, or else after some seconds. So does the supervisor of a calm pool.
-A pool at rest then sends few reports, and news is no later than with frequent polling.
+a table, a problem or the supervisor has changed, or else after some seconds. So do supervisors that
+stand by or have nothing to do. A pool then sends few reports, however busy its partitions are, and
+news is no later than with frequent polling.
 Invariant: each request is answered once, at most LOOK_SECONDS after its deadline.
 """
 
@@ -11,10 +12,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
+from stator_core.json_types import Members
 from stator_node import periodic
 from stator_node.engine.cluster_client.view import HELD_SECONDS_MAX, POLL_SECONDS
 from stator_node.engine.replicas.replica_host import ReplicaHost
-from stator_node.engine.storage_node.replica_reports import ReplicaReports, Version
+from stator_node.engine.storage_node.replica_reports import UNASKED_SECONDS, ReplicaReports, Version
 
 LOOK_SECONDS: Final = POLL_SECONDS
 
@@ -23,19 +25,26 @@ class Held(NamedTuple):
     known: Version
     until: float  # monotonic
     answer: Callable[[], None]
+    with_figures: bool
 
 
 class HeldReports:
     """The requests that wait at one pod."""
 
-    def __init__(self, host: ReplicaHost, reports: ReplicaReports) -> None:
+    def __init__(
+        self, host: ReplicaHost, reports: ReplicaReports, pod_news: Callable[[], Members]
+    ) -> None:
+        """`pod_news` returns those members of the pod whose changes are news."""
+        self._pod_news = pod_news
         self._host = host
         self._reports = reports
         self._held: list[Held] = []
         self._is_looking = False
         host.problems.listen(self._problems_changed)
 
-    def hold(self, known: Version, seconds: float, answer: Callable[[], None]) -> None:
+    def hold(
+        self, known: Version, seconds: float, answer: Callable[[], None], *, with_figures: bool
+    ) -> None:
         """Call `answer` when there is news since version `known`, or after `seconds`."""
         if self._reports.has_news(known):
             answer()
@@ -44,7 +53,7 @@ class HeldReports:
             self._is_looking = True
             self._host.loop.call_later(periodic.seconds_to_tick(LOOK_SECONDS), self._answer_some)
         until = self._host.clock.monotonic() + min(seconds, HELD_SECONDS_MAX)
-        self._held.append(Held(known, until, answer))
+        self._held.append(Held(known, until, answer, with_figures))
 
     def _problems_changed(self) -> None:
         self._reports.note_news()
@@ -59,10 +68,12 @@ class HeldReports:
             self._reports.look_unless_within(LOOK_SECONDS / 2)
         else:
             self._reports.look_for_news()
+        self._reports.note_pod(self._pod_news(), is_whole=False)
         now = self._host.clock.monotonic()
         for each in held:
             if each.until <= now or self._host.is_ending or self._reports.has_news(each.known):
-                self._reports.look_unless_within(LOOK_SECONDS / 2)
+                age = LOOK_SECONDS / 2 if each.with_figures else UNASKED_SECONDS
+                self._reports.look_unless_within(age)
                 each.answer()
             else:
                 self._held.append(each)

@@ -60,7 +60,7 @@ class Load:
     counted: CountedRange | None = None  # the range that `sample` and `walk` describe
     sample: Sample | None = None
     sampled: tuple[PartitionState, int] | None = None  # the state and log index at the last sample
-    sample_at: float = 0.0  # the earliest next sample (monotonic), unless the state changes
+    sample_at: float = 0.0  # the earliest next sample (monotonic), unless the ranges change
     budget: RecountBudget = field(default_factory=RecountBudget)
     all_writes: int = 0  # of items, while this replica led
     sampled_at: float = 0.0  # by `maintenance.now`
@@ -107,6 +107,13 @@ class Load:
         """Return whether a sample since then has covered all items, and has had its scan."""
         is_whole = self.sample is not None and self.sample.is_whole
         return self.is_walked and is_whole and self.is_kept and self.sampled_at > moment
+
+    def has_sampled_ranges_of(self, state: PartitionState) -> bool:
+        """Return whether the last sample was of this range and table. Cursors move all the time."""
+        if self.sampled is None:
+            return False
+        before = self.sampled[0]
+        return (before.descriptor, before.table) == (state.descriptor, state.table)
 
     def lacks_local_walk(self) -> bool:
         samples = self.local_samples.items()

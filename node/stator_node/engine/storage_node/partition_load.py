@@ -375,7 +375,7 @@ class PartitionLoads:
         is_spared = load.is_spared and self.is_spared(hosted)
         if is_spared or _is_as_stored(hosted, load) or load.sampled == (state, hosted.log.applied):
             return
-        if self._clock.monotonic() < load.sample_at and load.sampled and load.sampled[0] == state:
+        if self._clock.monotonic() < load.sample_at and load.has_sampled_ranges_of(state):
             return
         is_routine = load.sampled is not None and load.sampled[0].descriptor == state.descriptor
         if self._is_over_budget(hosted, load):
@@ -470,10 +470,8 @@ class PartitionLoads:
 
     def _is_over_budget(self, hosted: HostedReplica, load: Load) -> bool:
         """Return whether a new sample must wait. One after a split or a fill never does."""
-        if hosted.state is None or load.sampled is None or load.was_being_filled:
-            return False
-        before, state = load.sampled[0], hosted.state
-        if (before.descriptor, before.table) != (state.descriptor, state.table):
+        state = hosted.state
+        if state is None or load.was_being_filled or not load.has_sampled_ranges_of(state):
             return False
         if (
             not hosted.raft.leads

@@ -1,10 +1,11 @@
 """Reports a pod's replicas, as deltas since the version that the caller knows.
 
-`cluster_client/view.py` reads them. A pod may have thousands of replicas. One whose *facts*
-(leader, range, members, table) have changed is described at once. Those of which only *figures*
-have changed take turns, so that reports cost the same however many are busy. A caller that knows no
-version gets all current figures. Invariant: a caller that keeps what it was sent, and drops what is
-no longer held, has the whole report as of the last answer.
+`cluster_client/view.py` reads them. A pod may have thousands of replicas. One whose *description*
+(leader, range, members, table) has changed is news, and goes to every caller at once. *Figures*
+(log indexes, cursors, sizes, rates) go only to callers that ask for them (`report_deltas.py`).
+Replicas take turns at renewing them, so that reports cost the same however many are busy. A caller
+that knows no version gets all current figures. Invariant: a caller that keeps what it was sent, and
+drops what is no longer held, has all that it has asked for as of the last answer.
 """
 
 from __future__ import annotations
@@ -23,7 +24,9 @@ from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.json_types import Members
 from stator_core.model.feeds import stream_shards
 from stator_core.model.tables import table
+from stator_node.engine.cluster_client.report_deltas import CHANGES, FIGURES, VersionedMembers
 from stator_node.engine.cluster_client.reports import KEEPS_UP
+from stator_node.engine.cluster_client.view import EXCLUDED, STORED_LEVEL, SUPERVISORS, UNREACHED
 from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
 from stator_node.engine.feeds.feed_maintenance import has_delivered, oldest_change
 from stator_node.engine.feeds.index_feeder import IndexFeeder
@@ -45,16 +48,19 @@ TURN_MILLISECONDS: Final = 240
 UNUSED_ROUNDS: Final = 12  # A replica that `_is_unused` takes its turn once in so many rounds.
 # A replica is reported at once after this many entries, because the planner judges copies by them.
 ENTRIES_UNREPORTED_MAX: Final = 250
+UNASKED_SECONDS: Final = 2.0  # between two looks at the figures, while no caller wants them
+POD_NEWS: Final = SUPERVISORS, EXCLUDED, STORED_LEVEL, UNREACHED  # Gateways act on these at once.
 
 
 @dataclass(frozen=True, slots=True)
 class ReportEntry:
-    """One replica's description, and what `_facts` and `_figures` returned when it was made."""
+    """One replica's part of the report, and what `_facts` and `_signature` returned for it."""
 
-    version: int
+    version: int  # in which the description last changed
+    description: Members
+    figures: VersionedMembers
     facts: tuple[Any, ...] | None
-    figures: tuple[Any, ...] | None
-    written: bytes
+    signature: tuple[Any, ...] | None
     state: PartitionState
     of_state: Members  # It takes most of a description's time, and seldom changes.
     is_unused: bool
@@ -80,6 +86,7 @@ class ReplicaReports:
         self._version = 0
         self._went = 0  # the last version in which a replica went away
         self._news = 0  # the last version in which more than figures changed
+        self._pod = VersionedMembers()
         self._said: dict[int, ReportEntry] = {}
         self._turns: deque[int] = deque()  # the replicas that have not had their turn yet
         self._round = 0
@@ -92,9 +99,14 @@ class ReplicaReports:
         self._dropped: set[int] = set()  # since the last look
         host.on_dropped.append(self._note_dropped)
 
-    def look(self, known: Version | None) -> None:
+    def look(self, known: Version | None, *, with_figures: bool) -> None:
         """Find what has changed, for a caller that knows this version."""
-        self._look(at_all_figures=known is None or known[0] != self._name, is_held=False)
+        is_new = known is None or known[0] != self._name
+        if is_new or with_figures:
+            self._look(at_all_figures=is_new, is_held=False)
+        else:
+            self.look_for_news()
+            self.look_unless_within(UNASKED_SECONDS)
 
     def look_for_news(self) -> None:
         """Examine the facts of the replicas that have worked. Their figures wait for `look`."""
@@ -128,34 +140,61 @@ class ReplicaReports:
         """Note that the pod has other news than of its replicas."""
         self._version = self._news = self._version + 1
 
+    def note_pod(self, members: Members, *, is_whole: bool) -> None:
+        """Note the present values of some or all members that describe the pod itself."""
+        note = self._pod.replace if is_whole else self._pod.update
+        note(members, self._version + 1)
+        if self._pod.version > self._version:
+            self._version = self._pod.version
+            self._news = max(self._news, self._pod.version_of(POD_NEWS))
+
     def has_news(self, known: Version) -> bool:
         """Return whether a look has found more than figures changed since that version."""
         return known[0] != self._name or known[1] < self._news
 
-    def since(self, known: Version | None) -> Members:
-        """Return the report's members that changed between version `known` and the last look.
+    def since(self, known: Version | None, asked: Members) -> Members:
+        """Return what has changed between version `known` and the last look, in the form asked for.
 
         If a replica has gone, `held` lists the ids of all that are still here.
         """
-        is_whole = known is None or known[0] != self._name
-        version = 0 if known is None or is_whole else known[1]
-        changed = {
-            partition_id: orjson.Fragment(said.written)
-            for partition_id, said in self._said.items()
-            if said.version > version
-        }
-        members: Members = {"book": [self._name, self._version], "is_whole": is_whole}
-        if SYSTEM_PARTITION in changed:
-            members["system"] = [changed.pop(SYSTEM_PARTITION)]
-        members["partitions"] = list(changed.values())
-        if is_whole or self._went > version:
+        if known is None or known[0] != self._name:
+            return self._long_form(-1) | {"is_whole": True}
+        if FIGURES not in asked:
+            return self._long_form(known[1]) | {"is_whole": False}
+        return self._short_form(known[1], asked[FIGURES])
+
+    def _long_form(self, known: int) -> Members:
+        said = self._said.items()
+        changed = [key for key, it in said if max(it.version, it.figures.version) > known]
+        return {**self._pod.whole(), "partitions": [], **self._listing(changed, known)}
+
+    def _short_form(self, known: int, known_figures: int | None) -> Members:
+        said = self._said.items()
+        changed = [key for key, it in said if it.version > known] if self._news > known else []
+        members = self._listing(changed, known) | {CHANGES: self._pod.changes_since(known)}
+        if known_figures is not None:
+            members[FIGURES] = {
+                str(partition_id): each.figures.changes_since(known_figures)
+                for partition_id, each in said
+                if each.figures.version > known_figures and each.version <= known
+            }
+        return members
+
+    def _listing(self, partition_ids: list[int], known: int) -> Members:
+        """Return the members that list these replicas whole, and that show which have gone."""
+        members: Members = {"book": [self._name, self._version]}
+        for partition_id in partition_ids:
+            said = self._said[partition_id]
+            name = "system" if partition_id == SYSTEM_PARTITION else "partitions"
+            members.setdefault(name, []).append(said.description | said.figures.whole())
+        if self._went > known:
             members["held"] = list(self._said)
         return members
 
     def all(self) -> list[Members]:
         """Return a fresh description of every table's replica that has a state."""
         return [
-            self._describe(each, self._of_state(each.state))
+            self._describe(each, self._of_state(each.state)) | self._figures(each, each.state)
             for each in tuple(self._host.partitions.values())
             if each.state and each.partition_id != SYSTEM_PARTITION
         ]
@@ -218,27 +257,30 @@ class ReplicaReports:
                 self._version = self._went = self._news = version
         elif said is None or said.facts is None or said.facts != self._facts(hosted):
             self._renew(hosted, version)
-            self._news = self._version
-        elif at_figures and (said.figures is None or said.figures != self._figures(hosted)):
+        elif at_figures and (said.signature is None or said.signature != self._signature(hosted)):
             self._renew(hosted, version)
             return True
         return False
 
     def _renew(self, hosted: HostedReplica, version: int) -> None:
-        assert hosted.state is not None
-        said, of_state = self._said.get(hosted.partition_id), self._of_state(hosted.state)
-        written = orjson.dumps(described := self._describe(hosted, of_state))
-        if said is None or said.written != written:
-            self._version = version
+        state, said = hosted.state, self._said.get(hosted.partition_id)
+        assert state is not None
+        of_state = self._of_state(state)
+        description, present = self._describe(hosted, of_state), self._figures(hosted, state)
+        figures = VersionedMembers() if said is None else said.figures
+        figures.replace(present, version)
+        self._version = max(self._version, figures.version)
+        if said is None or said.description != description:
+            self._version = self._news = version
         else:
             version = said.version
-        facts, figures = self._facts(hosted), self._figures(hosted)
+        facts, signature = self._facts(hosted), self._signature(hosted)
         self._said[hosted.partition_id] = ReportEntry(
-            version, facts, figures, written, hosted.state, of_state, KEEPS_UP in described
+            version, description, figures, facts, signature, state, of_state, KEEPS_UP in present
         )
 
     def _facts(self, hosted: HostedReplica) -> tuple[Any, ...] | None:
-        """Return what must be reported at once if it changes. None, during a merge, means all."""
+        """Return what renews the entry at once if it changes. None, in a merge, means all."""
         raft, state = hosted.raft, hosted.state
         if state is None or state.frozen_for is not None:
             return None
@@ -253,7 +295,7 @@ class ReplicaReports:
             hosted.range_since,
         )
 
-    def _figures(self, hosted: HostedReplica) -> tuple[Any, ...] | None:
+    def _signature(self, hosted: HostedReplica) -> tuple[Any, ...] | None:
         """Return a signature of a quiet replica's figures, or None if the replica is awake."""
         raft, state = hosted.raft, hosted.state
         if not raft.quiesced or state is None or hosted.rebuilding:
@@ -281,7 +323,6 @@ class ReplicaReports:
             "descriptor": partition_descriptor.to_json(state.descriptor),
             "table": described,
             "description_epoch": state.description_epoch,
-            "followers": cursors_to_json(state.cursors),
             "shards": stream_shards.to_json(state.shards),
             "frozen_for": None if state.frozen_for is None else astuple(state.frozen_for),
             "absorbed": sorted(state.absorbed),
@@ -296,21 +337,28 @@ class ReplicaReports:
             "serves": hosted.may_write,
             "term": raft.term,
             "leader": hosted.node_of(raft.leader),
+            "range_since": None if since is None else since - self._host.started_at,
+            "is_durably_frozen": hosted.applying.is_durably_frozen,
+        }
+        if hosted.rebuilding:
+            members["rebuilding"] = True
+        return members
+
+    def _figures(self, hosted: HostedReplica, state: PartitionState) -> Members:
+        raft = hosted.raft
+        members: Members = {
             "applied": hosted.log.applied,
             "last": raft.last_index,
             "quiet": raft.quiesced,
+            "followers": cursors_to_json(state.cursors),
             "scrubbed": None if hosted.scrubbed is None else asdict(hosted.scrubbed),
             "read": self._positions.report(hosted.partition_id),
-            "range_since": None if since is None else since - self._host.started_at,
-            "is_durably_frozen": hosted.applying.is_durably_frozen,
             **self._loads.of(hosted),
         }
         if self._is_unused(hosted):
             members[KEEPS_UP] = True
-        if hosted.rebuilding:
-            members["rebuilding"] = True
-            if hosted.arrival is not None:
-                members["receiving"] = asdict(hosted.arrival.report(self._host.now()))
+        if hosted.rebuilding and hosted.arrival is not None:
+            members["receiving"] = asdict(hosted.arrival.report(self._host.now()))
         if raft.leads:
             members |= self._led(hosted)
         return members
@@ -342,6 +390,8 @@ def known_version(asked: bytes) -> Version | None:
         return None
     try:
         name, version = members["book"]
+        if not isinstance(members.get(FIGURES), int | None):
+            raise ValueError(f"figures are asked for since {members[FIGURES]!r}")
         return str(name), int(version)
     except (KeyError, TypeError) as error:
         raise ValueError(f"a report is asked for since {members!r}") from error

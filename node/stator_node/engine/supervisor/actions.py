@@ -118,6 +118,8 @@ class ClusterActions:
                 members["epochs"] = _pair(epochs)
                 return await self._ask_leader(partition_id, OperationCode.SPLIT, members)
             case MergePartitions(right_id=right_id, right_epochs=epochs):
+                if self.cannot_freeze(right_id):
+                    return False
                 left = [action.partition_id, action.epochs.range_epoch]
                 members = {"left": left, "epochs": _pair(epochs)}
                 return await self._ask_leader(right_id, OperationCode.FREEZE, members)
@@ -127,6 +129,23 @@ class ClusterActions:
             case DeleteStray(node_id=node_id):
                 # Only up to this replica id: the node may have become a member again meanwhile.
                 return await self.destroy(node_id, action)
+
+    def cannot_freeze(self, partition_id: int) -> list[str]:
+        """Return the nodes whose replica of a partition is unreachable or rebuilding.
+
+        A merge needs every replica, so clients would wait until it is given up.
+        """
+        reports = {
+            node.node_id: node.replicas[partition_id]
+            for node in self._view.fresh()
+            if partition_id in node.replicas
+        }
+        if not reports:
+            return []
+        newest = max(reports.values(), key=lambda each: each.descriptor.members_epoch)
+        rebuilding = {node_id for node_id, each in reports.items() if each.said.get("rebuilding")}
+        members, is_up = newest.descriptor.node_ids, self._view.links.is_up
+        return sorted(each for each in members if each in rebuilding or not is_up(each))
 
     async def go_on(self, step: merge_steps.Step) -> bool:
         """Ask for the next step of a merge."""

@@ -26,7 +26,7 @@ from stator_core.engine.system_partition.head import LEASE_SECONDS, Head
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, Section
 from stator_node import periodic
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
-from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
+from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView, hold_seconds
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.supervisor import first_replicas, old_record, recoveries
 from stator_node.engine.supervisor.actions import ClusterActions
@@ -108,7 +108,7 @@ class Election:
         self._began = self._clock.monotonic()
         self._view.links.hello.excluded.learn(recoveries.excluded_nodes(self._folder))
         while True:
-            await self._view.poll()
+            await self._poll()
             self._view.meet_listed()
             try:
                 if (leadership := await self._look()) is not None:
@@ -128,6 +128,14 @@ class Election:
                 self._say(str(why))
             pause = LOOK_SECONDS if self._waited() > PATIENCE_SECONDS else HURRIED_SECONDS
             await asyncio.sleep(pause * (0.5 + self._chance()))  # Two that race fall out of step.
+
+    async def _poll(self) -> None:
+        """Read the reports. While another leads a large pool, only news is needed at once."""
+        stands_by = self._clock.monotonic() - self._held_at < 2 * LOOK_SECONDS
+        if stands_by and (seconds := hold_seconds(len(self._view.nodes))):
+            self._view.long_poll(seconds)
+        else:
+            await self._view.poll()
 
     async def _look(self) -> Leadership | None:
         """Take one step towards leading. Return the leadership once it is won."""

@@ -9,8 +9,9 @@ from typing import Final
 
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.model.evidence.replicas import replica_empty
+from stator_node.engine.cluster_client.partition_view import REPORT_AGE_SECONDS_MAX
 from stator_node.engine.cluster_client.reports import holds_everywhere, identifiers_of
-from stator_node.engine.cluster_client.view import REPORT_AGE_SECONDS_MAX, ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.tables.catalog import Catalog
 

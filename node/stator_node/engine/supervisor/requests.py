@@ -338,6 +338,11 @@ class SupervisorRequests:
             raise NotPossible(str(refused)) from None
 
         def action() -> MergePartitions:
+            if absent := self._supervisor.actions.cannot_freeze(right.partition_id):
+                raise NotPossible(
+                    f"a merge needs every replica, and the one on node {absent[0]} is unreachable "
+                    "or being rebuilt; try again when it is back"
+                )
             one, other = self._same_range(left), self._same_range(right)
             return MergePartitions(
                 one.partition_id,

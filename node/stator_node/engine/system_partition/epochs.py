@@ -14,6 +14,7 @@ from typing import Final
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.replicated_store import ReplicatedStore
+from stator_node.engine.transport.frame_format import NO_HISTORY
 from stator_node.engine.transport.links import NOT_SENT, Answered, Links
 from stator_node.pending import Tasks
 
@@ -58,6 +59,7 @@ class SupervisorLinks(Links):
         body: bytes,
         timeout_seconds: float,
         answered: Answered,
+        history: int = NO_HISTORY,
     ) -> None:
         store = self._store
         if store is not None and operation in COMMANDS:
@@ -67,7 +69,9 @@ class SupervisorLinks(Links):
                 asked = node_id, partition_id, operation, flags, body, timeout_seconds
                 self._waiting.start(self._ask_when_committed(store, asked, answered))
                 return
-        Links.ask(self, node_id, partition_id, operation, flags, body, timeout_seconds, answered)
+        Links.ask(
+            self, node_id, partition_id, operation, flags, body, timeout_seconds, answered, history
+        )
 
     async def _ask_when_committed(
         self,

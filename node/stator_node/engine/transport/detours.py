@@ -38,7 +38,7 @@ TRIES_PER_SWEEP = 8
 
 
 class AnyLink(Protocol):
-    """What detours need of `links.Link`."""
+    """What detours need of `link.Link`."""
 
     node_id: str
     is_up: bool

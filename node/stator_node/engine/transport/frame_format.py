@@ -7,7 +7,7 @@ it).
 
     HELLO     JSON: protocol, cluster_id, sender_id, receiver_id (or null), role, zone, instance,
               a leading supervisor's epoch, and for detours relays, via and origin; knows_files,
-              knows_batches; format_level; excluded; marks, marks_passed_on
+              knows_batches, packs; format_level; excluded; marks, marks_passed_on
     REFUSED   JSON: reason
     PING      sender's monotonic milliseconds u64 | ASKS_TIME, if it does
     PONG      the PING's payload | a node's time, if asked (`agreed_clock.py`); a release adds none
@@ -16,6 +16,7 @@ it).
     ANSWER    request_id u64 | status u8 | body
     COMPRESSED  kind u8 | the payload of a RAFT, REQUEST or ANSWER in zstd (`large_messages.py`)
     BUSY      nothing: the server begins to work on a large item, and may be silent for a while
+    PACKED, STREAM  other frames in zstd, if both HELLOs say `packs` (`compression.py`)
 
 Integers are big-endian. DO NOT REORDER OR REUSE the numbers of kinds, operations or statuses: pods
 of two versions speak to each other during every upgrade. Called by `connection.py`, which cuts the
@@ -62,6 +63,10 @@ REQUEST_BODY_AT: Final[int] = REQUEST_HEADER.size  # in a payload
 RAFT_MESSAGE_AT: Final[int] = PARTITION_HEADER.size
 ANSWER_BODY_AT: Final[int] = ANSWER_HEADER.size
 
+NO_HISTORY: Final = 0  # A frame that is sent with this is not compressed (`compression.py`).
+# The history of Raft messages that hold only terms, indexes and times. They may join any other.
+COUNTERS: Final = -1
+
 EVENTUAL: Final = 1  # REQUEST flag: any replica may answer, from what it has applied
 # With EVENTUAL: a replica that may be out of date must not serve. It answers UNAVAILABLE with the
 # JSON member `age`, the milliseconds since it was sure to be current. Older releases ignore this.
@@ -84,6 +89,8 @@ class Kind(IntEnum):
     ANSWER = 7
     COMPRESSED = 8
     BUSY = 10
+    PACKED = 11
+    STREAM = 12
 
 
 class Status(IntEnum):
@@ -129,6 +136,7 @@ class Hello:
     origin: str | None = None
     knows_files: bool = False  # `replicas/snapshot_parts.py` and `replicas/file_transport.py`
     knows_batches: bool = False  # `replicas/outbox.py`
+    packs: bool = False  # The caller offers compression, or the server accepts that offer.
     format_level: int = NEWEST  # the newest that the sender supports
     excluded: ExcludedNodes = field(default_factory=ExcludedNodes, compare=False)
     marks: RememberedMarks = field(default_factory=RememberedMarks, compare=False)
@@ -150,6 +158,15 @@ class Hello:
 
 
 _HELLO_MEMBERS: Final = frozenset(member.name for member in fields(Hello))
+_OPTIONAL_MEMBERS: Final = (
+    "epoch",
+    "relays",
+    "via",
+    "origin",
+    "knows_files",
+    "knows_batches",
+    "packs",
+)
 
 
 def frame_header(kind: Kind, payload_bytes: int) -> bytes:
@@ -168,7 +185,7 @@ def encode_hello(hello: Hello) -> bytes:
         "marks_passed_on": hello.marks.passed_on,
     }
     members.update(shared)
-    for name in ("epoch", "relays", "via", "origin", "knows_files", "knows_batches", *shared):
+    for name in (*_OPTIONAL_MEMBERS, *shared):
         if not members[name]:
             del members[name]
     return orjson.dumps(members)

@@ -13,7 +13,8 @@ from dataclasses import replace
 
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import FrameRefused, Hello, Kind, encode_hello
-from stator_node.engine.transport.links import CONNECT_SECONDS, Address, Links
+from stator_node.engine.transport.link import CONNECT_SECONDS
+from stator_node.engine.transport.links import Address, Links
 
 
 class Relay:

@@ -20,15 +20,18 @@ from stator_core.errors import InternalServerError
 from stator_core.format_level import FIRST
 from stator_core.model.sizes import STEP_BYTES_MAX
 from stator_node import open_files, periodic
+from stator_node.engine.transport.compression import LinkCompression, Streams, may_cross_zones
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import (
     ANSWER,
     ASKS_TIME,
     CLOCK,
+    NO_HISTORY,
     RAFT,
     RAFT_MESSAGE_AT,
     REQUEST,
     REQUEST_BODY_AT,
+    RESULT,
     FrameRefused,
     Hello,
     Kind,
@@ -73,6 +76,7 @@ class Request:
         "_on_slow",
         "body",
         "flags",
+        "history",
         "operation",
         "partition_id",
     )
@@ -86,6 +90,7 @@ class Request:
         self.flags: int = flags
         self.operation: int = operation
         self.body = payload[REQUEST_BODY_AT:]
+        self.history = NO_HISTORY  # Its handler may set the one that a RESULT is compressed in.
 
     @property
     def peer_host(self) -> str | None:
@@ -97,8 +102,9 @@ class Request:
         if SLOW_REQUESTS.now() - self._began >= SLOW_REQUESTS.seconds:
             self._on_slow(self, status, self._began)
         header = answer_header(self._number, status)
+        history = self.history if status is RESULT else NO_HISTORY
         try:
-            is_sent = self._connection.send(ANSWER, header, body)
+            is_sent = self._connection.send(ANSWER, header, body, history)
         except TooLarge as refusal:
             self._connection.on_too_large(refusal, self.partition_id)
             # A write has taken effect by now, and a 503 would promise that it has not.
@@ -164,6 +170,7 @@ class FrameServer:
         if relays_by is not None:
             relays_by.announce_busy = self.announce_busy
         self.inbound = inbound
+        self.compression: LinkCompression | None = None  # None: offers of it are declined.
         self.complaints = PeerWarnings()
         self._too_large = TooLargeWatch() if relays_by is None else relays_by.too_large
         # Called with a sender's HELLO when its connection is accepted, and when it ends.
@@ -309,7 +316,11 @@ class FrameServer:
         connection.on_too_large = self._too_large.note
         self.complaints.well(_name_of(connection, hello))
         self.on_greeted(hello)
-        connection.send(Kind.HELLO, encode_hello(self.hello))
+        # A relay of a release drops the offer too, so it never meets a frame that it does not know.
+        if hello.packs and self.compression is not None and may_cross_zones(own, hello):
+            connection.streams = Streams(self.compression)
+        packs = connection.streams is not None
+        connection.send(Kind.HELLO, encode_hello(replace(self.hello, packs=packs)))
         return None
 
     def _check(self, connection: FrameConnection, hello: Hello) -> None:

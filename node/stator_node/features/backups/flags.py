@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import os
 import re
 from dataclasses import replace
 from functools import partial
@@ -13,6 +14,8 @@ from stator_node.engine.object_store.settings import StoreSettings, beside, plac
 from stator_node.features import Flags
 from stator_node.roles import topics
 from stator_node.roles.topics import group
+
+INTERVAL_VARIABLE: Final = "STATOR_ARCHIVE_INTERVAL_SECONDS"
 
 
 def _add(parser: argparse.ArgumentParser, default: str = "nowhere") -> None:
@@ -50,6 +53,26 @@ def _add(parser: argparse.ArgumentParser, default: str = "nowhere") -> None:
     )
 
 
+def _add_for_control(parser: argparse.ArgumentParser, default: str = "nowhere") -> None:
+    _add(parser, default)
+    group(parser, topics.BACKUPS).add_argument(
+        "--archive-interval",
+        type=_interval,
+        default=os.environ.get(INTERVAL_VARIABLE) or None,
+        metavar="SECONDS",
+        help="how often changes go to the archive, and so the RPO if all data directories are lost "
+        f"(${INTERVAL_VARIABLE}, or 5; 2 for one process and for a cluster from before 0.5.0)",
+    )
+
+
+def _interval(text: str) -> int:
+    if not re.fullmatch("[1-5]", text):
+        raise argparse.ArgumentTypeError(
+            f"give whole seconds from 1 to 5, here or in {INTERVAL_VARIABLE}, and not {text!r}"
+        )
+    return int(text)
+
+
 def _settings(
     parser: argparse.ArgumentParser,
     parsed: argparse.Namespace,
@@ -76,11 +99,21 @@ def _settings(
     return StoreSettings(parsed.archive, keys, buckets, False, *reach)
 
 
+def _of_control(
+    parser: argparse.ArgumentParser,
+    parsed: argparse.Namespace,
+    default: StoreSettings | None = None,
+) -> StoreSettings | None:
+    store = _settings(parser, parsed, default)
+    return None if store is None else replace(store, interval_seconds=parsed.archive_interval)
+
+
 def _of_local(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> StoreSettings | None:
-    return _settings(parser, parsed, beside(parsed.folder))
+    return _of_control(parser, parsed, beside(parsed.folder))
 
 
 BY_COMMAND: Final = {
-    "local": Flags(partial(_add, default="FOLDER/archive"), _of_local),
-    **dict.fromkeys(("node", "supervisor"), Flags(_add, _settings)),
+    "local": Flags(partial(_add_for_control, default="FOLDER/archive"), _of_local),
+    "supervisor": Flags(_add_for_control, _of_control),
+    "node": Flags(_add, _settings),
 }

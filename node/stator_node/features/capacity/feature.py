@@ -83,8 +83,9 @@ class Capacity(Feature):
 
         collector = self.find(Monitoring).collector
         usage = role.life.statistics, collector.history, collector.gather
-        prices, billed = prices_of(role.settings), self.find(Backups).service.billed_amounts
-        costs = Costs(role.catalog, *usage, role.clock, prices, role.view, billed)
+        prices, backups = prices_of(role.settings), self.find(Backups).service
+        of_backups = backups.billed_amounts, backups.interval_seconds
+        costs = Costs(role.catalog, *usage, role.clock, prices, role.view, *of_backups)
         role.operations |= costs.operations()
         role.run(costs.run)
         role.add_metrics(costs.families)

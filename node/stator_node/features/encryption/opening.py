@@ -67,7 +67,8 @@ class Encryption:
             self._sealing = EncryptedFolder(folder, source)
         elif folder.is_encrypted:
             raise FolderRefused(f"{folder.path} is encrypted: name its key with --encryption-key")
-        self.forgetful = self._sealing is not None and not self._sealing.is_whole
+        self.is_whole = self._sealing is not None and self._sealing.is_whole  # Nothing is plain.
+        self.forgetful = self._sealing is not None and not self.is_whole
 
     def for_worker(self) -> HandedKeys | None:
         """What a worker process needs to read the directory; None: nothing."""

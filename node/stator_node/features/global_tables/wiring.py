@@ -11,6 +11,7 @@ from stator_node import machine
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.operations.own_region import OwnRegion
 from stator_node.engine.system_partition.client import StoreAway
+from stator_node.engine.transport.compression import LinkCompression
 from stator_node.features.global_tables import region_health
 from stator_node.features.global_tables.internal_operations import RECEIVE
 from stator_node.features.global_tables.links.calls import RegionCalls
@@ -34,6 +35,8 @@ from stator_node.roles.settings import RegionSettings
 def local_control(
     role: ControlRole, regions: RegionSettings, data: LocalData
 ) -> tuple[service.GlobalTables, LocalReplication]:
+    if role.settings.link_compression:  # A single process has no other links.
+        role.link_compression = LinkCompression()
     calls = region_calls(role, regions)
     parts = role.catalog, data.executor, data.streams, calls.carry, role.clock
     local = LocalReplication(*parts, data.walker, data.volume.room_bytes)
@@ -115,6 +118,7 @@ def _forwarding(
     # What other Regions forward is audited and authorized like any request.
     forwarding.arrive = lambda *request: role.front.execute(*request)
     port = RegionServer(regions.own, items.arrivals.take, receive, forwarding.serve)
+    port.compression = role.link_compression
     waits = not settings.refuses_mistakes
     role.at_start(partial(listen, role, port, regions, waits_for_files=waits))
     return forwarding
@@ -124,5 +128,6 @@ def region_calls(role: Role, regions: RegionSettings) -> RegionCalls:
     calls = RegionCalls(
         regions.own, machine.clock(), tls=regions.tls, chance=machine.chance().random
     )
+    calls.compression = role.link_compression
     role.at_stop(calls.close)
     return calls

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from stator_operator.resources.schema import Structure, Text, object_name
+from stator_operator.resources.schema import Integer, Structure, Text, object_name
 
 ARCHIVE = Structure(
     "The object store of backups and point-in-time recovery, also that of exports and imports.",
@@ -24,6 +24,14 @@ ARCHIVE = Structure(
         "keysSecretName": object_name(
             "A Secret whose entry `keys` has the keys that encrypt the archive, 32 bytes a line in"
             " base64 or hex. Keep a copy outside the cluster: nothing is restored without them."
+        ),
+        "intervalSeconds": Integer(
+            "How often the latest writes are uploaded. This is the recovery point objective (RPO)"
+            " for a lost pool: it loses the writes of this long, and of the upload under way."
+            " Without it, 5, or 2 in a pool that was created by 0.4.0 or earlier."
+            " A change restarts the supervisors.",
+            1,
+            5,
         ),
     },
     required=("url", "keysSecretName"),

@@ -5,7 +5,11 @@ from __future__ import annotations
 from stator_operator.resources.pool_schema.placement import scheduling_fields
 from stator_operator.resources.pool_schema.pods import metadata_fields
 from stator_operator.resources.pool_schema.resources import resources
-from stator_operator.resources.pool_schema.scaling import GATEWAY_SCALING, GATEWAYS_MAX
+from stator_operator.resources.pool_schema.scaling import (
+    GATEWAY_SCALING,
+    GATEWAYS_DEFAULT,
+    GATEWAYS_MAX,
+)
 from stator_operator.resources.pool_schema.services import GATEWAY_SERVICE
 from stator_operator.resources.schema import Boolean, Integer, Structure, object_name
 
@@ -16,7 +20,12 @@ LOAD_BALANCER_DELAY_SECONDS = 30
 GATEWAY = Structure(
     "The pods that clients speak to.",
     {
-        "replicas": Integer("How many gateway pods there are.", 1, GATEWAYS_MAX, 2),
+        "replicas": Integer(
+            "How many gateway pods there are. With one for each zone, clients stay in their zone.",
+            1,
+            GATEWAYS_MAX,
+            GATEWAYS_DEFAULT,
+        ),
         "autoScaling": GATEWAY_SCALING,
         "resources": resources("What a gateway pod has.", "500m", "512Mi"),
         "tlsSecretName": object_name(

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from stator_operator.resources.pool_schema.placement import ZONES_MIN
 from stator_operator.resources.schema import Boolean, Integer, ListOf, Rule, Structure, Text
 
 PODS_PER_ZONE_MAX = 100
 GATEWAYS_MAX = 100
+# The API server must store a number, because after a rollback the older operator needs one.
+GATEWAYS_DEFAULT = ZONES_MIN
 # A load need not be high without a break: its seconds are counted over so many times as long.
 SCALE_OUT_WINDOWS = 3
 # Placement moves nothing onto a volume that is three quarters full, unless it must.
@@ -64,15 +67,17 @@ GATEWAY_SCALING = Structure(
     "Has a HorizontalPodAutoscaler set the number of gateways, in place of replicas. It needs the"
     " cluster's metrics API.",
     {
-        "minReplicas": Integer("The fewest gateways.", 1, GATEWAYS_MAX),
+        "minReplicas": Integer(
+            "The fewest gateways. Keep one for each zone.", 1, GATEWAYS_MAX, GATEWAYS_DEFAULT
+        ),
         "maxReplicas": Integer("The most gateways.", 1, GATEWAYS_MAX),
         "targetCpuPercent": _CPU_PERCENT,
     },
-    required=("minReplicas", "maxReplicas"),
+    required=("maxReplicas",),
     rules=(
         Rule(
             "self.minReplicas <= self.maxReplicas",
-            "minReplicas is at most maxReplicas",
+            f"minReplicas is at most maxReplicas, and {GATEWAYS_DEFAULT} unless you set it",
             at=".minReplicas",
         ),
     ),

@@ -14,6 +14,7 @@ from stator_core.engine.partitions.partition import GIGABYTE, View, answer_get, 
 from stator_core.errors import (
     ConditionalCheckFailedException,
     ItemCollectionSizeLimitExceededException,
+    ValidationException,
 )
 from stator_core.limits import ITEM_COLLECTION_BYTES_MAX
 from stator_core.model.feeds import expiry
@@ -24,6 +25,7 @@ from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.transaction_format import tombstone_write
 from stator_core.model.keys import keys
 from stator_core.model.tables.replication import Replication
+from stator_core.model.tables.storage_quota import OVER_QUOTA
 from stator_core.model.tables.table import StreamSpecification, Table, TimeToLive
 from stator_core.requests.items import delete_item, get_item, put_item, update_item
 from support.table_bodies import active, attributes, create_body, index
@@ -486,3 +488,17 @@ def test_a_change_of_a_large_item_has_only_what_the_global_indexes_need(kinds) -
             assert len(change.before + change.after) // len(text) <= kinds.count("ALL")
             is_whole = (change.before, change.after) == (whole.before, whole.after)
             assert is_whole or change.flags & change_format.ChangeFlag.SILENT
+
+
+def test_over_its_quota_a_table_reads_an_item_once_and_counts_its_index_entries():
+    stored = Stored(indexed(**GLOBAL))
+    stored.put(item(b="long"))
+    stored.table, stored.reads = stored.table.changed(history=((OVER_QUOTA, 1.0),)), 0
+
+    stored.put(item(b="same"))
+    assert stored.reads == 2  # `Stored` evaluates twice.
+
+    for larger in (item(b="longer"), item(a="x"), item("2")):
+        with pytest.raises(ValidationException, match="quota"):
+            stored.put(larger)
+    stored.delete()

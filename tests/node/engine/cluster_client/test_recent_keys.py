@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from stator_core.raft.settings import Settings
 from stator_node.engine.cluster_client.partition_call import LEADER_HEDGE_SECONDS, PartitionCalls
 from stator_node.engine.cluster_client.recent_keys import (
     BEHIND_SECONDS,
@@ -17,7 +18,7 @@ from stator_node.engine.cluster_client.recent_keys import (
 )
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.processes.gateway import cluster_router
-from support.small_cluster import CALLER, QuietCluster
+from support.small_cluster import CALLER, QUIET, QuietCluster
 from support.table_bodies import index
 from support.virtual_hosts import in_virtual_time
 
@@ -56,8 +57,8 @@ def test_idle_partitions_are_forgotten():
 
 
 @contextlib.asynccontextmanager
-async def led_from_other_zones(*names, **members):
-    async with QuietCluster() as cluster:
+async def led_from_other_zones(*names, settings=QUIET, **members):
+    async with QuietCluster(settings=settings) as cluster:
         for name in ("Music", *names):
             await cluster.create_table(name, **members)
         cluster.supervising.cancel()  # It would spread the leaders again.
@@ -164,3 +165,23 @@ async def test_a_gateway_reads_its_own_write_unless_it_is_strict(is_strict):
         cluster.router = cluster_router(features, calls, cluster.view, cluster.clock, role)
         await cluster.execute("PutItem", **put(1))
         assert await read(cluster) == (-1 if is_strict else 1)
+
+
+@in_virtual_time
+async def test_reads_return_to_the_nearest_replica_while_other_keys_are_written_steadily():
+    async def keep_writing():
+        for _ in range(50):
+            await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "other"}})
+            await asyncio.sleep(0.03)
+
+    async with led_from_other_zones(settings=Settings(quiesce_after=100)) as cluster:
+        writer = asyncio.create_task(keep_writing())
+        await asyncio.sleep(1)
+        await read(cluster, ConsistentRead=True)
+        while not writer.done():
+            await read(cluster)
+            await asyncio.sleep(0.013)
+
+        cluster.leader().node.items.handle = lambda _: None
+        async with asyncio.timeout(0.01):
+            await read(cluster)

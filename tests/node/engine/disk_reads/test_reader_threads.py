@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 import threading
 from collections import deque
+from pathlib import Path
+
+import pytest
 
 from stator_node.engine.disk_reads.misses import Miss
 from stator_node.engine.disk_reads.reader_threads import THREADS_MAX, ReaderThreads
@@ -78,3 +82,33 @@ def test_old_reads_are_woken_although_a_thread_takes_one_amid_the_look_at_the_qu
         assert woken
 
     asyncio.run(main())
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads the kernel's counts")
+def test_a_lone_read_wakes_only_one_of_the_idle_threads():
+    def switches(threads):
+        """Return each thread's counts of context switches, once all of them sleep."""
+        files, before = [Path(f"/proc/self/task/{it.native_id}/status") for it in threads], None
+        while True:
+            texts = [each.read_text() for each in files]
+            counts = [it.partition("voluntary")[2] for it in texts if "(sleeping)" in it]
+            if counts == before and len(counts) == len(files):
+                return counts
+            before = counts
+
+    async def main():
+        told, barrier, woken = asyncio.Queue(), threading.Barrier(3, timeout=30), []
+        threads = ReaderThreads(asyncio.get_running_loop(), lambda miss, _: told.put_nowait(miss))
+        for _ in range(3):
+            threads.begin(Miss(barrier.wait, ()))
+        for _ in range(3):
+            await told.get()
+        for _ in range(9):
+            before = switches(threads._threads)
+            threads.begin(Miss(int, ()))
+            await told.get()
+            woken.append(sum(map(str.__ne__, before, switches(threads._threads))))
+        threads.close()
+        return woken
+
+    assert sorted(asyncio.run(main()))[4] == 1

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import random
+
 import pytest
 
 from stator_node.engine.object_store.bucket import KeyMissing, ObjectDamaged
@@ -29,3 +31,9 @@ def test_every_change_is_found_and_named():
                 decrypt_object("a/b", changed, KEYS)
     with pytest.raises(ObjectDamaged):
         decrypt_object("a/c", GOLDEN, KEYS)
+
+
+def test_a_large_object_is_searched_for_repeats_that_lie_far_apart():
+    content = 4 * random.Random(1).randbytes(1 << 19).hex().encode()
+    stored = encrypt_object("a/b", content, KEYS)
+    assert len(stored) < len(content) / 4 and decrypt_object("a/b", stored, KEYS) == content

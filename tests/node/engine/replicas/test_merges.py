@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 import orjson
+import pytest
 
 from stator_core.engine.partitions.merge import freeze_body, refuse_body
 from stator_core.engine.placement.types import MergePartitions
@@ -318,7 +319,8 @@ def test_what_nobody_takes_over_in_time_serves_again() -> None:
             led = {cluster.leader(1).node_id, cluster.leader(2).node_id}
             away = next(pod for pod in cluster.pods if pod.node_id not in led)
             await away.kill()
-            await merge(cluster)
+            left = {"left": [1, cluster.leader(1).partitions[1].state.descriptor.range_epoch]}
+            await cluster.ask(cluster.leader(2).node_id, 2, OperationCode.FREEZE, left)
             await cluster.until(lambda: not cluster.has_leader(2))
             await cluster.until(lambda: cluster.has_leader(2))
             await put(cluster, range(ITEMS))
@@ -326,6 +328,28 @@ def test_what_nobody_takes_over_in_time_serves_again() -> None:
             await away.start()
 
     virtual_hosts.run(run())
+
+
+@pytest.mark.parametrize("is_down", [True, False], ids=["down", "rebuilding"])
+@virtual_hosts.in_virtual_time
+async def test_nothing_is_frozen_while_a_replica_could_not_follow(is_down):
+    async with SmallCluster() as cluster:
+        await cluster.create_table()
+        await split(cluster)
+        cluster.supervising.cancel()
+        await asyncio.sleep(0.1)
+        leader = cluster.leader(2)
+        absent = next(pod for pod in cluster.pods if pod is not leader)
+        if is_down:
+            await absent.kill()
+        else:
+            leader.node.host.snapshots.send = lambda *_, **__: None
+            absent.node.host.rebuild(absent.partitions[2])
+        await cluster.view.poll()
+
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(merge(cluster), 1)
+        assert leader.partitions[2].may_write
 
 
 def test_a_table_with_a_stream_keeps_its_partitions() -> None:

@@ -322,3 +322,34 @@ def test_a_peer_that_is_paused_for_a_full_disk_does_not_count():
             assert hosted.raft is raft and not hosted.rebuilding
 
     virtual_hosts.run(story())
+
+
+@pytest.mark.parametrize("is_outvoted", [False, True])
+@virtual_hosts.in_virtual_time
+async def test_a_damaged_leader_answers_the_writes_that_it_has_proposed(is_outvoted):
+    async def keep_writing(number):
+        await asyncio.sleep(number / 3_000)
+        while hosted.raft is raft and not hosted.rebuilding:
+            await put(cluster, "a")
+
+    async with QuietCluster() as cluster, asyncio.timeout(1):
+        leader, *_ = await with_item(cluster)
+        raft = (hosted := leader.partitions[1]).raft
+        writers = asyncio.gather(*map(keep_writing, range(6)))
+        await asyncio.sleep(0.005)
+
+        if is_outvoted:
+            await cluster.ask(leader.node_id, 1, OperationCode.REBUILD, {})
+        else:
+            leader.node.host.repair(hosted, StorageDamaged("a block"))
+
+        await writers
+
+
+@virtual_hosts.in_virtual_time
+async def test_an_idle_leader_that_is_outvoted_is_replaced_without_an_election_timeout():
+    async with QuietCluster() as cluster:
+        leader, *_ = await with_item(cluster)
+        await cluster.ask(leader.node_id, 1, OperationCode.REBUILD, {})
+
+        await asyncio.wait_for(put(cluster, "b"), QUIET.election_timeout / 2_000)

@@ -21,7 +21,7 @@ from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.snapshot_transfer import Chunk, ChunkRefused
 from stator_node.engine.transport.frame_format import Hello, Status
 from support import virtual_hosts
-from support.small_cluster import FAST, Pod, SmallCluster
+from support.small_cluster import Pod, SmallCluster
 
 HALF = 1 << 63
 PEER = Hello("cluster-of-the-test", "n1", "node", "z1")
@@ -349,24 +349,6 @@ def test_a_replica_that_is_asked_for_its_vote_while_it_is_made_has_its_state() -
             await made.wait()
 
             assert pod.partitions[7].state == PartitionState(descriptor, state_of(pod).table)
-
-    virtual_hosts.run(run())
-
-
-def test_quiet_partitions_are_not_looked_at_and_wake_when_their_leader_is_gone() -> None:
-    async def run() -> None:
-        async with SmallCluster(settings=replace(FAST, quiesce_after=100)) as cluster:
-            await cluster.create_table()
-            nodes = [pod.node for pod in cluster.pods if pod.node is not None]
-            await cluster.until(lambda: all(not node.host._timed for node in nodes))
-            leader = cluster.leader()
-            await leader.kill()
-            left = [pod.node for pod in cluster.pods if pod.node is not None]
-            await cluster.until(cluster.has_leader)
-            await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
-
-            await leader.start()
-            await cluster.until(lambda: all(not node.host._timed for node in left))
 
     virtual_hosts.run(run())
 

@@ -15,7 +15,7 @@ from stator_core.errors import (
     ResourceNotFoundException,
     ServiceUnavailable,
 )
-from stator_core.model.tables.description import NOTHING_COUNTED
+from stator_core.model.tables.description import NOTHING_COUNTED, TableStatistics
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.cluster_client.view import POLL_SECONDS
@@ -232,8 +232,22 @@ def test_a_new_table_is_active_only_when_all_gateways_have_polled(age, waits):
         table = active(create_body(TableName="Music"))
         clock, now = ManualClock(table.created + age), asyncio.get_running_loop().time
         reading = TableReading(lambda: {"Music": table}, lambda _: NOTHING_COUNTED, clock, "")
-        remote, began = RemoteTables(AnsweringLinks(), None, reading), now()
+        remote, began = RemoteTables(AnsweringLinks(), lambda: asyncio.sleep(0), reading), now()
         assert b"ACTIVE" in await remote.answer("DescribeTable", {"TableName": "Music"}, CALLER)
         return now() - began
 
     assert (virtual_time.run(main()) > POLL_SECONDS) == waits
+
+
+def test_without_a_supervisor_the_counts_are_fetched_for_each_description():
+    tables, counts = {"Music": active(create_body(TableName="Music"))}, [NOTHING_COUNTED]
+
+    async def look():
+        counts.append(TableStatistics(7, 70, {}))
+
+    async def main():
+        reading = TableReading(lambda: tables, lambda _: counts[-1], ManualClock(), "")
+        remote = RemoteTables(AnsweringLinks(), look, reading)
+        return await remote.answer("DescribeTable", {"TableName": "Music"}, CALLER)
+
+    assert orjson.loads(virtual_time.run(main()))["Table"]["ItemCount"] == 7

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -296,3 +297,30 @@ def test_the_info_log_is_bounded(store: RocksItemStore) -> None:
     bytes_max = table_file_bytes(store.path) // INFO_LOGS_IN_A_FILE
     assert bytes_max <= 4 << 20
     assert {f"max_log_file_size={bytes_max}", "keep_log_file_num=4"} <= set(in_force)
+
+
+def counted(store, name):
+    return int(re.search(rf"rocksdb.{name} COUNT : (\d+)", store.statistics())[1])
+
+
+def test_ciphertext_is_written_in_few_blocks_and_none_is_offered_to_lz4(tmp_path):
+    store = RocksItemStore(tmp_path / "encrypted", encrypted=True)
+    store.write([("items", b"%d" % n, os.urandom(1_500)) for n in range(300)], sync=False)
+    store.flush()
+
+    assert all(store.get(b"%d" % n) for n in range(300))
+    assert counted(store, "number.block_compression_rejected") == 0
+    assert counted(store, "block.cache.data.miss") <= 30
+    store.close()
+
+
+def test_an_encrypted_database_differs_in_no_other_option(store, tmp_path):
+    encrypted = RocksItemStore(tmp_path / "encrypted", encrypted=True)
+    encrypted.close()
+
+    plain, other = (
+        {*max(it.path.glob("OPTIONS-*")).read_text().split()} for it in (store, encrypted)
+    )
+
+    assert {each.partition("=")[0] for each in plain ^ other} == {"compression", "block_size"}
+    assert {"compression=kLZ4Compression", "memtable_whole_key_filtering=true"} <= plain

@@ -49,7 +49,7 @@ def test_a_calm_cluster_does_little_and_still_notices_trouble_at_once():
             await asyncio.gather(*(cluster.create_table(f"Table{number}") for number in range(34)))
             await asyncio.sleep(40)
             pod, states = cluster.pods[0], cluster.supervisor.membership.states
-            count(pod.node.host, "_tick")
+            count(pod.node.host.ticks, "_tick")
             count(pod.node.requests._reports, "since")
             count(pod.node.requests._reports, "_look_at")
             count(pod.node.requests._reports, "_look")

@@ -20,7 +20,7 @@ KEY = {"pk": {"S": "a"}}
 
 async def quiet(cluster):
     nodes = [pod.node for pod in cluster.pods if pod.node is not None]
-    await cluster.until(lambda: all(not node.host._timed for node in nodes))
+    await cluster.until(lambda: all(not node.host.ticks.timed for node in nodes))
 
 
 async def with_tables(cluster, count=1):

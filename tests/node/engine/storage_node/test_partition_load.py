@@ -303,6 +303,7 @@ def test_a_large_partition_is_not_sampled_after_each_write(measured: Measured) -
         for number in range(count):
             measured.put(number * HASH_SPACE // count + offset, 30)
         measured.held.log.applied += count
+        measured.held.state = replace(measured.held.state, trimmed=offset)  # Its feed moves on.
         measured.measure(measured.held, 2.5)
         return measured.report["item_count"]
 

@@ -4,8 +4,11 @@ import pytest
 
 from simulation.quorum_recovery.recovery_world import TABLE, item_of
 from simulation.quorum_recovery.volume_copies import copied_pool
-from stator_node.engine.storage_node.volume_watch import MARK_SECONDS
+from stator_node.engine.cluster_client.reports import NodeView
+from stator_node.engine.cluster_client.view import MARK
+from stator_node.engine.storage_node.volume_watch import MARK_SECONDS, VOLUME_KEY
 from stator_node.engine.supervisor.pool_problems import pool_problems
+from stator_node.engine.transport.links import Address
 
 pytestmark = pytest.mark.long
 
@@ -225,3 +228,20 @@ def test_an_idle_pool_stores_no_marks(pool):
     pool.run(10)
 
     assert before and pool.node("n1").links.hello.marks.by_node == before
+
+
+def test_the_peers_of_a_large_pool_store_a_mark_in_their_next_turn(pool):
+    node = pool.node("n1")
+    for name in (f"absent{number}" for number in range(27)):
+        node.view.nodes[name] = NodeView(name, "z1", Address("127.0.0.1", 1))
+    mark = node.requests.reported[MARK]
+    before = mark()
+
+    pool.put("second")
+    for _ in range(30):
+        durable = mark()
+        pool.run(0.05)
+        record = pool.node("n2").host.store.get_from("meta", VOLUME_KEY)
+        assert mark() > durable or str(durable).encode() in record
+
+    assert mark() > before

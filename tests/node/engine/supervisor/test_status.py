@@ -15,7 +15,8 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables import table
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import to_json
-from stator_node.engine.cluster_client.view import REPORT_AGE_SECONDS_MAX, ClusterView
+from stator_node.engine.cluster_client.partition_view import REPORT_AGE_SECONDS_MAX
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.status import nodes_of, partitions_of
 from stator_node.engine.transport.links import Address
 from stator_node.memory import ManualClock

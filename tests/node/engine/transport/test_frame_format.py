@@ -56,6 +56,8 @@ def test_numbers_on_the_wire_never_change() -> None:
         "ANSWER": 7,
         "COMPRESSED": 8,
         "BUSY": 10,
+        "PACKED": 11,
+        "STREAM": 12,
     }
     assert [status.value for status in Status] == [0, 1, 2, 3, 4]
     assert frame_format.PROTOCOL_VERSION == 1

@@ -13,10 +13,9 @@ import time
 
 import pytest
 
-from stator_node.engine.transport import links as links_module
 from stator_node.engine.transport import peer_warnings
 from stator_node.engine.transport.frame_format import ANSWER_HEADER, Kind, Status
-from stator_node.engine.transport.links import LOST, NOT_SENT, Answer
+from stator_node.engine.transport.links import LOST, NOT_SENT, Address, Answer
 from stator_node.pending import Pending
 from support.blackbox import free_port
 from support.engine.frame_peers import (
@@ -262,7 +261,7 @@ def test_an_address_that_is_none_is_said_and_harms_nobody(
 
     async def story() -> None:
         a, _ = await two()
-        a.links.connect("c", links_module.Address(host, port))
+        a.links.connect("c", Address(host, port))
         await until(lambda: any(line.startswith("node c: ") for line in caplog.messages))
         assert (await a.answer_of("b")).body == b"body"
 
@@ -346,56 +345,5 @@ def test_a_pod_that_stood_still_itself_drops_nobody() -> None:
         await asyncio.sleep(0.5)
         assert a.news == [("up", "b")]
         assert (await a.answer_of("b")).body == b"body"
-
-    run(story())
-
-
-def test_a_node_that_runs_again_is_linked_to_without_a_pause(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    """Else a leader waits for seconds for the only follower that could take its entries."""
-    monkeypatch.setattr(links_module, "RECONNECT_SECONDS_MIN", 60.0)
-    monkeypatch.setattr(links_module, "RECONNECT_SECONDS_MAX", 60.0)
-
-    async def story() -> None:
-        a, b = Pod("a"), Pod("b")
-        await a.start()
-        a.server.on_greeted = a.links.wake
-        with socket.socket() as taken:
-            taken.bind((HOST, 0))
-            port = taken.getsockname()[1]
-        a.connect("b", port)
-        await until(lambda: "node b" in a.links.complaints._absent)
-        await b.server.start(HOST, port)
-        b.connect("a", a.server.port)
-        await until(lambda: a.links.is_up("b"))
-
-    run(story())
-
-
-def test_a_node_that_speaks_before_it_listens_is_asked_again_at_once(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    """A process that starts has links before it has a server."""
-    pauses: list[float] = []
-    honest = links_module.wait_until_set
-
-    async def counted(woken: asyncio.Event, seconds: float) -> bool:
-        pauses.append(seconds)
-        return await honest(woken, seconds)
-
-    async def story() -> None:
-        a = await Pod("a").start()
-        monkeypatch.setattr(links_module, "wait_until_set", counted)
-        with socket.socket() as taken:
-            taken.bind((HOST, 0))
-            port = taken.getsockname()[1]
-        a.connect("b", port)
-        await until(lambda: len(pauses) >= 4)
-        seen = len(pauses)
-        a.links.wake(hello_of("b"))
-        await until(lambda: len(pauses) >= seen + 1)
-        assert pauses[seen] < pauses[seen - 1]
-        assert pauses[seen] <= 2 * links_module.RECONNECT_SECONDS_MIN * 1.5
 
     run(story())

@@ -1,8 +1,15 @@
 """An idle link saves half of its PINGs, and finds a lost peer no later for it."""
 
+import asyncio
+
 import pytest
 
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.pings import SWEEP_SECONDS, Pings
+from stator_node.pending import Pending
+from support import virtual_hosts
+from support.engine.frame_peers import Pod
+from support.engine.scripted_links import LoopClock
 
 
 @pytest.mark.parametrize("dies_after", [10, 11])
@@ -26,3 +33,30 @@ def test_a_skipped_ping_does_not_shorten_the_pause_that_a_request_survives(may_s
     while not pings.is_lost(0.0, requests=1):
         sent += pings.sweep(is_due=True, is_silent=True, may_skip=False)
     assert (sent - 1) * SWEEP_SECONDS == 1.25
+
+
+@pytest.mark.parametrize("pods, seconds", [(12, 1.5), (30, 1.75)])
+def test_a_gateway_of_a_large_pool_finds_silent_pods_before_a_request_needs_them(pods, seconds):
+    async def run():
+        gateway, *peers = [await Pod(f"n{number}").start() for number in range(1 + pods)]
+        links = gateway.links
+        links.clock, links.request = LoopClock(), lambda *_: Pending()  # All reports are held.
+        view = ClusterView(links, links.clock, "z1")
+        for each in peers:
+            await gateway.reach(each)
+            view.join(each.node_id, "z1", links.link(each.node_id).address)
+        following = asyncio.create_task(view.run())
+        await asyncio.sleep(1.1)
+        assert all(map(links.is_up, view.nodes))
+
+        for each in peers:
+            for connection in each.server._connections:
+                connection.send = lambda *_: True
+        await asyncio.sleep(seconds)
+
+        assert all(each.has_failed for each in links.all())
+        following.cancel()
+        for each in (gateway, *peers):
+            await each.stop()
+
+    virtual_hosts.run(run())

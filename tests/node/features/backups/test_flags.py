@@ -36,3 +36,15 @@ def test_wrong_flags_are_refused(flags, said, capsys):
         parse([*NODE, *flags.split()])
 
     assert said in capsys.readouterr().err
+
+
+def test_the_interval_comes_from_the_flag_or_else_from_the_environment(monkeypatch, capsys):
+    for text, seconds in (("", None), ("3", 3)):
+        monkeypatch.setenv("STATOR_ARCHIVE_INTERVAL_SECONDS", text)
+        assert parse(["local"]).store.interval_seconds == seconds
+        assert parse(["local", "--archive-interval=1"]).store.interval_seconds == 1
+    for text in ("0", "6", "2.5", "2s"):
+        monkeypatch.setenv("STATOR_ARCHIVE_INTERVAL_SECONDS", text)
+        with pytest.raises(SystemExit, match="2"):
+            parse(["local"])
+        assert "whole seconds from 1 to 5" in capsys.readouterr().err

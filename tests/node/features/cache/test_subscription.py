@@ -42,7 +42,7 @@ from support.virtual_hosts import in_virtual_time
 def deafen(cache, monkeypatch):
     """What it asks arrives, and no answer does, until `monkeypatch.undo()`."""
     links, ask = cache.view.links, cache.view.links.ask
-    monkeypatch.setattr(links, "ask", lambda *given: ask(*given[:-1], lambda *_: None))
+    monkeypatch.setattr(links, "ask", lambda *given: ask(*given[:6], lambda *_: None))
 
 
 async def seconds_of(cluster, work):
@@ -136,7 +136,7 @@ async def test_a_lease_is_counted_from_its_request_however_late_the_answer_is(mo
         links, ask, loop = cache.view.links, cache.view.links.ask, asyncio.get_running_loop()
 
         def ask_slowly(*given):
-            ask(*given[:-1], lambda *answer: loop.call_later(0.2, given[-1], *answer))
+            ask(*given[:6], lambda *answer: loop.call_later(0.2, given[6], *answer))
 
         monkeypatch.setattr(links, "ask", ask_slowly)
         asked_at = cluster.clock.monotonic()

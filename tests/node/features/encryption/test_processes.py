@@ -173,6 +173,7 @@ def test_files_are_private_and_a_deleted_table_s_keys_go(start_stator, tmp_path,
     server.kill()
 
     assert [each for each in (data, *data.rglob("*")) if each.stat().st_mode & 0o077] == []
+    assert "block_size=16384" in max(data.glob(f"{folders}rocksdb/OPTIONS-*")).read_text()
     client = blackbox.boto3_client(server.start().url)
     surely(client.restore_table_from_backup, TargetTableName="Back", BackupArn=backup["BackupArn"])
     assert reads(client, "Kept") and reads(client, "Back")

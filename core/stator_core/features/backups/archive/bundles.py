@@ -57,15 +57,15 @@ def bundle_name(owner: str, writer: int, number: int) -> str:
     return f"{bundles_by(owner, writer)}{number:016x}"
 
 
-def encode_bundle(name: str, bundle: Bundle) -> bytes:
+def encode_bundle(name: str, bundle: Bundle, packed: Sequence[bytes] = ()) -> bytes:
+    """`packed` has the records of all its parts, if the caller has packed them already."""
     index = [
         (timeline, *(f"{number:x}" for number in (*cover, partition_id, cursor, len(records))))
         for timeline, cover, partition_id, cursor, records in bundle.parts
     ]
     head = {"run": f"{bundle.run:x}", "has_changes": bundle.has_changes, "parts": index}
-    return object_format.encode(
-        name, head, (each for part in bundle.parts for each in part.records)
-    )
+    records = () if packed else (each for part in bundle.parts for each in part.records)
+    return object_format.encode(name, head, records, packed)
 
 
 def read_bundle(name: str, stored: bytes) -> Bundle:

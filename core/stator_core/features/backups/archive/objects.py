@@ -92,9 +92,11 @@ def numbers_in(names: Iterable[str]) -> list[tuple[int, int]]:
     return sorted(numbers)
 
 
-def encode_segment(name: str, covers: Sequence[Cover], records: Iterable[Entry]) -> bytes:
+def encode_segment(
+    name: str, covers: Sequence[Cover], records: Iterable[Entry] = (), packed: Iterable[bytes] = ()
+) -> bytes:
     """Encode a segment. The greatest `until` of its covers names the partition's next one."""
-    return encode(name, covers_to_json(covers), records)
+    return encode(name, covers_to_json(covers), records, packed)
 
 
 def read_segment(name: str, stored: bytes) -> tuple[list[Cover], Iterator[Entry]]:

@@ -17,6 +17,7 @@ from typing import Final
 
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS
 from stator_core.model.formats import object_format
 from stator_core.model.tables import table
 from stator_core.model.tables.table import Table
@@ -38,6 +39,7 @@ class PoolRecord:
     parts: Mapping[str, bytes] = field(default_factory=dict)
     account: str = ""  # the 12-digit account number
     label: str = ""  # the name by which people know the pool
+    interval_seconds: int = INTERVAL_SECONDS  # its default between bundles
 
 
 def records_of(owner: str) -> str:
@@ -65,7 +67,9 @@ def outdated(stamps: Sequence[int], horizon: int) -> list[int]:
 
 def encode_record(record: PoolRecord) -> bytes:
     tables = [table.to_json(each) for each in record.tables]
-    head = {"account": record.account, "label": record.label, "tables": tables}
+    head: dict[str, object] = {"account": record.account, "label": record.label, "tables": tables}
+    if record.interval_seconds != INTERVAL_SECONDS:  # Older releases ignore this member.
+        head["interval"] = record.interval_seconds
     parts = [(kind.encode(), content) for kind, content in sorted(record.parts.items())]
     return object_format.encode(record_name(record.owner, record.stamp), head, parts)
 
@@ -74,7 +78,8 @@ def read_record(owner: str, stamp: int, stored: bytes) -> PoolRecord:
     head, entries = object_format.read(record_name(owner, stamp), stored)
     tables = tuple(table.from_json(each) for each in head["tables"])
     parts = {kind.decode(): content for kind, content in entries}
-    return PoolRecord(owner, stamp, tables, parts, head["account"], head["label"])
+    interval = head.get("interval", INTERVAL_SECONDS)
+    return PoolRecord(owner, stamp, tables, parts, head["account"], head["label"], interval)
 
 
 def encode_watermark(owner: str, covers: Mapping[str, Sequence[Cover]]) -> bytes:

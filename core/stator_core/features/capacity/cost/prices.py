@@ -34,9 +34,10 @@ class ClassPrices(NamedTuple):
 
 
 class ArchivePrices(NamedTuple):
-    """Of the object store that has Stator's archive. By default S3's, for writes and lists."""
+    """Of the object store that has Stator's archive. By default S3's."""
 
-    million_requests: float = 5.0
+    million_requests: float = 5.0  # writes and lists
+    million_reads: float = 0.4
 
 
 class ExtraPrices(NamedTuple):
@@ -90,7 +91,8 @@ def parse(text: str) -> Prices:
         raise BadPrices(line, f"{_PLACE.sub('', str(error))}: {example}") from None
     except (RecursionError, ValueError):
         raise BadPrices(1, "a value is too long, or nested too deeply") from None
-    found.setdefault("archive", ArchivePrices()._asdict())
+    if isinstance(found.setdefault("archive", ArchivePrices()._asdict()), dict):
+        found["archive"].setdefault("million_reads", ArchivePrices().million_reads)
     found.setdefault("extras", ExtraPrices()._asdict())
     _check_names(found, Prices._fields, lines, 1, "the file")
     region = found["region"]

@@ -156,8 +156,9 @@ class _Writer:
     def _put(self, stored: Entries) -> SstFileWriter:
         try:
             if (file := self._file) is None:
-                options = family_options(Cache(0), MemoryBudget.of(DEFAULT_BYTES))
-                if not (self._sample and _is_worth_compressing(self._sample)):
+                budget = MemoryBudget.of(DEFAULT_BYTES)
+                options = family_options(Cache(0), budget, encrypted=self._sealer is not None)
+                if self._sample and not _is_worth_compressing(self._sample):
                     options.set_compression_type(DBCompressionType.none())
                 file = self._file = SstFileWriter(options)
                 file.open(str(self._path))

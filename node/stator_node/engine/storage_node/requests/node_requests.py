@@ -22,12 +22,13 @@ from stator_node import machine
 from stator_node.engine.cluster_client.members import ClusterMembers
 from stator_node.engine.cluster_client.operation_codes import OperationCode, name_of
 from stator_node.engine.cluster_client.problem_notes import NOTE, NOTES, ProblemNotes
+from stator_node.engine.cluster_client.report_deltas import FIGURES
 from stator_node.engine.cluster_client.view import SUPERVISORS
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.snapshot_transfer import ChunkRefused
 from stator_node.engine.storage_node.held_reports import HeldReports
 from stator_node.engine.storage_node.partition_load import PartitionLoads
-from stator_node.engine.storage_node.replica_reports import ReplicaReports, known_version
+from stator_node.engine.storage_node.replica_reports import POD_NEWS, ReplicaReports, known_version
 from stator_node.engine.storage_node.requests.control_requests import OK, Handler
 from stator_node.engine.storage_node.requests.epoch_requests import EpochRequests
 from stator_node.engine.storage_node.requests.partition_requests import (
@@ -59,7 +60,7 @@ class NodeRequests:
         reports: ReplicaReports,
     ) -> None:
         self._reports = reports
-        self._held_reports = HeldReports(host, reports)
+        self._held_reports = HeldReports(host, reports, self._pod_news)
         self._members = members
         self._host = host
         self._items = items
@@ -160,15 +161,17 @@ class NodeRequests:
             self.notes.take(asked[NOTE])
 
         def answer() -> None:
-            news = self._pod() | self._reports.since(known)
+            self._reports.note_pod(self._pod(), is_whole=True)
+            news = self._reports.since(known, asked)
             if known is None or asked.get("members"):
                 news["members"] = self._members.known  # a starting process must know whom to ask
             request.answer(Status.RESULT, orjson.dumps(news))
 
+        with_figures = asked.get(FIGURES, 0) is not None
         if known is not None and isinstance(seconds := asked.get("hold"), int | float):
-            self._held_reports.hold(known, seconds, answer)
+            self._held_reports.hold(known, seconds, answer, with_figures=with_figures)
         else:
-            self._reports.look(known)
+            self._reports.look(known, with_figures=with_figures)
             answer()
 
     def summary(self) -> dict[str, Any]:
@@ -178,6 +181,9 @@ class NodeRequests:
     def report(self) -> dict[str, Any]:
         """Return a fresh description of all that this pod holds."""
         return {**self._pod(), "partitions": self._reports.all()}
+
+    def _pod_news(self) -> dict[str, Any]:
+        return {name: self.reported[name]() for name in POD_NEWS if name in self.reported}
 
     def _pod(self) -> dict[str, Any]:
         """Return the report's part on the pod itself. `life` is its monotonic milliseconds."""

@@ -46,6 +46,7 @@ from stator_core.model.formats.item_format import Damaged
 from stator_core.model.tables.replication import unconfirmed
 from stator_core.model.tables.table import Table
 from stator_core.raft.raft import Raft
+from stator_node.engine.cluster_client.histories import request_history
 from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.cluster_client.undeletion_flags import is_for_former
@@ -219,6 +220,8 @@ class PartitionRequests:
             request.answer(Status.UNAVAILABLE, b"")
             return
         table = hosted.state.table
+        identifier = hosted.state.descriptor.table_identifier
+        request.history = request_history(identifier, request.operation)
         if table.undeletion is not None and is_for_former(table, request.operation, request.flags):
             request.answer(Status.UNAVAILABLE, b"")  # The sender then refreshes its view.
             return
@@ -229,9 +232,12 @@ class PartitionRequests:
                 and (age := self._age_of(hosted)) > AGE_MILLISECONDS_MAX
             ):
                 request.answer(Status.UNAVAILABLE, orjson.dumps({"age": age}))
-            elif request.flags & CAUGHT_UP and _may_lack_answered_writes(hosted):
+            elif not request.flags & CAUGHT_UP:
+                self._execute(hosted, request, asked)
+            elif _may_lack_answered_writes(hosted):
                 request.answer(Status.REDIRECT, redirect(hosted))
             else:
+                hosted.note_diverted_read()
                 self._execute(hosted, request, asked)
             return
         if not hosted.raft.leads:

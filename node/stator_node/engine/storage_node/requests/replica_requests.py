@@ -92,7 +92,9 @@ def _rebuild(host: ReplicaHost, request: Request) -> None:
     hosted, index = host.partitions[request.partition_id], orjson.loads(request.body).get("index")
     if index is None or (hosted.scrubbed is not None and hosted.scrubbed.index == index):
         damage = StorageDamaged(f"partition {request.partition_id} differs from its other replicas")
-        host.repair(hosted, damage, at_once=True)
+        host.guard(hosted, hosted.step_down)
+        host.process_now(hosted)  # A paused replica would no longer tell its successor.
+        hosted.commit.after_proposed(partial(host.repair, hosted, damage, at_once=True))
     request.answer(Status.RESULT, OK)
 
 

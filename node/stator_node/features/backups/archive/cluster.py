@@ -126,9 +126,12 @@ class ClusterPartitions:
                     failure.reason = reason
         raise failure
 
-    async def progress(self, owner: str, requests: dict[str, CheckpointRequest]) -> list[Progress]:
+    async def progress(
+        self, owner: str, requests: dict[str, CheckpointRequest], interval_seconds: float
+    ) -> list[Progress]:
         async def of(node: NodeView) -> Any:
-            more = [self._may_begin] if BUNDLES in node.report else []
+            # Older nodes begin if `all(more)`, so the interval changes nothing for them.
+            more = [self._may_begin, interval_seconds] if BUNDLES in node.report else []
             body = orjson.dumps([owner, requests, *more], default=list)
             code = OperationCode.ARCHIVE_PROGRESS
             told = await self._view.ask(node.node_id, code, body, ANSWER_SECONDS)

@@ -91,9 +91,12 @@ class LocalPartitions:
         await self.archivers.archive.put(made.name, content)
         return made, stamp
 
-    async def progress(self, owner: str, requests: dict[str, CheckpointRequest]) -> list[Progress]:
+    async def progress(
+        self, owner: str, requests: dict[str, CheckpointRequest], interval_seconds: float
+    ) -> list[Progress]:
         for source in self.led.sources():  # Not by a watch, for which each write would pay.
             self.archivers.wake(source)
+        self.archivers.interval_seconds = interval_seconds
         return self.archivers.progress(requests)
 
     def stop(self) -> None:

@@ -4,6 +4,7 @@
     ARCHIVE_SLICE     [directory, start, applied, epoch]   the slice, a problem, or null: not here
     ARCHIVE_PROGRESS  [owner, requests by timeline]     a `Progress` of each archiver
                       [the same, whether to begin]      [those, whether it is no copy]
+                      [the same, the interval]          the same
     ARCHIVE_COVERS    [timelines, above]                [covers, those to ask again, if it is busy]
     ARCHIVE_RELAY     covers for its next bundle        true
     ARCHIVE_SETTLE    timelines                         idle covers that follow the segments
@@ -24,6 +25,7 @@ from typing import Any
 import orjson
 
 from stator_core.features.backups.archive import pool_objects
+from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS
 from stator_core.model.formats.item_format import Damaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -156,16 +158,17 @@ class ArchiveRequests:
         return hosted.raft, hosted.state.descriptor.range_epoch
 
     def _progress(self, request: Request) -> None:
-        owner, requests, *may_begin = orjson.loads(request.body)
+        owner, requests, *more = orjson.loads(request.body)
+        self.archivers.interval_seconds = more[1] if more[1:] else INTERVAL_SECONDS
         if owner != self._owner:
             with suppress(StorageFailed):  # The next request brings the owner again.
                 self._host.sync.write_now([("meta", OWNER_KEY, owner.encode())])
                 self._owner = owner
         told = self.archivers.progress(
             {timeline: CheckpointRequest(*each) for timeline, each in requests.items()},
-            may_begin=all(may_begin),
+            may_begin=all(more[:1]),
         )
-        answer = [told, self.archivers.is_original] if may_begin else told
+        answer = [told, self.archivers.is_original] if more else told
         request.answer(Status.RESULT, orjson.dumps(answer, default=list))
 
     def _answer(self, work: Callable[[Any], Awaitable[object]], request: Request) -> None:

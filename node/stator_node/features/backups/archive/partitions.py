@@ -100,8 +100,10 @@ class Partitions(Protocol):
         Raises DynamoDBError, StoreFailed, and NotRestorable where the only copy is damaged.
         """
 
-    async def progress(self, owner: str, requests: dict[str, CheckpointRequest]) -> list[Progress]:
-        """Send the requests, and return the progress of the partitions that answer."""
+    async def progress(
+        self, owner: str, requests: dict[str, CheckpointRequest], interval_seconds: float
+    ) -> list[Progress]:
+        """Send the requests and the interval, and return the progress of those that answer."""
 
     def stop(self) -> None:
         """Stop any work that must end with the archive manager."""

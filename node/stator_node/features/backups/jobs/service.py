@@ -17,6 +17,7 @@ import orjson
 from stator_core.engine.scheduling import Clients
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_core.features.access.authorization.lookups import Resource
+from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS
 from stator_core.json_types import Members
 from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.ingestion.file_sinks import FileSink
@@ -149,6 +150,10 @@ class BackupService:
     async def archived_tables(self, source: str) -> list[Resource]:
         """Answer the lookup `ARCHIVED_TABLE`. Raises DynamoDBError."""
         return await self._access.resources(source) if self._context else []
+
+    def interval_seconds(self) -> float:
+        context = self._context
+        return context.archive_manager.shared.interval.seconds if context else INTERVAL_SECONDS
 
     def billed_amounts(self, since: float) -> Mapping[str, Mapping[str, int]]:
         return billed_amounts(self._backups.all() if self._context else (), self.jobs, since)

@@ -72,6 +72,7 @@ class StatorOperations:
         ended = [job for job in jobs if job.ended is not None][-ENDED_SHOWN_MAX:]
         shown = [*ended, *(job for job in jobs if job.ended is None)]
         answer: Members = {"Configured": True, "Tables": tables}
+        answer["IntervalSeconds"] = archive_manager.shared.interval.seconds
         if pending:
             answer["PendingTables"] = pending
         answer["FailedBackups"] = [

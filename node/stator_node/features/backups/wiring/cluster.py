@@ -9,9 +9,12 @@ from pathlib import Path
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.routing.router import ClusterRouter
+from stator_node.engine.storage.records import Records
+from stator_node.engine.supervisor import old_record
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.features.backups.archive.cluster import ClusterPartitions
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
+from stator_node.features.backups.archive.management.interval import KIND, Interval
 from stator_node.features.backups.archive.probes import NodeProbes
 from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
@@ -19,6 +22,8 @@ from stator_node.features.backups.jobs.service import BackupService
 from stator_node.features.backups.jobs.task_requests import SCRATCH
 from stator_node.features.backups.jobs.workers import NodeWorkers
 from stator_node.roles.control import ClusterData, ControlRole
+
+NEW_POOL_LEVEL = 3  # A pool that begins below this format level has processes of older releases.
 
 
 def archive_and_service(
@@ -31,6 +36,7 @@ def archive_and_service(
     probes = objects is not None and data.probes_store
     manager = ArchiveManager(role.store, catalog, partitions, archive, clock, probes=probes)
     manager.pool_problems = partial(pool_problems, view)
+    manager.shared.interval = _interval(role)
     if objects is not None:
         tell = data.supervisor.membership.note_peers_with_store
         role.run(NodeProbes(view, catalog, archive, tell).run)
@@ -41,3 +47,12 @@ def archive_and_service(
         scratch = Path(tempfile.gettempdir()) / f"{SCRATCH}-{data.cluster_id}"
     workers, file_sink = partial(NodeWorkers, view), ClusterFileSink(calls)
     return manager, BackupService(*parts, scratch, make_workers=workers, file_sink=file_sink)
+
+
+def _interval(role: ControlRole) -> Interval:
+    """Only a new pool has no supervisor's record yet, because a lost one is rebuilt by now."""
+    chosen = role.settings.store.interval_seconds if role.settings.store else None
+    interval = Interval(chosen, Records(role.store, KIND, role.life.storage_failed))
+    if not old_record.is_there(role.store) and role.format_level.number >= NEW_POOL_LEVEL:
+        interval.begin_new_pool()
+    return interval

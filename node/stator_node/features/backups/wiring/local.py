@@ -12,6 +12,7 @@ from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.operations.items import ItemOperations
 from stator_node.features.backups.archive.local import LocalPartitions
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
+from stator_node.features.backups.archive.management.interval import Interval
 from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.jobs.item_sinks import LocalSink
 from stator_node.features.backups.jobs.service import BackupService
@@ -29,6 +30,8 @@ def archive_and_service(
     )
     manager = ArchiveManager(role.store, catalog, partitions, archive, clock)
     manager.pool_problems = partial(of_process, "local", "", role.problems)
+    if role.settings.store is not None:
+        manager.shared.interval = Interval(role.settings.store.interval_seconds)
     scan = ItemOperations(catalog.serving, data.executor).by_name()["Scan"]
     room_bytes = data.volume.room_bytes
     sink, file_sink = LocalSink(data.executor, room_bytes, catalog.serving), None

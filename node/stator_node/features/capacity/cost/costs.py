@@ -17,6 +17,7 @@ import orjson
 from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import ValidationException
 from stator_core.exposition import Family, Labels
+from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS
 from stator_core.features.capacity.cost import estimate, extras, load, request
 from stator_core.features.capacity.cost.estimate import Estimate
 from stator_core.features.capacity.cost.load import MINUTE, Load, Span
@@ -61,6 +62,7 @@ class Costs:
         prices: Path | None,
         view: StorageNodes,
         billed_amounts: BilledAmounts = lambda _: {},
+        archive_interval: Callable[[], float] = lambda: INTERVAL_SECONDS,
     ) -> None:
         self._catalog = catalog
         self._statistics = statistics
@@ -70,6 +72,7 @@ class Costs:
         self._prices = prices
         self._view = view
         self._billed_amounts = billed_amounts
+        self._archive_interval = archive_interval
         self._tasks = Tasks()
         self._worked = 0.0  # seconds
         self._metrics: list[tuple[Labels, float]] = []
@@ -127,6 +130,8 @@ class Costs:
         page: Members = {"Region": prices.region, "WindowSeconds": asked.window_seconds}
         page["StorageNodes"] = max(1, len(self._view.nodes))
         page["DollarsPerMillionArchiveRequests"] = prices.archive.million_requests
+        page["DollarsPerMillionArchiveReads"] = prices.archive.million_reads
+        page["ArchiveIntervalSeconds"] = self._archive_interval()
         # Jobs are too few for one day to stand for a month, so those of the last month count.
         billed, shown = self._billed_amounts(self._clock.now() - extras.MONTH_SECONDS), []
         for number, name in enumerate(names):
@@ -181,6 +186,7 @@ class Costs:
         if present.recovery_days:
             known = self._view.partitions_of(table.identifier, 0, HASH_SPACE)
             shown["ArchivedPartitions"] = max(1, len(known))
+            shown["RecoveryPeriodInDays"] = present.recovery_days
         self._worked += self._now() - began
         return bill, shown
 

@@ -14,11 +14,13 @@ from pathlib import Path
 import orjson
 
 from stator_core.errors import ServiceUnavailable, ValidationException
+from stator_core.features.global_tables import copy_messages
 from stator_core.json_types import Members
 from stator_core.model.tables.replication import Peer
 from stator_node import periodic
 from stator_node.engine.cluster_client.partition_call import refused_error
-from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.compression import LinkCompression
+from stator_node.engine.transport.frame_format import NO_HISTORY, Status
 from stator_node.engine.transport.tls_files import TlsRefused, is_loopback
 from stator_node.features.global_tables.links import protocol
 from stator_node.features.global_tables.links.link import RegionLink, RegionUnreachable
@@ -43,6 +45,7 @@ class RegionCalls:
         is_private: Callable[[str], bool] = is_loopback,
     ) -> None:
         """`region` is the own. Without the directory `tls`, only private hosts are spoken to."""
+        self.compression: LinkCompression | None = None
         self._hello = protocol.hello_of(region)
         self._clock = clock
         self._chance = chance
@@ -52,9 +55,11 @@ class RegionCalls:
         self._bad_files: tuple[object, str] = None, ""  # their signature, and what is wrong
 
     async def carry(self, peer: Peer, body: bytes) -> bytes:
-        """The `Carrier`."""
+        """The `Carrier`. A batch's history is its table's id. A copy's files are compressed."""
+        is_copy = body.startswith(copy_messages.MARK)
+        history = NO_HISTORY if is_copy else int.from_bytes(f"table {peer.table_id}".encode())
         try:
-            return await self.call(peer.region, peer.endpoint, Call.BATCH, body)
+            return await self.call(peer.region, peer.endpoint, Call.BATCH, body, history)
         except ValidationException as error:
             if error.message != TOO_LARGE_FOR_A_RELEASE:
                 raise
@@ -68,10 +73,12 @@ class RegionCalls:
         answer = await self.call(region, endpoint, Call.MESSAGE, orjson.dumps(members))
         return dict(orjson.loads(answer))
 
-    async def call(self, region: str, endpoint: str, call: Call, body: bytes) -> bytes:
+    async def call(
+        self, region: str, endpoint: str, call: Call, body: bytes, history: int = NO_HISTORY
+    ) -> bytes:
         """A JSON object. Some operations of clients have an empty answer."""
         link = self._links.get((region, endpoint)) or self._open(region, endpoint)
-        status, answer = await link.ask(call, body, ANSWER_SECONDS)
+        status, answer = await link.ask(call, body, ANSWER_SECONDS, history)
         members = {} if call is Call.CLIENT and not answer else protocol.members_of(answer)
         if members is not None and status is Status.RESULT:
             return answer
@@ -107,7 +114,15 @@ class RegionCalls:
         signature = files.signature() if files else ()
         if signature != self._bad_files[0]:  # Reading them is slow, and every sender asks.
             try:
-                return RegionLink(self._hello, region, endpoint, files, self._clock, self._chance)
+                return RegionLink(
+                    self._hello,
+                    region,
+                    endpoint,
+                    files,
+                    self._clock,
+                    self._chance,
+                    self.compression,
+                )
             except TlsRefused as error:
                 self._bad_files = signature, str(error)
         raise TlsRefused(self._bad_files[1])

@@ -8,12 +8,19 @@ from collections.abc import Callable
 from typing import Literal
 
 from stator_core.errors import ServiceUnavailable
-from stator_node.engine.transport.frame_format import Hello, Status
+from stator_node.engine.transport.compression import WINDOW_BYTES, LinkCompression
+from stator_node.engine.transport.frame_format import NO_HISTORY, Hello, Status
 from stator_node.engine.transport.links import Answer, Links
 from stator_node.engine.transport.peer_warnings import PeerWarnings
 from stator_node.engine.transport.tls_files import TlsFiles
 from stator_node.engine.transport.tls_renewal import renewing
-from stator_node.features.global_tables.links.protocol import WRONG_REGION, Call, address_of
+from stator_node.features.global_tables.links.protocol import (
+    WRONG_REGION,
+    Call,
+    address_of,
+    packed,
+    with_checksum,
+)
 from stator_node.interfaces import Clock
 
 Reason = Literal["Unreachable", "CertificateRefused", "WrongRegion", "BadAnswer"]
@@ -91,6 +98,7 @@ class RegionLink:
         files: TlsFiles | None,
         clock: Clock,
         chance: Callable[[], float],
+        compression: LinkCompression | None = None,
     ) -> None:
         """Raises TlsRefused."""
         tls = files.context(ssl.Purpose.SERVER_AUTH) if files else None
@@ -100,17 +108,27 @@ class RegionLink:
         self._name = f"Region {region} at {endpoint}"
         self._links = links = Links(hello, clock, chance, patience=PATIENCE)
         links.complaints = self._attempts = _Attempts(self._name, address.host)
+        links.compression = compression
         links.on_down = self._went_down
         if tls is not None:
             links.renew(tls)
         self._renewals = renewing(files, links)
         links.connect(region, address)
 
-    async def ask(self, call: Call, body: bytes, seconds: float) -> Answer:
-        """Raises RegionUnreachable, at once while the link is known to be down."""
+    async def ask(self, call: Call, body: bytes, seconds: float, history: int) -> Answer:
+        """Raises RegionUnreachable, at once while the link is known to be down.
+
+        A body with a history is a batch. It is compressed by the link, or else by itself.
+        """
         self.was_used = True
         await self._attempts.settled.wait()
-        answer = await self._links.request(self._region, 0, call, 0, body, seconds)
+        route = self._links.route(self._region)
+        fits_stream = route is not None and route.is_compressed and len(body) < WINDOW_BYTES
+        if history != NO_HISTORY and fits_stream:
+            body = with_checksum(body)
+        elif history != NO_HISTORY:
+            body, history = packed(body), NO_HISTORY
+        answer = await self._links.request(self._region, 0, call, 0, body, seconds, history)
         if answer.status not in (Status.UNKNOWN, Status.UNAVAILABLE):
             return answer
         was_sent = answer.status is Status.UNKNOWN

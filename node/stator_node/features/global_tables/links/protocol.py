@@ -4,14 +4,19 @@ from __future__ import annotations
 
 from enum import IntEnum
 from pathlib import Path
+from zlib import crc32
+
+import zstandard
 
 from stator_core.answers import object_of
+from stator_core.errors import ValidationException
 from stator_core.json_types import Members
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.tls_files import TlsFiles
 
 WRONG_REGION = "this port is of Region"
+CHECKSUM_MARK = b"sum:"
 
 
 class Call(IntEnum):
@@ -25,6 +30,26 @@ class Call(IntEnum):
 def hello_of(region: str) -> Hello:
     """All processes of a Region speak under its name."""
     return Hello("regions", region, "gateway", "")
+
+
+def packed(batch: bytes) -> bytes:
+    """Return a batch in the form that every release takes."""
+    return zstandard.ZstdCompressor(1, write_checksum=True).compress(batch)
+
+
+def with_checksum(batch: bytes) -> bytes:
+    """Return a batch for a compressed link, which checks only the frames that it compresses."""
+    return CHECKSUM_MARK + batch + crc32(batch).to_bytes(4)
+
+
+def without_checksum(body: bytes) -> bytes:
+    """Undo `with_checksum`, and return any other body as it is. Raises ValidationException."""
+    if not body.startswith(CHECKSUM_MARK):
+        return body
+    batch = body[len(CHECKSUM_MARK) : -4]
+    if with_checksum(batch) != body:
+        raise ValidationException("The batch was damaged on its way: its checksum is wrong")
+    return batch
 
 
 def certified_name(region: str) -> str:

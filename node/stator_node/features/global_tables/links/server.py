@@ -21,6 +21,7 @@ from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.json_types import Members
 from stator_node import periodic
 from stator_node.engine.cluster_client.partition_call import refusal
+from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import FrameRefused, Hello, Status
 from stator_node.engine.transport.server import FrameServer, Request
@@ -59,10 +60,11 @@ class RegionServer:
     def __init__(
         self, region: str, take: Take, receive: Receive, serve: Take | None = None
     ) -> None:
+        self.compression: LinkCompression | None = None
         self._region = region
         self._receive = receive
         self._handlers: dict[int, Take | None] = {
-            Call.BATCH: take,
+            Call.BATCH: lambda sender, body: take(sender, protocol.without_checksum(body)),
             Call.MESSAGE: self._message,
             Call.CLIENT: serve,
         }
@@ -74,6 +76,7 @@ class RegionServer:
         """Returns the port. Raises OSError, TlsRefused."""
         files = protocol.tls_files(tls) if tls else None
         server = _Server(protocol.hello_of(self._region), self, tls=for_listening(files))
+        server.compression = self.compression
         renewal = Renewal(files, None, server) if files else None
         await server.start(host, port)
         self._server = server

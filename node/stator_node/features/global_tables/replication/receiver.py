@@ -1,9 +1,9 @@
 """Receives a batch from another Region, unpacks it, and routes its writes to their partitions.
 
-A body is a batch (`stator_core.features.global_tables.batches`) in zstd. The answer is {"winners":
-[NUMBER, ...], "ttl_version": NUMBER}. It says that this Region durably has each write or a newer
-one, and which setting of time to live it knows. The messages of a strong table's cross-Region log
-come the same way, and so do those of a copy.
+A body is a batch (`stator_core.features.global_tables.batches`), in zstd unless its link is
+compressed. The answer is {"winners": [NUMBER, ...], "ttl_version": NUMBER}. It says that this
+Region durably has each write or a newer one, and which setting of time to live it knows. The
+messages of a strong table's cross-Region log come the same way, and so do those of a copy.
 """
 
 from __future__ import annotations
@@ -61,11 +61,9 @@ def _check_sender(named: str, sender_region: str) -> None:
         raise ValidationException("The batch names another Region than its connection")
 
 
-def packed(batch: bytes) -> bytes:
-    return zstandard.ZstdCompressor(1, write_checksum=True).compress(batch)
-
-
 def _unpacked(body: bytes) -> bytes:
+    if not body.startswith(zstandard.FRAME_HEADER) and len(body) <= UNPACKED_BYTES_MAX:
+        return body
     try:
         if 0 <= zstandard.frame_content_size(body) <= UNPACKED_BYTES_MAX:
             return zstandard.decompress(body)

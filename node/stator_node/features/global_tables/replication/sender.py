@@ -33,7 +33,6 @@ from stator_node.features.global_tables.replication import reading
 from stator_node.features.global_tables.replication.confirmation import Confirmation
 from stator_node.features.global_tables.replication.copy_sending import CopyMeans, RunSender
 from stator_node.features.global_tables.replication.progress import Carrier, Progress
-from stator_node.features.global_tables.replication.receiver import packed
 from stator_node.interfaces import Clock
 from stator_node.pending import rest
 
@@ -222,7 +221,7 @@ class Sender(BatchConsumer):
             agreement = Agreement.of(self.source.table())
             head = head._replace(ttl_history=history_of(agreement) if agreement else ())
         sent_at = self._clock.now()
-        body = await self._carry(packed(batches.encode(head, writes)))
+        body = await self._carry(batches.encode(head, writes))
         try:
             answer = orjson.loads(body)
             winners = [writes[number] for number in answer["winners"][: len(writes)]]

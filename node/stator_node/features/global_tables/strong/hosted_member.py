@@ -26,7 +26,7 @@ from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.sources import Source
 from stator_node.features.global_tables.replication.progress import Carrier
-from stator_node.features.global_tables.replication.receiver import Deliver, packed
+from stator_node.features.global_tables.replication.receiver import Deliver
 from stator_node.features.global_tables.replication.region_log_client import RegionLogState
 from stator_node.features.global_tables.strong.outbox import Outbox
 from stator_node.interfaces import Clock
@@ -219,7 +219,7 @@ class HostedMember:
         assert self._log is not None
         applied = self._log.mark.applied.entry
         head = Head(self.name, self.strong.group, self._region, applied, member.settled)
-        await self._carrier(peer, packed(messages.encode(head, notes)))
+        await self._carrier(peer, messages.encode(head, notes))
 
     async def _mark(self, log: StoredLog, mark: Mark) -> None:
         await self._store(log.writes(mark))

@@ -164,7 +164,7 @@ async def test_a_base_that_reaches_the_store_after_the_deletion_leaves_the_last_
         await put(name, content)
 
     it.archive.put = hang_at_a_base
-    await archived_node.hours_pass(24)
+    await archived_node.hours_pass(3 * 24)
     await it.process.call("DeleteTable", TableName="Music")
     await asyncio.sleep(5)
     assert hanging and not it.process.catalog.tables

@@ -1,21 +1,25 @@
 """Calls to another Region: answers, errors, and answers that are slow or rubbish."""
 
-from types import SimpleNamespace
+import asyncio
 
 import pytest
+import zstandard
 
 from stator_core.errors import (
     ConditionalCheckFailedException,
     ServiceUnavailable,
     ValidationException,
 )
+from stator_core.model.tables.replication import Peer
+from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import FrameServer
 from stator_node.features.global_tables.links.calls import (
     ANSWER_SECONDS,
 )
 from stator_node.features.global_tables.links.protocol import hello_of
-from support.global_tables.region_link import HOST, LoopClock, open_link
+from support.engine.packed_links import item
+from support.global_tables.region_link import HOST, LinkFixture, LoopClock, open_link
 from support.virtual_hosts import run
 
 now = LoopClock().monotonic
@@ -83,6 +87,53 @@ def test_a_region_whose_release_takes_no_large_item_is_named_with_the_remedy():
         async with open_link() as link:
             link.handle = refuse
             with pytest.raises(ServiceUnavailable, match=r"Region us runs .* Upgrade that Region"):
-                await link.calls.carry(SimpleNamespace(region="us", endpoint=link.endpoint), b"")
+                await link.calls.carry(Peer("us", link.endpoint, "id"), b"")
+
+    run(story())
+
+
+@pytest.mark.parametrize("accepts", [True, False])
+def test_batches_use_their_tables_stream_or_else_go_as_releases_take_them(accepts):
+    async def take(sender, body):
+        return b"{}"
+
+    async def story():
+        link, batches = LinkFixture(None), [item(number) for number in range(20)]
+        link.calls.compression = sent = LinkCompression()
+        link.port.compression, link.handle = LinkCompression() if accepts else None, take
+        link.number = await link.port.start(HOST, 0)
+        for number, batch in enumerate(batches):
+            await link.calls.carry(Peer("us", link.endpoint, f"id-{number % 2}"), batch)
+        streams = sent.sending
+        link.calls.close()
+        await link.port.stop()
+        await asyncio.sleep(0.02)
+        if accepts:
+            assert (link.taken, streams) == (batches, 2)
+            assert sent.bytes_after < 0.7 * sum(len(zstandard.compress(it)) for it in batches)
+        else:
+            assert list(map(zstandard.decompress, link.taken)) == batches
+
+    run(story())
+
+
+def test_a_batch_that_its_link_leaves_uncompressed_still_has_a_checksum():
+    async def story():
+        link = LinkFixture(None)
+        link.calls.compression, link.port.compression = LinkCompression(), LinkCompression()
+        receive = link.port.request_received
+
+        def damaging(sender, request):
+            request.body = request.body.replace(b"key 1", b"key 3")
+            receive(sender, request)
+
+        link.port.request_received = damaging
+        link.number = await link.port.start(HOST, 0)
+        with pytest.raises(ValidationException, match="damaged on its way"):
+            await link.calls.carry(Peer("us", link.endpoint, "id"), b'{"delete": "key 1"}')
+        link.calls.close()
+        await link.port.stop()
+        await asyncio.sleep(0.02)
+        assert link.taken == []
 
     run(story())

@@ -5,7 +5,8 @@ import pytest
 from stator_core.errors import ValidationException
 from stator_core.features.global_tables import batches
 from stator_core.model.keys import keys
-from stator_node.features.global_tables.replication.receiver import UNPACKED_BYTES_MAX, packed
+from stator_node.features.global_tables.links.protocol import packed
+from stator_node.features.global_tables.replication.receiver import UNPACKED_BYTES_MAX
 from support.global_tables.replicating import between_two
 from support.one_node import key
 

@@ -9,8 +9,8 @@ from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.strong import ordering
 from stator_core.model.formats.transaction_format import REGION_LOG, bounds
 from stator_core.model.tables.replication import Peer, Replication, Strong
+from stator_node.features.global_tables.links.protocol import packed
 from stator_node.features.global_tables.replication import tombstone_sweep
-from stator_node.features.global_tables.replication.receiver import packed
 from stator_node.features.global_tables.strong.hosted_member import LOST, NO_QUORUM, UNKNOWN
 from stator_node.features.global_tables.strong.items import SEALED
 from support.global_tables.virtual_regions import NAMES, in_regions, refusal

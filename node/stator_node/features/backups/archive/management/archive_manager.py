@@ -517,7 +517,8 @@ class ArchiveManager:
         # Only segments reveal a copy's changes, and nodes of older releases write no bundles.
         by_segments = bool(self._record.wary_seconds) or not self._partitions.all_bundle()
         requests = {each.name: each.checkpoint(by_segments=by_segments) for each in works}
-        reports = await self._partitions.progress(self._record.owner, requests)
+        interval = self.shared.interval.seconds
+        reports = await self._partitions.progress(self._record.owner, requests, interval)
         self._reported_problem = next((each.trouble for each in reports if each.trouble), None)
         by_timeline = defaultdict(list)
         for each in reports:

@@ -18,6 +18,7 @@ from stator_core.engine.partitions.archive_coverage import Cover, reach
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects, retention, unsure_times
 from stator_core.features.backups.archive.objects import Slice
+from stator_core.features.backups.archive.schedule import days_between_bases
 from stator_core.features.backups.archive.timelines import Timeline
 from stator_core.features.backups.evidence import outside_windows
 from stator_core.model.formats.object_format import NotRestorable
@@ -28,6 +29,7 @@ from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.object_store.retries import RetriedObjects
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive.management import removal
+from stator_node.features.backups.archive.management.interval import Interval
 from stator_node.features.backups.archive.management.missing_segments import write_missing_segments
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.management.record_recovery import compare_timeline
@@ -45,11 +47,9 @@ RETRY_SECONDS = 2.0
 SILENT_SECONDS = 10.0  # After this long without all reports, the window is read from the store.
 REFUSING_SECONDS = SILENT_SECONDS + 2  # By then a store of usual speed has been read.
 TIDY_SECONDS = 3600.0
-STORED_SECONDS = 5.0  # A store that works has every change by then.
+STORED_SECONDS = 3.0  # A store that works has every change this long after its interval.
 # Removal follows a clock that has jumped, or a long stop, only this much faster than time passes.
 AGING_RATE_MAX = 1.1
-BASE_WEIGHT_MIN = 64 << 20
-DAILY_BASE_SHARE = 0.1  # With less change, a table gets one base in the length of its window.
 REQUESTS_AT_ONCE = 4
 
 
@@ -64,6 +64,7 @@ class TimelineContext:
     retained_points: RetainedPoints
     claims: removal.Claims
     clock: Clock
+    interval: Interval = field(default_factory=Interval)
     problems: Problems = field(default_factory=Problems)
     news: asyncio.Event = field(default_factory=asyncio.Event)
     slicing: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_AT_ONCE))
@@ -87,6 +88,7 @@ class TimelineContext:
 class GrowingBase:
     began: int
     ended: int
+    weight: int  # of the changes that segments had when it began
     slices: list[Slice] = field(default_factory=list)
 
 
@@ -192,7 +194,8 @@ class TimelineMaintenance:
 
     def is_awaited(self) -> bool:
         """Return whether something waits for a higher watermark, and the partitions keep up."""
-        return self.watermark < self.checkpoint().at_once and self.lag_seconds < 2 * RETRY_SECONDS
+        keep_up = self.lag_seconds < self._shared.interval.seconds + RETRY_SECONDS
+        return self.watermark < self.checkpoint().at_once and keep_up
 
     def receive(self, reports: list[Progress]) -> None:
         """Take in the partitions' reports, of which some may be missing. Raises StorageFailed."""
@@ -214,12 +217,16 @@ class TimelineMaintenance:
         self._weight += sum(each.size for each in reports)
         if any(each.size for each in reports):
             self._record.change_timeline(self.name, has_changed=True)
-        is_heavy = self._weight > max(kept.base_bytes, BASE_WEIGHT_MIN)
-        days = 1 if self._weight >= kept.base_bytes * DAILY_BASE_SHARE else kept.days
-        is_old = kept.has_changed and self.latest - kept.based > days * DAY
-        if not kept.based or (kept.days and (is_heavy or is_old)):
+        if not kept.based or self._is_base_outdated():
             self._base_due.set()
         self.news.set()
+
+    def _is_base_outdated(self) -> bool:
+        kept = self.kept
+        if not (kept.days and kept.has_changed):
+            return False
+        age_days = max(self.latest - kept.based, 1) / DAY
+        return age_days > days_between_bases(kept.base_bytes, self._weight / age_days, kept.days)
 
     @property
     def unsure(self) -> unsure_times.Spans:
@@ -245,7 +252,8 @@ class TimelineMaintenance:
     async def _find_beginnings(self) -> None:
         """Find where new unsure spans begin. Until then, restores to all earlier times fail too."""
         lacking = tuple(each for each in self.unsure if not each.since)
-        if lacking and self._shared.clock.monotonic() - self._unsure_at >= STORED_SECONDS:
+        stored_at = self._unsure_at + self._shared.interval.seconds + STORED_SECONDS
+        if lacking and self._shared.clock.monotonic() >= stored_at:
             found = await Reader(self._shared.archive).with_beginnings(self.name, lacking)
             since = {each.noticed: each.since for each in found}
             spans = (s._replace(since=s.since or since.get(s.noticed, 0)) for s in self.unsure)
@@ -401,11 +409,11 @@ class TimelineMaintenance:
         shared = self._shared
         if self._base is None:
             await self.begin(table)
-            began = self.kept.began
+            began, weight = self.kept.began, self._weight
             if self.kept.based:
                 began, _ = await shared.partitions.checkpoint(table, self.kept.based)
-            self._base = GrowingBase(began, began)
-        base, weight = self._base, self._weight
+            self._base = GrowingBase(began, began, weight)
+        base = self._base
         first, end = (place_key(table.identifier, each) for each in (0, HASH_SPACE))
         while (start := base.slices[-1].end if base.slices else first) < end:
             async with shared.slicing:
@@ -427,7 +435,8 @@ class TimelineMaintenance:
             based=base.ended,
             base_bytes=sum(each.size for each in base.slices),
             weight=0,
-            has_changed=self.moved > base.began,
+            # A segment that was written meanwhile stays with this base, and may have deleted items.
+            has_changed=self.moved > base.began or self._weight > base.weight,
         )
-        self._base, self._weight = None, self._weight - weight
+        self._base, self._weight = None, self._weight - base.weight
         maintenance.count("archive_base")

@@ -10,16 +10,19 @@ import asyncio
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import NamedTuple
 
 from stator_core.engine.partitions.archive_coverage import Cover, Covers
 from stator_core.features.backups.archive import bundles, pool_objects
 from stator_core.features.backups.archive.bundles import Part
+from stator_core.features.backups.archive.schedule import BUNDLE_BYTES, PART_BYTES
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, ReadableObjects
 from stator_node.features.backups.archive.reading.listing import numbers_under
 
 GETS_AT_ONCE = 8
+BYTES_AT_ONCE = 48 << 20  # judged by the largest bundle so far, and at first by a full one
 
 Take = Callable[[str, Part], Awaitable[None]]  # with the name of its bundle
 
@@ -53,6 +56,7 @@ class BundleIndex:
         self._store = store
         self._owner = owner
         self._reading = asyncio.Lock()
+        self._largest_bytes = 0
         self._read: set[str] = set()
         self._timelines: dict[str, Bundled] = defaultdict(Bundled)
         self.damaged: list[str] = []
@@ -94,8 +98,8 @@ class BundleIndex:
         self, names: list[str], offer: Callable[[str, Iterable[Part]], Awaitable[None]]
     ) -> bool:
         """Read and index these bundles. Return False if one that was indexed is gone or damaged."""
-        for at in range(0, len(names), GETS_AT_ONCE):
-            some = names[at : at + GETS_AT_ONCE]
+        left = iter(names)
+        while some := list(islice(left, self._gets_at_once())):
             for name, parts in zip(
                 some, await asyncio.gather(*map(self._parts, some)), strict=True
             ):
@@ -107,9 +111,15 @@ class BundleIndex:
                         self._add(name, parts)
         return True
 
+    def _gets_at_once(self) -> int:
+        expected_bytes = self._largest_bytes or BUNDLE_BYTES + PART_BYTES
+        return max(1, min(GETS_AT_ONCE, BYTES_AT_ONCE // expected_bytes))
+
     async def _parts(self, name: str) -> Iterable[Part] | None:
         try:
-            return bundles.read_bundle(name, await self._store.get(name)).parts
+            stored = await self._store.get(name)
+            self._largest_bytes = max(self._largest_bytes, len(stored))
+            return bundles.read_bundle(name, stored).parts
         except NoSuchObject:
             return None  # Segments have its changes by now.
         except (ObjectDamaged, NotRestorable) as error:

@@ -45,6 +45,7 @@ E = TypeVar("E", Entry, SizedItem)
 BATCH_ITEMS = 32  # in a slice of the scheduler
 BATCH_BYTES = 1 << 20
 GETS_AT_ONCE = 4
+LARGE_SEGMENT_BYTES = 8 << 20  # Half as many are read at once, unless they have proved smaller.
 SEGMENTS_KNOWN_MAX = 20_000
 
 
@@ -89,6 +90,7 @@ class Walk:
         self._of_pool: list[Cover] = []
         self._read_to: dict[int, int] = {}  # by partition: the last segment
         self._has_skipped = False
+        self._largest_bytes = 0
 
     @property
     def covers(self) -> list[Cover]:
@@ -139,7 +141,9 @@ class Walk:
         segments = SegmentsInTime(self._known.store, self._timeline)
         await segments.begin(self._after)
         while True:
-            some = await segments.take(GETS_AT_ONCE, max(self._goal))
+            are_small = 0 < self._largest_bytes <= LARGE_SEGMENT_BYTES
+            count = GETS_AT_ONCE if are_small else GETS_AT_ONCE // 2
+            some = await segments.take(count, max(self._goal))
             # Later ones are needed only for locks that were open, or after a merge.
             if not some and (
                 self.is_enough() or not (some := await segments.take(1, retention.FOREVER))
@@ -163,6 +167,7 @@ class Walk:
         for (name, (partition, after)), content in zip(wanted.items(), contents, strict=True):
             covers, records = objects.read_segment(name, content)
             self._cached.add(name, content)
+            self._largest_bytes = max(self._largest_bytes, len(content))
             hashes = min(each.start for each in covers), max(each.end for each in covers)
             if partition not in self._read_to and self._hashes != ALL_HASHES:
                 if len(known.hashes) >= SEGMENTS_KNOWN_MAX:

@@ -2,7 +2,8 @@
 
 New changes go into the process' next bundle. They stay in the feed until a segment has them too,
 which is written when they fill one or when the archive manager asks. Each term and each new range
-of hashes begins with a segment.
+of hashes begins with a segment. A partition that fills a third of one in each round skips the
+bundles.
 
 A segment is named by the cursor, and created only if it is absent. It holds only committed changes,
 so it is right even if a deposed leader wrote it. An archiver that finds the name taken continues
@@ -24,25 +25,28 @@ from stator_core.engine.partitions import archive_spans
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.bundles import Part
-from stator_core.features.backups.archive.schedule import OBJECT_BYTES, PART_BYTES
+from stator_core.features.backups.archive.schedule import OBJECT_BYTES, PART_BYTES, SEGMENT_BYTES
 from stator_core.model.formats import change_format
 from stator_core.model.formats.change_format import ChangeDamaged, stamp_of
 from stator_core.model.formats.object_format import Entry, NotRestorable
 from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.feeds.batch_memory import BatchMemory
 from stator_node.engine.feeds.portions import Limit
 from stator_node.engine.object_store.bucket import ObjectDamaged, Objects
 from stator_node.engine.object_store.retries import hedged, seconds_to_write
 from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest, Progress
 from stator_node.features.backups.archive.problems import Problems
+from stator_node.features.backups.archive.writing.packing import packed_in_steps
+from stator_node.features.backups.archive.writing.segment_memory import SegmentMemory
 from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
 from stator_node.interfaces import Clock, StorageDamaged, StorageFailed
 
 logger = logging.getLogger(__name__)
 
-SEGMENT_BYTES = OBJECT_BYTES
 LOOK_SECONDS = 0.05
 LATE_SECONDS = 10.0  # An archiver that is this late counts the bytes that wait.
 WAITING_SECONDS_MAX = 3 * 86_400.0
+RETRIED_PART_BYTES = 256 << 10  # More is not read again at every try while the store fails.
 
 # Adds a part, if any, to the next bundle and waits until that is stored. The flag is `has_changes`.
 Join = Callable[[Part | None, bool], Awaitable[None]]
@@ -51,7 +55,7 @@ Join = Callable[[Part | None, bool], Awaitable[None]]
 class Archiver:
     """Archives one partition under one leadership.
 
-    `slots` limits how many segments the process holds at once. `hurry` starts its next round now.
+    `hurry` starts the process' next round now.
     """
 
     def __init__(
@@ -60,7 +64,7 @@ class Archiver:
         archive: Objects,
         clock: Clock,
         problems: Problems,
-        slots: asyncio.Semaphore,
+        memory: SegmentMemory,
         hurry: Callable[[], None],
     ) -> None:
         self.feed = feed
@@ -71,12 +75,13 @@ class Archiver:
         self._archive = archive
         self._clock = clock
         self._problems = problems
-        self._slots = slots
+        self._memory = memory
         self._hurry = hurry
         self._watermark = self._desired = 0  # the watermark that segments have, and should have
         self._watermark_for: tuple[int, int, int] | None = None
         self._owed = 0  # the timestamp of a change that segments should have
         self._bundled = self._bundled_bytes = 0  # last timestamp bundled; bytes since a segment
+        self._turn_bytes = 0  # of the changes that were new in the last turn
         self._latest = self._moved = self._segments = self._size = 0
         self._caught_up_at = clock.monotonic()
         self.is_lost = False  # Its changes can never be archived on this timeline.
@@ -89,6 +94,10 @@ class Archiver:
             return True  # `take_turn` meets the failure too, and reports it.
         self._caught_up_at = self._clock.monotonic()
         return self._needs_segment() or self.work in self._problems.present
+
+    def awaits_bundle(self) -> bool:
+        """Return whether changes wait only for the next round. Raises StorageFailed."""
+        return not (self.is_busy or self.work in self._problems.present) and bool(self._oldest())
 
     async def take_turn(self, join: Join) -> None:
         """Archive all changes so far. Failures are recorded as problems, and not raised."""
@@ -177,8 +186,15 @@ class Archiver:
     def _watermark_now(self) -> int:
         return self._watermark if self._watermark_for == self.feed.held() else 0
 
+    def _lacks_watermark(self) -> bool:
+        return self._watermark_now() < max(self._desired, 1)
+
     def _needs_segment(self) -> bool:
-        return self._watermark_now() < max(self._desired, 1) or self.feed.cursor() < self._owed
+        return self._lacks_watermark() or self.feed.cursor() < self._owed
+
+    def _expected_bytes(self) -> int:
+        """Estimate a segment's size after one more turn, with as much again to spare."""
+        return self._bundled_bytes + 2 * self._turn_bytes
 
     def _stored(self) -> int:
         return max(self.feed.cursor(), self._bundled)
@@ -209,8 +225,14 @@ class Archiver:
         checkpoint = await feed.checkpoint(self._desired)
         # A new leader reports a move too: the siblings may not know what its predecessor stored.
         has_update = bool(self._oldest()) or not self._watermark_now()
-        if self._needs_segment() or not await self._bundle(checkpoint, join):
-            await self._write_segments(checkpoint, held, join)
+        stored = self._stored()
+        part_bytes = RETRIED_PART_BYTES if self.work in self._problems.present else PART_BYTES
+        skips_bundle = self._lacks_watermark() or self._turn_bytes > part_bytes
+        if skips_bundle or not (checkpoint.watermark and await self._bundle(checkpoint, join)):
+            self._turn_bytes = await self._write_segments(checkpoint, held, join)
+        elif self._needs_segment() or self._expected_bytes() > SEGMENT_BYTES:
+            # The new changes went ahead in a bundle, because a full segment takes a while.
+            await self._write_segments(checkpoint, held, None if self._stored() > stored else join)
         if has_update:
             self._moved = max(self._moved, checkpoint.stamp)
         self._caught_up_at, self.waiting_bytes = began, 0
@@ -221,24 +243,32 @@ class Archiver:
         """Put the new changes into a bundle. Return False if they need a segment instead."""
         feed, after = self.feed, self._stored()
         start, end, _ = feed.held()
-        records, _, is_all = await self._read(after, checkpoint.stamp, Limit(size=PART_BYTES))
-        size = sum(len(key) + len(value) for key, value in records)
-        held_bytes = self._bundled_bytes + size
-        # The next part must still fit into the same segment.
-        is_small = is_all and size <= PART_BYTES and held_bytes <= OBJECT_BYTES - PART_BYTES
-        if not (is_small and checkpoint.watermark):
-            return False
-        if records:
-            cover = Cover(start, end, after, *checkpoint)
-            await join(Part(feed.timeline, cover, feed.partition_id, feed.cursor(), records), True)
-            self._bundled, self._bundled_bytes = stamp_of(records[-1][0]), held_bytes
-            self._latest = max(self._latest, checkpoint.watermark)
-            feed.source.note_bundled(self._bundled)
-        return True
+        memory = feed.reader.memory = BatchMemory()
+        try:
+            records, size, is_all = await self._read(
+                after, checkpoint.stamp, Limit(size=PART_BYTES)
+            )
+            self._turn_bytes = size
+            if records and is_all:
+                cover = Cover(start, end, after, *checkpoint)
+                part = Part(feed.timeline, cover, feed.partition_id, feed.cursor(), records)
+                await join(part, True)
+                self._bundled = stamp_of(records[-1][0])
+                self._bundled_bytes += size + sum(len(key) for key, _ in records)
+                self._latest = max(self._latest, checkpoint.watermark)
+                feed.source.note_bundled(self._bundled)
+        finally:
+            memory.hold(0)
+            feed.reader.memory = None
+        return is_all
 
     async def _write_segments(
-        self, checkpoint: Checkpoint, held: tuple[int, int, int], join: Join
-    ) -> None:
+        self, checkpoint: Checkpoint, held: tuple[int, int, int], join: Join | None
+    ) -> int:
+        """Write segments up to the checkpoint, and return their bytes that no bundle had.
+
+        `join` is None if this turn has been in a bundle already.
+        """
         feed = self.feed
         has_changes = self._last_change(checkpoint.stamp) > feed.cursor()
 
@@ -246,31 +276,39 @@ class Archiver:
             is_news = has_changes or checkpoint.watermark > self._watermark_now()
             return is_news and feed.cursor() < checkpoint.stamp
 
-        if is_due():
+        if join is not None and is_due():
             # A bundle goes first, because its name reveals whether this data directory is a copy.
             await join(None, has_changes)
+        written = 0
         while is_due():
-            async with self._slots:
+            async with self._memory.reserved(min(self._expected_bytes(), SEGMENT_BYTES)) as room:
                 await self._count_waiting()
                 try:
-                    is_whole = await self._write_segment(checkpoint)
+                    size, is_whole = await self._write_segment(checkpoint, min(room, SEGMENT_BYTES))
                 except (NotRestorable, ObjectDamaged):
                     self.is_lost = True
                     raise
+            written += size
             if is_whole and checkpoint.watermark:
                 self._watermark, self._watermark_for = checkpoint.watermark, held
-        self._bundled_bytes = 0
+        new_bytes, self._bundled_bytes = max(0, written - self._bundled_bytes), 0
+        return new_bytes
 
-    async def _write_segment(self, checkpoint: Checkpoint) -> bool:
-        """Write the next segment and move the cursor. Return whether it reaches the checkpoint."""
+    async def _write_segment(self, checkpoint: Checkpoint, bytes_max: int) -> tuple[int, bool]:
+        """Write the next segment and move the cursor.
+
+        Return the size of its changes, and whether it reaches the checkpoint.
+        """
         feed = self.feed
         after, owed = feed.cursor(), feed.source.owed_spans()
-        records, size, is_all = await self._read(after, checkpoint.stamp, Limit(size=SEGMENT_BYTES))
+        records, size, is_all = await self._read(after, checkpoint.stamp, Limit(size=bytes_max))
         # A segment that stops short has no watermark: later changes may have earlier commit times.
         until, watermark = checkpoint if is_all else (stamp_of(records[-1][0]), 0)
         name = objects.segment_name(feed.timeline, feed.partition_id, after)
         content = objects.encode_segment(
-            name, archive_spans.covers(owed, after, until, watermark), records
+            name,
+            archive_spans.covers(owed, after, until, watermark),
+            packed=await packed_in_steps(records),
         )
         create = partial(self._archive.create, name, content)
         if after < until and not await hedged(create, seconds_to_write(content)):
@@ -283,7 +321,7 @@ class Archiver:
         self._segments += 1
         self._size += size
         self.waiting_bytes = self.waiting_bytes - size if until < self._counted else 0
-        return is_all
+        return size, is_all
 
     async def _compare(self, name: str, found: list[Entry], after: int, until: int) -> int:
         """Check an existing segment against the feed, and return the size of its changes.
@@ -305,7 +343,7 @@ class Archiver:
         is_all, now = False, self.feed.now()
         while not is_all:
             after = max(self._counted, self._stored())
-            records, size, is_all = await self._read(after, now, Limit(size=SEGMENT_BYTES))
+            records, size, is_all = await self._read(after, now, Limit(size=OBJECT_BYTES))
             if records:
                 self.waiting_bytes += size
                 self._counted = stamp_of(records[-1][0])

@@ -17,13 +17,12 @@ import asyncio
 import math
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import partial
 
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.errors import DynamoDBError
 from stator_core.exposition import Family, one
 from stator_core.features.backups.archive.bundles import Part
-from stator_core.features.backups.archive.schedule import BUNDLE_SECONDS
+from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS
 from stator_node import periodic
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.sources import Source
@@ -37,11 +36,12 @@ from stator_node.features.backups.archive.partitions import (
 from stator_node.features.backups.archive.problems import Problems
 from stator_node.features.backups.archive.writing.archiver import Archiver
 from stator_node.features.backups.archive.writing.bundle_writer import BundleWriter, Save
+from stator_node.features.backups.archive.writing.segment_memory import SegmentMemory
 from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
-from stator_node.pending import Tasks, rest
+from stator_node.pending import Tasks, rest, wait_until_set
 
-SEGMENTS_AT_ONCE = 16
+RETRY_SECONDS = 2.0  # Work that a round has left does not wait for a longer interval.
 CHECKPOINT_SECONDS = 0.5  # The bundle does not wait longer for a slow partition.
 SLOW_CHECKPOINT_SECONDS = 2.0  # A confirmation is useless without its slowest partition.
 SETTLE_SECONDS = 100.0
@@ -69,10 +69,11 @@ class Archivers:
         self.archive = archive
         self.problems = Problems()
         self.tasks = Tasks()
+        self.interval_seconds: float = INTERVAL_SECONDS
         self._clock = clock
         self._free_bytes = free_bytes
         self._writer = BundleWriter(archive, store, save, self._timelines)
-        self._slots = asyncio.Semaphore(SEGMENTS_AT_ONCE)
+        self._memory = SegmentMemory()
         self._hurry = asyncio.Event()
         self._running: dict[int, Archiver] = {}
         self._requested: Collection[str] = ()
@@ -97,7 +98,7 @@ class Archivers:
 
     def _start(self, feed: TimelineFeed) -> None:
         self._forget(feed.partition_id)
-        parts = self.archive, self._clock, self.problems, self._slots, self._hurry.set
+        parts = self.archive, self._clock, self.problems, self._memory, self._hurry.set
         self._running[feed.partition_id] = Archiver(feed, *parts)
         self._begin_within(BEGIN_SECONDS)
         self._hurry.set()
@@ -131,13 +132,22 @@ class Archivers:
         """Return the idle covers of the partitions led here, and the timelines to ask again.
 
         A timeline must be asked again if a partition has failed, or its watermark is below `above`.
+        So must one with a partition that is not idle. That passes no checkpoint here, because the
+        next bundle gets a later one with its changes.
         """
-        ask = partial(Archiver.idle_cover, above=above)
+        changed: set[str] = set()
+
+        async def ask(archiver: Archiver) -> Cover | None:
+            if archiver.awaits_bundle():
+                changed.add(archiver.feed.timeline)
+                return None
+            return await archiver.idle_cover(above)
+
         covers, failed = await self._covers(timelines, ask, CHECKPOINT_SECONDS)
         locked = (
             timeline for timeline, its in covers.items() if any(it.watermark < above for it in its)
         )
-        return covers, [*failed, *locked]
+        return covers, [*failed, *locked, *sorted(changed)]
 
     async def settled_covers(self, timelines: Collection[str]) -> CoversByTimeline:
         """Return idle covers once segments have all changes before them. Some may be missing."""
@@ -205,14 +215,26 @@ class Archivers:
     async def _run(self) -> None:
         loop = asyncio.get_running_loop()
         while True:
-            due = loop.time() + BUNDLE_SECONDS
+            began, skips_some = loop.time(), any(each.is_busy for each in self._running.values())
             self._hurry.clear()
             with self.problems.noted(WORK) as attempt:
                 attempt.was_idle = not await self._round()
             if WORK in self.problems.present:
-                await asyncio.sleep(BUNDLE_SECONDS)
-            is_needed = self._running or not self.is_original
-            await rest(self._hurry, due - loop.time() if is_needed else ALONE_SECONDS)
+                await asyncio.sleep(min(RETRY_SECONDS, self.interval_seconds))
+            elif self._running or not self.is_original:
+                await self._until_next_round(began, has_skipped=skips_some)
+            else:
+                await rest(self._hurry, ALONE_SECONDS)
+
+    async def _until_next_round(self, began: float, *, has_skipped: bool) -> None:
+        """`has_skipped` says that an archiver has got no turn, because its last had not ended."""
+        now = asyncio.get_running_loop().time
+        await wait_until_set(self._hurry, began + min(RETRY_SECONDS, self.interval_seconds) - now())
+        has_work_left = self._writer.is_awaited or any(
+            each.work in self.problems.present for each in self._running.values()
+        )
+        if not (has_skipped or has_work_left) and self.interval_seconds > RETRY_SECONDS:
+            await wait_until_set(self._hurry, began + self.interval_seconds - now())
 
     async def _round(self) -> bool:
         """Give each archiver with work a turn, and return whether a bundle was written."""

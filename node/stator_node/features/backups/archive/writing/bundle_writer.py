@@ -21,13 +21,14 @@ import orjson
 
 from stator_core.features.backups.archive import bundles, objects
 from stator_core.features.backups.archive.bundles import Bundle, Part
-from stator_core.features.backups.archive.schedule import OBJECT_BYTES
+from stator_core.features.backups.archive.schedule import BUNDLE_BYTES
 from stator_core.model.formats import item_format
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node import machine
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, Objects
 from stator_node.engine.object_store.retries import retried, seconds_to_write
+from stator_node.features.backups.archive.writing.packing import packed_in_steps
 from stator_node.interfaces import ItemStore, Operation
 
 logger = logging.getLogger(__name__)
@@ -82,6 +83,10 @@ class BundleWriter:
     @property
     def lost(self) -> Collection[str]:
         return self._position.lost
+
+    @property
+    def is_awaited(self) -> bool:
+        return bool(self._waiting)
 
     def add(self, timeline: str, part: Part | None, *, has_changes: bool) -> asyncio.Future[None]:
         """Queue a part. Ends as the next `flush` does; with NotLeading for a lost timeline."""
@@ -140,7 +145,7 @@ class BundleWriter:
         """Write one bundle for as many of the waiting as fit, and return their number."""
         size, taken, covers = 0, list[Waiting](), dict(self._covers)
         for each in waiting:
-            if size >= OBJECT_BYTES:
+            if size >= BUNDLE_BYTES:
                 break
             size += sum(len(value) for _, value in each.part.records) if each.part else 0
             taken.append(each)
@@ -163,7 +168,9 @@ class BundleWriter:
             self._is_number_used = False
         name = bundles.bundle_name(*self._position[:3])
         kept = [each for each in parts if each.timeline not in self.lost]
-        content = bundles.encode_bundle(name, Bundle(self._run, has_changes, kept))
+        bundle = Bundle(self._run, has_changes, kept)
+        records = (each for part in kept for each in part.records)
+        content = bundles.encode_bundle(name, bundle, await packed_in_steps(records))
         create = partial(self._archive.create, name, content)
         is_stored = await retried(create, seconds_to_write(content))
         is_stored = is_stored or await self._pass(name) == content

@@ -89,7 +89,8 @@ class RecordArchiver:
         # The new record must sort last, even if the previous supervisor's clock was ahead.
         stamp, records = max(shared.now(), max(self._stamps, default=0) + 1), self._records
         parts = {kind: records.sealed(kind, each) for kind, each in offered.items()}
-        record = PoolRecord(owner, stamp, tuple(tables), parts, records.account, records.label)
+        of_pool = records.account, records.label, shared.interval.default_seconds
+        record = PoolRecord(owner, stamp, tuple(tables), parts, *of_pool)
         self._stored = None  # A put that fails may have been done.
         name = pool_objects.record_name(owner, stamp)
         await shared.archive.put(name, pool_objects.encode_record(record))

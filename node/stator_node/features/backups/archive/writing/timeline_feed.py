@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 
 from stator_core.clock import stamp_at
+from stator_core.engine.partitions.feed_position import Pace
 from stator_core.engine.partitions.state import FeedCursor, archive_consumer
+from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS_MAX
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.portions import FeedReader
 from stator_node.engine.feeds.sources import Source
@@ -25,6 +27,7 @@ class TimelineFeed:
         self.timeline = timeline
         self.partition_id = source.partition_id
         self.reader = FeedReader(source, TURN_ENTRIES)
+        self.reader.pace = Pace(INTERVAL_SECONDS_MAX + 1)
         self._name = archive_consumer(timeline)
         self._clock = clock
 

@@ -267,6 +267,7 @@ class PoolRestores:
         """Start all tables' jobs at once, so they take their names, and restore the records."""
         facts = job.facts
         record = (await self._sources.read(job.name, facts["record"], facts["asked"])).record
+        self._context.archive_manager.shared.interval.inherit(record.interval_seconds)
         sources = {each.name: each for each in record.tables}
         for kind, records in () if facts["has_records"] else self._opened(record)[0].items():
             if self._records.kinds[kind].precedes_tables:

@@ -22,6 +22,7 @@ from stator_node.features.backups.archive.management.archive_manager import (
 from stator_node.features.backups.archive.management.record import TimelineRecord
 from stator_node.features.backups.archive.management.timeline_maintenance import DAY
 from stator_node.features.backups.archive.partitions import Checkpoint, Progress
+from stator_node.features.backups.archive.writing import archiver
 from stator_node.memory import MemoryItemStore
 from support.backups.archived_node import copy_of, hours_pass, music, restart
 from support.backups.archived_table import away
@@ -93,7 +94,10 @@ def test_a_backup_without_recovery_ends_its_timeline_and_leaves_nothing_when_it_
     run(story())
 
 
-def test_large_feeds_and_tables_are_cut_into_several_objects_though_answers_get_lost():
+def test_large_feeds_and_tables_are_cut_into_several_objects_though_answers_get_lost(monkeypatch):
+    monkeypatch.setattr(archiver, "SEGMENT_BYTES", 4 << 20)
+    monkeypatch.setattr(archiver, "PART_BYTES", 1 << 20)
+
     async def story():
         it, seen = await music(days=0), set()
 

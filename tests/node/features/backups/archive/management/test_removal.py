@@ -225,3 +225,23 @@ async def test_the_slices_of_a_base_that_stays_are_not_listed_to_their_end():
     requests = requests_to(archive)
     await remove_unneeded(archive, keeping(LINE, (12, retention.FOREVER)), taken_from=50)
     assert requests.count(("list", objects.all_slices_of(LINE))) == 2
+
+
+@pytest.mark.parametrize("days, hours", [(1, 1), (7, 4)])
+@pytest.mark.parametrize("is_busy", [False, True], ids=["quiet", "busy"])
+@in_virtual_time
+async def test_a_deleted_item_leaves_the_store_within_twice_the_window(days, hours, is_busy):
+    it = await music(days=0)
+    await it.put("x", "to be forgotten")
+    await it.put("y", "so large that no changes outweigh it" * 5_000)
+    await it.archive_manager.set_recovery(it.table, days)
+    await asyncio.sleep(3)
+    await it.process.call("DeleteItem", TableName="Music", Key={"pk": {"S": "x"}, "sk": {"S": "1"}})
+
+    passed = 0
+    while any(b"to be forgotten" in each for each in it.archive.objects.values()):
+        passed += hours
+        assert passed <= 2 * 24 * days
+        await it.put("a" * is_busy, str(passed))
+        await hours_pass(hours)
+    assert passed > 24 * days

@@ -11,6 +11,7 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.retention import FOREVER
+from stator_core.features.backups.archive.schedule import BASE_WEIGHT_MIN
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
 from stator_core.features.backups.archive.unsure_times import Unsure
 from stator_core.model.formats.object_format import NotRestorable
@@ -20,7 +21,6 @@ from stator_node.features.backups.archive.management import removal, timeline_ma
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.management.timeline_maintenance import (
     AGING_RATE_MAX,
-    BASE_WEIGHT_MIN,
     DAY,
     RETRY_SECONDS,
     TIDY_SECONDS,
@@ -216,14 +216,14 @@ def report_of_all(**fields):
     "days, base_bytes, size, age, is_due",
     [
         (5, 100, 0, 9 * DAY, False),
-        (5, 100, 5, DAY, False),
-        (5, 100, 5, DAY + 1, True),
-        (5, 100, 4, 5 * DAY, False),
-        (5, 100, 4, 5 * DAY + 1, True),
-        (5, 100, BASE_WEIGHT_MIN // 2, 0, False),
-        (5, 100, BASE_WEIGHT_MIN // 2 + 1, 0, True),
-        (5, 2 * BASE_WEIGHT_MIN, BASE_WEIGHT_MIN, 0, False),
-        (0, 100, BASE_WEIGHT_MIN, 9 * DAY, False),
+        (5, 100, 1_000, 2 * DAY, False),
+        (5, 100, 1_000, 3 * DAY, True),
+        (5, 100, 4, 4 * DAY, False),
+        (5, 100, 4, 4 * DAY + 1, True),
+        (5, 100, BASE_WEIGHT_MIN, 0, False),
+        (5, 100, BASE_WEIGHT_MIN + 100, 0, True),
+        (5, 2 * BASE_WEIGHT_MIN, 2 * BASE_WEIGHT_MIN, 0, False),
+        (0, 100, 2 * BASE_WEIGHT_MIN, 9 * DAY, False),
     ],
 )
 @in_virtual_time
@@ -277,7 +277,7 @@ async def test_a_damaged_item_fails_waiting_points_only_if_there_is_no_base(it, 
     it.fail = lambda _point, why: failed.append(why)
     it.waiting = [RetainedPoint("backup", Moment(LINE, BEGAN), BEGAN, TABLE)]
     it.record.change_timeline(LINE, based=based, whole_from=based)
-    it.work.receive([report_of_all(size=BASE_WEIGHT_MIN + 1)])
+    it.work.receive([report_of_all(size=3 * BASE_WEIGHT_MIN)])
     keeping = asyncio.create_task(it.work.keep())
     await asyncio.sleep(1)
     assert (failed, it.work.latest, bool(it.whole)) == (failures, based, bool(based))
@@ -463,3 +463,17 @@ async def test_a_silent_timeline_that_has_not_begun_asks_nothing_of_the_store(
     it.days, requests = 0.001, requests_to(it.archive)
     await it.work._step()
     assert requests == []
+
+
+@in_virtual_time
+async def test_a_segment_that_is_written_during_a_base_calls_for_one_more_base(it):
+    """Its changes may all precede the base, but it is kept with it, and so are their old images."""
+    write_slice = it.write_slice
+
+    def beside_a_segment(*given):
+        it.work.receive([report_of_all(size=10)])
+        return write_slice(*given)
+
+    it.write_slice = beside_a_segment
+    await it.work._take_base(TABLE)
+    assert it.work.kept.has_changed

@@ -1,12 +1,14 @@
 """A walk hands over every change that its goal needs, and reads little else."""
 
+import asyncio
+
 import pytest
 
 from stator_core.engine.partitions.archive_coverage import Cover, Reach
 from stator_core.features.backups.archive import pool_objects
 from stator_core.features.backups.archive.bundles import Part
 from stator_core.model.formats import change_format
-from stator_node.features.backups.archive.reading import walk
+from stator_node.features.backups.archive.reading import bundle_index, walk
 from stator_node.features.backups.archive.reading.walk import Known, Walk
 from support.backups.memory_store import MemoryBucket, requests_to
 from support.backups.scripted_archive import LINE, change, cover, store_bundle, store_segment
@@ -103,3 +105,24 @@ async def test_a_later_walk_remembers_few_first_segments_and_still_follows_a_mer
 async def test_a_walk_that_has_skipped_nothing_lists_the_segments_once():
     requests = requests_to(archive := MemoryBucket())
     assert await walked(archive, 0, 10, by_watermarks=False) is None and len(requests) == 1
+
+
+@pytest.mark.parametrize("is_large, most", [(True, 2), (False, 4)])
+@pytest.mark.parametrize("is_bundled", [False, True])
+@in_virtual_time
+async def test_large_objects_are_read_two_at_a_time_from_the_start(
+    monkeypatch, is_bundled, is_large, most
+):
+    archive, times = MemoryBucket(), []
+    for at in range(6):
+        if is_bundled:
+            name = store_bundle(archive, at, Part(LINE, cover(at, at + 1), 1, 0, [change(at + 1)]))
+        else:
+            name = store_segment(archive, cover(at, at + 1), at + 1)
+    if is_large:
+        monkeypatch.setattr(walk, "LARGE_SEGMENT_BYTES", 1)
+        monkeypatch.setattr(bundle_index, "BYTES_AT_ONCE", 2 * len(archive.objects[name]))
+
+    archive.before = lambda *_: asyncio.sleep(1, times.append(asyncio.get_running_loop().time()))
+    assert await walked(archive, 0, 6)
+    assert max(map(times.count, times)) == most

@@ -8,6 +8,11 @@ import pytest
 from stator_core.clock import stamp_at
 from stator_core.engine.partitions.archive_spans import Span
 from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.schedule import (
+    SEGMENT_BYTES,
+    ArchivedLoad,
+    requests_per_day,
+)
 from stator_core.model.formats.change_format import PARTITION_BYTES, stamp_of
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest, Progress
@@ -18,6 +23,7 @@ from stator_node.features.backups.archive.writing.archiver import (
     WAITING_SECONDS_MAX,
     Archiver,
 )
+from stator_node.features.backups.archive.writing.segment_memory import SegmentMemory
 from stator_node.interfaces import StorageDamaged
 from support.backups.archived_table import away
 from support.backups.memory_store import MemoryBucket, at_once
@@ -40,7 +46,7 @@ class Feed:
             note_bundled=lambda _: None,
         )
         self.archive = archive or MemoryBucket()
-        parts = LoopClock(), Problems(), asyncio.Semaphore(), lambda: None
+        parts = LoopClock(), Problems(), SegmentMemory(), lambda: None
         self.archiver = Archiver(self, self.archive, *parts)
         self.held, self.cursor = lambda: (0, 10, self.epoch), lambda: self.delivered
         self.now = lambda: self.time
@@ -238,16 +244,31 @@ async def test_an_archiver_has_work_and_hurries_only_for_what_segments_lack():
 
 @in_virtual_time
 async def test_changes_go_into_a_segment_if_they_are_many_or_would_fill_one(monkeypatch):
-    size = PARTITION_BYTES + 8 + len(b"change")
-    monkeypatch.setattr(archiver, "PART_BYTES", size)
-    monkeypatch.setattr(archiver, "OBJECT_BYTES", 3 * size)
-    feed, bundled = Feed(), []
+    monkeypatch.setattr(archiver, "PART_BYTES", 1_000)
+    monkeypatch.setattr(archiver, "SEGMENT_BYTES", 3_500)
+    feed, bundled = Feed(value=bytes(1_000)), []
     feed.source.note_bundled = bundled.append
     await feed.turn()
     for stamps in ([101, 102], [103], [104], [105], [106]):
         await feed.turn(*stamps, time=stamps[-1])
-    assert [each[-1] for each in feed.segments()] == [[], [101, 102], [103, 104, 105]]
-    assert bundled == [103, 104, 106]
+    assert [each[-1] for each in feed.segments()] == [[], [101, 102], [103], [104, 105]]
+    assert bundled == [104, 105, 106]
+
+
+@pytest.mark.parametrize("changes", [2, 3, 6, 20, 40, 44, 100, 140])
+@in_virtual_time
+async def test_segments_grow_in_number_with_the_bytes_as_the_formula_says(changes, monkeypatch):
+    """Each turn has so many changes of 128 KB. Only their sizes matter, so none is encoded."""
+    monkeypatch.setattr(archiver, "packed_in_steps", lambda _: asyncio.sleep(0, []))
+    feed, turns = Feed(value=bytes(128_000)), 40
+    await feed.turn()
+    for _ in range(turns):
+        await feed.turn(*range(feed.time + 1, feed.time + changes + 1), time=feed.time + changes)
+
+    segments, full = len(feed.archive.objects) - 1, turns * changes * 128_000 / SEGMENT_BYTES
+    assert full - 1 <= segments <= 3 * full
+    daily = requests_per_day([ArchivedLoad(1, changes / 5, 128_000)], 1, 5)
+    assert abs(turns + segments - (daily - 2_914) / 17_280 * turns) <= 1
 
 
 @in_virtual_time
@@ -390,3 +411,28 @@ async def test_an_archiver_that_is_not_late_counts_no_waiting_bytes(monkeypatch)
     feed.archive.before = lambda *_: asyncio.sleep(0, counted.add(feed.archiver.waiting_bytes))
     await feed.turn()
     assert counted == {0}
+
+
+@pytest.mark.parametrize("size, reads, parts", [(1_000, 4, 1), (1 << 20, 1, 0)])
+@in_virtual_time
+async def test_an_outage_has_only_a_small_backlog_read_at_every_try(size, reads, parts):
+    feed, asked = Feed(value=bytes(size)), []
+    await feed.turn()
+    feed.changes = lambda *given: asked.append(given) or Feed.changes(feed, *given)
+    feed.archive.before, feed.stamps = away, [110]
+    for _ in range(4):
+        await feed.turn(time=200)
+    assert len(asked) == reads
+
+    feed.archive.before = at_once
+    await feed.turn()
+    assert (len(feed.parts), feed.archiver.has_work()) == (parts, False)
+
+
+@in_virtual_time
+async def test_a_large_segment_is_whole_and_takes_many_iterations_of_the_loop():
+    feed, iterations = Feed(*range(1, 30_000)), 0
+    turn = asyncio.create_task(feed.turn(time=30_000))
+    while not turn.done():
+        iterations += await asyncio.sleep(0, 1)
+    assert iterations > 30 and feed.segments()[0][-1] == feed.stamps

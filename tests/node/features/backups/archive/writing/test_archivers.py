@@ -10,13 +10,14 @@ from stator_core.clock import stamp_at
 from stator_core.engine.partitions.changes import split_body
 from stator_core.features.backups.archive import bundles
 from stator_core.features.backups.archive.bundles import Part
-from stator_core.features.backups.archive.schedule import BUNDLE_SECONDS
+from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.settings import Settings
 from stator_core.sdk_metrics import page
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.cluster import BUNDLES
+from stator_node.features.backups.archive.management.interval import Interval
 from stator_node.features.backups.archive.partitions import CheckpointRequest, Progress
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.archive.writing import archivers as archivers_module
@@ -99,12 +100,35 @@ def test_a_round_takes_one_request_for_each_busy_node():
 
 
 @pytest.mark.long
+@in_virtual_time
+async def test_five_seconds_take_one_bundle_of_a_node_and_one_checkpoint_of_a_busy_partition():
+    async with SmallCluster(settings=SLOW) as cluster:
+        cluster.archive_manager.shared.interval = Interval(5)
+        it = await spread(cluster)
+        await it.put("a", "begins the rounds")
+        await asyncio.sleep(3)
+        requests = requests_to(it.archive)
+        assert await worst_lag(it, all_keys) < 5 + 3
+        assert sum(name.startswith("bundles/") for _, name in requests) <= 3 * 2 + 1
+
+        log = cluster.leader(2).partitions[2].log
+        before, item = log.applied, {"pk": {"S": "a"}, "sk": {"S": "1"}}
+        for _ in range(100):
+            await cluster.execute(
+                "PutItem", TableName="Idle", Item=item | {"at": {"N": str(it.now())}}
+            )
+            await asyncio.sleep(0.1)
+        assert 100 + 2 <= log.applied - before <= 100 + 3
+
+
+@pytest.mark.long
 def test_a_store_that_fails_or_stalls_one_request_in_ten_delays_little():
     async def story():
         numbers = itertools.count()
 
-        async def trouble(_verb, _name):
-            if (number := next(numbers)) % 10 == 0:
+        async def trouble(_verb, name):
+            # A failed claim delays nothing, but is rightly shown as trouble.
+            if (number := next(numbers)) % 10 == 0 and not name.startswith("claims/"):
                 await asyncio.sleep(60 if number % 20 else 0)
                 raise StoreFailed("503")
 
@@ -142,6 +166,7 @@ async def test_an_archiver_gets_one_turn_at_a_time_and_none_without_work():
         return SimpleNamespace(
             feed=SimpleNamespace(timeline=f"owner/{name}", is_led=lambda: True),
             is_busy=False,
+            work=name,
             waiting_bytes=7,
             lag_seconds=float,
             has_work=lambda: looks.append(name) or has_work,
@@ -153,7 +178,7 @@ async def test_an_archiver_gets_one_turn_at_a_time_and_none_without_work():
     )
     archivers._running |= {1: archiver("slow", True), 2: archiver("idle", False)}
     archivers._begin_within(0)
-    await asyncio.sleep(5 * BUNDLE_SECONDS)
+    await asyncio.sleep(5 * INTERVAL_SECONDS)
 
     assert turns == ["slow"] and 1 < looks.count("idle") <= 6
     assert "stator_archive_waiting_bytes 14" in page(archivers.families())
@@ -178,6 +203,12 @@ class Led:
         await join(self.parts[0], True)
         del self.parts[0]
 
+    def awaits_bundle(self):
+        return bool(self.parts)
+
+    async def idle_cover(self, _above=0):
+        return await asyncio.sleep(self.seconds, self.cover)
+
     def write_all(self):
         self.writes_all = True
 
@@ -192,9 +223,7 @@ def running(monkeypatch):
     def archiver(feed, *_):
         return feed
 
-    archiver.idle_cover = archiver.settled_cover = lambda it, **_: asyncio.sleep(
-        it.seconds, it.cover
-    )
+    archiver.settled_cover = Led.idle_cover
     monkeypatch.setattr(archivers_module, "TimelineFeed", lambda source, *_: source)
     monkeypatch.setattr(archivers_module, "Archiver", archiver)
 
@@ -229,13 +258,17 @@ async def test_the_first_bundle_waits_to_hear_that_no_node_is_a_copy(running, ma
     assert bundled_by(archivers) == [[part]] and not archivers.is_about_to_write()
 
 
+@pytest.mark.parametrize("interval", [2, 5])
 @in_virtual_time
-async def test_a_bundle_waits_briefly_for_every_turn_and_a_slow_one_joins_the_next(running):
+async def test_a_bundle_waits_briefly_for_every_turn_and_a_slow_one_joins_the_next(
+    running, interval
+):
     partitions = [Led(1), Led(2), Led(3)]
     for led, seconds in zip(partitions, (0, 0.4, 1), strict=True):
         led.seconds, led.parts = seconds, [Part(LINE, led.cover, led.partition_id)]
     (archivers := running(*partitions)).progress({})
-    await asyncio.sleep(BUNDLE_SECONDS + 0.1)
+    archivers.interval_seconds = interval
+    await asyncio.sleep(INTERVAL_SECONDS + 0.1)
     assert [[it.partition_id for it in parts] for parts in bundled_by(archivers)] == [[1, 2], [3]]
 
 
@@ -264,7 +297,7 @@ async def test_a_frozen_partition_writes_all_and_a_deposed_one_is_forgotten_with
     archivers.wake(second)
     assert archivers.progress({}) and not archivers.problems.present
     second.leads, archivers.problems.present[second.work] = False, {}
-    await asyncio.sleep(BUNDLE_SECONDS)
+    await asyncio.sleep(INTERVAL_SECONDS)
     assert not archivers.progress({}) and not archivers.problems.present
 
 
@@ -299,7 +332,7 @@ async def test_a_copy_reports_its_timeline_lost_and_adds_neither_changes_nor_cov
     await asyncio.sleep(1)
     taken = next(iter(archivers.archive.objects))[:-1] + "2"
     await archivers.archive.put(taken, bundles.encode_bundle(taken, bundles.Bundle(7, True, [])))
-    await asyncio.sleep(3 * BUNDLE_SECONDS)
+    await asyncio.sleep(3 * INTERVAL_SECONDS)
 
     assert not archivers.is_original and Progress.of_lost(LINE) in archivers.progress({})
     assert await archivers.idle_covers([LINE], 0) == ({}, [])
@@ -334,7 +367,7 @@ async def test_without_a_manager_it_begins_by_itself(running):
     led = Led(1)
     led.parts.append(Part(LINE, led.cover))
     archivers = running(led)
-    await asyncio.sleep(BEGIN_SECONDS + BUNDLE_SECONDS)
+    await asyncio.sleep(BEGIN_SECONDS + INTERVAL_SECONDS)
     assert bundled_by(archivers)
 
 
@@ -354,3 +387,15 @@ async def test_a_turns_problem_is_dropped_if_its_leadership_has_ended(running, l
 async def test_a_process_without_archivers_shows_no_lag_and_no_failures(running):
     shown = page(running().families())
     assert "\nstator_archive_lag_seconds 0" in shown and "stator_archive_failures_total" in shown
+
+
+@in_virtual_time
+async def test_a_partition_that_has_missed_a_round_does_not_wait_a_whole_interval_more(running):
+    led = Led(1)
+    led.is_busy, led.parts = True, [Part(LINE, led.cover)]  # It still uploads a segment.
+    (archivers := running(led)).progress({})
+    archivers.interval_seconds = 5
+    await asyncio.sleep(0.1)
+    led.is_busy = False
+    await asyncio.sleep(2)
+    assert bundled_by(archivers)

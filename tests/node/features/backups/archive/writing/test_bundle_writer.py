@@ -98,7 +98,7 @@ async def test_a_process_that_knows_no_timeline_writes_nothing():
 
 @in_virtual_time
 async def test_parts_that_do_not_fit_go_into_further_bundles_though_one_waits_no_more(monkeypatch):
-    monkeypatch.setattr(bundle_writer, "OBJECT_BYTES", 2 * len(b"change"))
+    monkeypatch.setattr(bundle_writer, "BUNDLE_BYTES", 2 * len(b"change"))
     writer = writer_on(archive := MemoryBucket(), MemoryItemStore())
     waiting = [writer.add(LINE, each, has_changes=True) for each in [None] * 6 + [PART] * 5]
     waiting[0].cancel()

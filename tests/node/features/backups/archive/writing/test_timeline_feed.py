@@ -65,7 +65,7 @@ async def test_the_cursor_never_goes_back_and_has_moved_only_when_it_is_stored()
     "leads, cursor", list(itertools.product([True, False], [FeedCursor("a", 1), None]))
 )
 def test_a_feed_ends_with_its_leadership_or_its_timeline(monkeypatch, leads, cursor):
-    monkeypatch.setattr(timeline_feed, "FeedReader", lambda *_: None)
+    monkeypatch.setattr(timeline_feed, "FeedReader", lambda *_: SimpleNamespace())
     source = SimpleNamespace(
         partition_id=1, is_led=lambda: leads, cursor=lambda _: cursor, stamps=HybridClock()
     )

@@ -9,10 +9,12 @@ import pytest
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.model.keys import keys
 from stator_node.engine.storage.pool_key import PoolKey
+from stator_node.features.backups.archive.writing import archiver
 from stator_node.features.encryption.key_sources.key_source import KeyUnavailable, KeyUnknown
 from stator_node.features.encryption.table_keys import TableKeys
 from stator_node.features.vectors.rows import entry_of
 from stator_node.roles.archived_records import ArchivedRecords
+from support import virtual_hosts
 from support.access.access_policies import allow, deny, document
 from support.backups.archived_pool import ArchivedPool, in_virtual_time
 from support.backups.memory_store import at_once
@@ -30,8 +32,9 @@ def table_ids(pool):
     return {name: each.table_id for name, each in pool.tables.items()}
 
 
-@in_virtual_time
-async def test_a_transaction_of_which_one_table_is_archived_is_in_neither():
+@virtual_hosts.in_virtual_time
+async def test_a_transaction_of_which_one_table_is_archived_is_in_neither(monkeypatch):
+    monkeypatch.setattr(archiver, "PART_BYTES", 200_000)
     old = await ArchivedPool().make("Ann", "Bob")
 
     async def both(key):

@@ -98,7 +98,7 @@ async def test_a_batch_whose_answer_is_lost_is_told_the_same_again(pool):
 
     def losing(ask):
         def lose_some(*words):
-            *first, answered = words
+            *first, answered = words[:7]
             if words[2] == OperationCode.BULK_PUT and len(lost) < 9:
                 lost.append(words[1])
                 return ask(*first, lambda *_: answered(Status.UNKNOWN, b""))
@@ -120,7 +120,7 @@ async def test_a_repeat_after_a_lost_answer_a_split_and_a_new_leader_leaves_late
 
     def losing(ask):
         def lose(*words):
-            *first, answered = words
+            *first, answered = words[:7]
             if words[2] != OperationCode.BULK_PUT or not is_cut_off:
                 return ask(*words)
             return ask(*first, lambda *_: (lost.append(1), answered(Status.UNKNOWN, b"")))

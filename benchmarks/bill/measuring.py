@@ -1,0 +1,203 @@
+"""Measures what the bill needs. Each version has a cut-out, and they take turns.
+
+Traffic and the archive are measured with all zones up. Then a zone is killed. Each round sizes the
+example's pool by the figures so far, and measures again at the rates of that pool's pods.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import json
+import os
+import statistics
+import time
+from collections.abc import Callable, Generator, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import NamedTuple
+
+from bill.cut_out import LOST, TRIES, CutOut, Meter, Turn, rises_since
+from bill.sizing import EXAMPLE, PEERS, sized
+from bill.tables import NAMES, Table
+from features import backups
+from harness import calls
+from harness.pools import Pod
+from harness.realistic import random_item
+from harness.servers import ROOT
+from pages.performance_page import Figures
+from stator_core.model.formats import object_format
+from stator_node.engine.object_store.keyring import read_keys
+from stator_node.engine.object_store.object_encryption import decrypt_object
+
+SO_FAR = ROOT / ".bench" / "bill.json"
+PARTITION_WRITES = EXAMPLE.writes / EXAMPLE.partitions
+LIGHT_WRITES = 10  # of a partition: few, but enough for nearly every report to have news
+READS_STEP = 250
+MACHINE_SHARE_MAX = 0.85  # On a fuller machine requests queue, and look cheaper by sharing rounds.
+RANDOM_ITEMS = 240
+SETTLING_SECONDS = 25.0  # For that long after a zone is killed, the other pods are busier.
+BUNDLE_SECONDS_MAX = 5.0
+
+
+class Length(NamedTuple):
+    rounds: int
+    seconds: float  # of a turn of writes. Ten hold whole intervals of both versions' bundles.
+    items: int  # of each table
+
+
+WHOLE, QUICK, SMOKE = Length(3, 10.0, 1_560), Length(2, 5.0, 1_560), Length(1, 1.5, 360)
+
+
+def figures(trees: dict[str, Path], length: Length) -> Figures:
+    """Return each version's figures, and keep them in SO_FAR after every turn."""
+    found: Figures = {name: {} for name in trees}
+    SO_FAR.parent.mkdir(exist_ok=True)
+    began = time.monotonic()
+    with contextlib.ExitStack() as stack:
+        versions = (_steps(tree, length, found[name]) for name, tree in trees.items())
+        closed = [stack.enter_context(contextlib.closing(each)) for each in versions]
+        for step, *_ in itertools.zip_longest(*closed):
+            SO_FAR.write_text(json.dumps(found))
+            print(f"{time.monotonic() - began:4.0f} s: {step}", flush=True)
+    return found
+
+
+def _steps(tree: Path, length: Length, found: Figures) -> Generator[str, None, None]:
+    """Measure one version into `found`. The other has its turn whenever this yields."""
+    with TemporaryDirectory(prefix="stator-bench-") as made, contextlib.ExitStack() as stack:
+        version = Version(CutOut(tree, Path(made), stack), length, found)
+        version.with_all_zones()
+        yield from version.with_a_zone_lost()
+
+
+class Version:
+    def __init__(self, cut_out: CutOut, length: Length, found: Figures) -> None:
+        self.cut_out, self._length, self._found = cut_out, length, found
+        self._tables = [Table(name, length.items) for name in cut_out.names]
+        self._written_at = 0.0
+
+    def with_all_zones(self) -> None:
+        cut, tables, seconds = self.cut_out, self._tables, self._length.seconds
+        cut.fill(tables)
+        for step in (backups.switch_on, backups.catch_up):
+            self._for_tables(partial(step, cut.pool.gateway), NAMES)
+        self._found["archived item"] = _archived(cut.pool.parent, "slices")
+        self._found["stored item"] = cut.stored_item()
+        cut.place_leaders()
+        for _ in range(3):
+            self._rest("rest, all zones", lambda: cut.work() | cut.traffic())
+        traffic = self._found["traffic"] = {"rest": self._found["rest, all zones"]}
+        gateways = cut.own_gateway, cut.other_gateway, cut.lost_gateway
+        writes = Turn(Table.write, tables[:PEERS], gateways, PEERS * PARTITION_WRITES)
+        traffic["reads"] = cut.run(Turn(Table.read, tables, gateways, 1_000), cut.traffic, 0.5, 2)
+        # The warm-up fills the histories of compressed links.
+        traffic["realistic"] = cut.run(writes, cut.traffic, 0.4 * seconds, 0.8 * seconds)
+        light = writes._replace(tables=tables, rate=len(tables) * LIGHT_WRITES)
+        traffic["light"] = cut.run(light, cut.traffic, 0.3 * seconds, 0.5 * seconds)
+        self._for_tables(self._write_segments, cut.names[:PEERS])
+        self._found["archived change"] = _archived(cut.pool.parent, "changes")
+        cut.fill(others := [Table(name, RANDOM_ITEMS, random_item) for name in cut.names[:PEERS]])
+        traffic["random"] = cut.run(writes._replace(tables=others), cut.traffic, 1, seconds / 2)
+
+    def with_a_zone_lost(self) -> Iterator[str]:
+        cut, tables = self.cut_out, self._tables
+        cut.pool.kill(LOST)
+        settled = time.monotonic() + SETTLING_SECONDS
+        yield "traffic, the archive and the volume"
+        time.sleep(max(0, settled - time.monotonic()))
+        yield "a zone is lost"
+        self._rest("rest", cut.work)
+        near, far = [cut.own_gateway, cut.spare_gateway], [cut.other_gateway]
+        light = Turn(Table.write, tables[: 2 * PEERS], far, 2 * PEERS * LIGHT_WRITES)
+        self._measure("storage writes", light, 0.5)
+        self._found["gateway writes"] = [*self._found["storage writes"]]
+        self._measure("storage reads", Turn(Table.read, tables, near, 2 * READS_STEP), 0.2)
+        self._measure("gateway reads", Turn(Table.read, tables, far, 4 * READS_STEP), 0.2)
+        yield "a light load, with a zone lost"
+        scrubs = []
+        for number in range(self._length.rounds):
+            scrubs.append(cut.stored_item()["scrub_microseconds"])
+            self._found["stored item"]["scrub_microseconds"] = statistics.median(scrubs)
+            self._rest("rest", cut.work)
+            yield f"round {number + 1}, a scrub"
+            _, storage, gateways = sized(self._found, EXAMPLE)
+            for name, wanted, through, share in (
+                ("storage writes", storage.writes, near + far, 1.0),
+                ("storage reads", storage.reads, near, 0.3),
+                ("gateway writes", gateways.writes, far, 0.3),
+                ("gateway reads", gateways.reads, far, 0.2),
+            ):
+                self._measure(name, self._turn_near(name, wanted, through), share)
+                yield f"round {number + 1}, {name}"
+
+    def _turn_near(self, name: str, wanted: float, gateways: list[Pod]) -> Turn:
+        """Return a turn at about this rate, or at the greatest that the machine has room for.
+
+        Partitions are added in pairs, so that the measured pod leads half of them.
+        """
+        last, rest = self._found[name][-1], self._found["rest"]["machine"]
+        room = 1000 * MACHINE_SHARE_MAX * len(os.sched_getaffinity(0)) - rest
+        most = last["rate"] * room / max(1, last["machine"] - rest)
+        step = READS_STEP if name.endswith("reads") else 2 * PARTITION_WRITES
+        steps = max(1, round(min(wanted, most) / step))
+        if name.endswith("reads"):
+            return Turn(Table.read, self._tables, gateways, steps * step)
+        busy = self._tables[: 2 * steps]
+        return Turn(Table.write, busy, gateways, len(busy) * PARTITION_WRITES)
+
+    def _measure(self, name: str, turn: Turn, share: float) -> None:
+        """A pod archives a write seconds later, so writes warm up and die down for that long."""
+        seconds, cut = self._length.seconds, self.cut_out
+        archived = min(seconds, BUNDLE_SECONDS_MAX)
+        if name == "storage reads":
+            time.sleep(max(0, self._written_at + archived - time.monotonic()))
+        warm_up = archived if name == "storage writes" else 0.5
+        rises = cut.run(turn, cut.work, warm_up, share * seconds)
+        self._found.setdefault(name, []).append(rises | {"due": turn.rate})
+        if turn.request is Table.write:
+            self._written_at = time.monotonic()
+
+    def _rest(self, name: str, meter: Meter) -> None:
+        """Keep the least of all looks, because it is subtracted from what requests cost."""
+        before, began = meter(), time.monotonic()
+        time.sleep(0.4 * self._length.seconds)
+        least = self._found.setdefault(name, {})
+        for count, rise in rises_since(before, meter(), began).items():
+            least[count] = min(rise, least.get(count, rise))
+
+    def _write_segments(self, table: str) -> None:
+        """A backup has the changes so far written as a segment, as a compaction would."""
+        call = partial(calls.call, self.cut_out.pool.gateway)
+        arn = call("CreateBackup", TableName=table, BackupName=table)["BackupDetails"]["BackupArn"]
+        calls.until(
+            lambda: call("DescribeBackup", BackupArn=arn)["BackupDescription"]["BackupDetails"],
+            "BackupStatus",
+            "AVAILABLE",
+        )
+
+    @staticmethod
+    def _for_tables(step: Callable[[str], None], names: list[str]) -> None:
+        def with_retries(name: str) -> None:
+            for _ in range(TRIES):
+                with contextlib.suppress(RuntimeError):  # A busy pool answers 503.
+                    return step(name)
+                time.sleep(1)
+            return step(name)
+
+        with ThreadPoolExecutor(2 * PEERS) as threads:
+            list(threads.map(with_retries, names))
+
+
+def _archived(parent: Path, kind: str) -> dict[str, float]:
+    """Return the bytes of an entry in the archive's objects of one kind, raw and as stored."""
+    keys, entries, raw, stored = read_keys(parent / "archive-keys"), 0, 0, 0
+    for path in (parent / "archive").glob(f"**/{kind}/**/[!.]*"):
+        if path.is_file():
+            name = "data/" + str(path).rpartition("/data/")[2]
+            content = decrypt_object(name, path.read_bytes(), keys)
+            entries += sum(1 for _ in object_format.read(name, content)[1])
+            raw, stored = raw + len(content), stored + path.stat().st_size
+    return {"raw": raw / entries, "stored": stored / entries, "count": entries}

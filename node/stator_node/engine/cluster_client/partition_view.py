@@ -1,0 +1,321 @@
+"""Combines the replicas that pods have reported into partitions, leaders, feeds and tables.
+
+It sends nothing: `view.py` finds the pods and polls them. Only the tables whose replicas have news
+are combined again, so new figures cost no more than storing them.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterable
+from itertools import islice
+from typing import Any, Final
+
+import orjson
+
+from stator_core.engine.partitions import descriptor as partition_descriptor
+from stator_core.engine.partitions import map as partition_map
+from stator_core.engine.partitions.descriptor import PartitionDescriptor, Role
+from stator_core.engine.partitions.map import LeaderHint, LeaderHints, PartitionMap, PartitionReport
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
+from stator_core.model.feeds.deleted_tables import names_with_policies
+from stator_core.model.tables.deletion_order import name_order
+from stator_core.model.tables.description import TableStatistics
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster_client.newest_descriptions import NewestDescriptions
+from stator_node.engine.cluster_client.reports import (
+    FeedView,
+    NodeView,
+    ReportedReplica,
+    newest_feeds,
+    parse_replica,
+    replicas_in,
+    statistics_of,
+)
+from stator_node.engine.cluster_client.undeletion_flags import flags_by_identifier
+from stator_node.engine.transport.links import Links
+from stator_node.interfaces import Clock
+
+logger = logging.getLogger(__name__)
+
+REPORT_AGE_SECONDS_MAX: Final = 5.0  # an older report says nothing of who leads
+# Before it serves, a gateway waits for the pods that it has found, but not for one that is silent.
+FIRST_REPORTS_SECONDS: Final = 3.0
+
+
+class PartitionView:
+    """What the reports so far say of tables and their partitions."""
+
+    def __init__(self, links: Links, clock: Clock, zone: str) -> None:
+        self.links = links
+        self.nodes: dict[str, NodeView] = {}
+        self.tables: dict[str, Table] = {}
+        self._newest = NewestDescriptions()
+        self.deleted = self._newest.deleted  # by identifier: clients can read only their streams
+        self.undeletion_flags: dict[int, int] = {}
+        self.with_policies: set[str] = set()  # the names of tables that have resource policies
+        self.unconfirmed: set[str] = set()  # tables whose description may be out of date
+        self.unconfirmed_since_start: set[str] = set()  # those that some first report had
+        self.maps: dict[int, PartitionMap] = {}
+        self.hints = LeaderHints()
+        self.changes = 0  # grows when partitions, leaders or tables change; not with figures
+        self.feeds: dict[int, FeedView] = {}  # by partition
+        self._clock, self._zone = clock, zone
+        self._by_table: dict[int, dict[tuple[str, int], ReportedReplica]] = {}
+        self._by_partition: dict[int, ReportedReplica] = {}  # the one that was reported last
+        self._changed: set[int] = set()  # identifiers of tables that have changed
+        self._believed: set[str] = set()  # the nodes that reported a moment ago
+        self._combined_at: dict[str, float] = {}  # when each node's first report was combined
+        self._feeds: dict[int, dict[int, FeedView]] = {}
+        self._described: dict[int, tuple[bool, Table]] = {}  # and whether a leader says so
+        self._found: set[int] = set()  # identifiers of the tables in any node's first report
+
+    def fresh(self) -> list[NodeView]:
+        """Return the pods whose latest report is recent enough to believe."""
+        now = self._clock.monotonic() - self.links.grace_seconds
+        return [
+            node
+            for node in self.nodes.values()
+            if node.heard_at is not None and now - node.heard_at <= REPORT_AGE_SECONDS_MAX
+        ]
+
+    def partition_of(self, identifier: int, place: int) -> PartitionDescriptor | None:
+        """Return the last known partition that holds this hash of a table or global index."""
+        known = self.maps.get(identifier)
+        return None if known is None else known.partition_of(place)
+
+    def map_of(self, identifier: int) -> PartitionMap:
+        return self.maps.get(identifier) or PartitionMap(identifier)
+
+    def partitions_of(self, identifier: int, start: int, end: int) -> list[PartitionDescriptor]:
+        """Return the partitions that hold the hashes [start, end), in order."""
+        return list(self.map_of(identifier).partitions_of(start, end))
+
+    def replicas_of(self, identifier: int) -> list[ReportedReplica]:
+        """Return what was reported of the replicas of a table or global index."""
+        return list(self._by_table.get(identifier, {}).values())
+
+    def feeds_of(self, identifier: int) -> list[FeedView]:
+        """Return the feed of each known partition of a table."""
+        return list(self._feeds.get(identifier, {}).values())
+
+    def leader(self, partition: PartitionDescriptor) -> str | None:
+        """Return the node that is believed to lead the partition."""
+        hint = self.hints.by_partition.get(partition.partition_id)
+        return None if hint is None else hint.node_id
+
+    def leaders_of(self, identifier: int) -> list[ReportedReplica]:
+        """Return the replicas of a table that are believed to lead, in order of their ranges."""
+        led = filter(self.leads, self.replicas_of(identifier))
+        return sorted(led, key=lambda each: each.descriptor.range.low)
+
+    def leads(self, replica: ReportedReplica) -> bool:
+        """Return whether the replica reports that it leads, and its node's report is recent."""
+        leads: bool = replica.said["leads"] and replica.node_id in self._believed
+        return leads
+
+    def nearest(self, partition: PartitionDescriptor) -> str | None:
+        """Return a reachable voter's node, in this process's zone if possible, or None."""
+        found = None
+        for member in partition.replicas:
+            if member.role is Role.VOTER and self.links.is_up(member.node_id):
+                node = self.nodes.get(member.node_id)
+                if node is not None and node.zone == self._zone:
+                    return member.node_id
+                found = found or member.node_id
+        return found
+
+    def nearest_first(self, partition: PartitionDescriptor) -> list[str]:
+        """Return the voters' nodes: the reachable first, and among them this zone's first."""
+
+        def distance(node_id: str) -> tuple[bool, bool]:
+            node = self.nodes.get(node_id)
+            return not self.links.is_up(node_id), node is None or node.zone != self._zone
+
+        return sorted((member.node_id for member in partition.voters), key=distance)
+
+    def learn(self, redirect: bytes) -> None:
+        """Update the partition's descriptor and leader from the body of a REDIRECT."""
+        try:
+            members = orjson.loads(redirect)
+            descriptor = partition_descriptor.from_json(members["descriptor"])
+            leader, term = members["leader"], members["term"]
+        except (ValueError, KeyError, TypeError) as error:
+            logger.error("a redirect that cannot be read: %r", error)
+            return
+        identifier = descriptor.table_identifier
+        known = self.maps.get(identifier) or PartitionMap(identifier)
+        self.maps[identifier] = known.updated(descriptor)
+        if leader is not None:
+            self.hints.note(LeaderHint(descriptor.partition_id, leader, term))
+
+    def leaderless_tables(self) -> list[Table]:
+        """Return the tables without a reachable leader. A dead one's report is believed longer."""
+        is_up = self.links.is_up
+        are_all_up = all(map(is_up, self._believed))
+        return [
+            table
+            for identifier, (has_leader, table) in self._described.items()
+            if not has_leader
+            or not (are_all_up or any(is_up(it.node_id) for it in self._writers_of(identifier)))
+        ]
+
+    def learn_access(self, recorded: Iterable[Table]) -> None:
+        """Use these descriptions' policies, tags and deletions from now on, if they are newer."""
+        for table in recorded:
+            known = self._newest.recorded.get(table.identifier, table)
+            if table.access_revision >= known.access_revision:  # Answers may overtake each other.
+                self._newest.recorded[table.identifier] = table
+                self._changed.add(table.identifier)
+        if self._changed:
+            self._combine()
+
+    def statistics(self, table: Table) -> TableStatistics:
+        """Add up the counts and sizes that the table's partitions have reported."""
+        return statistics_of(table, self._counting)
+
+    def _counting(self, identifier: int) -> list[ReportedReplica]:
+        """Pick one replica of each partition: its leader, unless that is down or has no count."""
+        heard = self.replicas_of(identifier)
+        fresh = [each for each in heard if each.node_id in self._believed] or heard
+        fresh.sort(key=self._rank_of_count)
+        return list({each.descriptor.partition_id: each for each in fresh}.values())
+
+    def _rank_of_count(self, replica: ReportedReplica) -> tuple[Any, ...]:
+        """A gateway fetches figures only on demand, so those of a silent pod may be days old."""
+        said = replica.said
+        is_current = not (self.nodes[replica.node_id].has_missed_poll or said.get("rebuilding"))
+        return replica.has_counted, is_current, said["term"], said["leads"]
+
+    def _take_replicas(self, node: NodeView, report: dict[str, Any], *, is_first: bool) -> None:
+        """Keep the replicas that a report lists, and drop those that the node no longer holds."""
+        started_at = self._clock.now() - report.get("life", 0) / 1000
+        here: set[int] = set(report.get("held", ()))
+        for said in replicas_in(report):
+            try:
+                replica = parse_replica(node.node_id, said, started_at, self._like(node, said))
+            except (ValueError, KeyError, TypeError) as error:
+                logger.error("node %s reports what cannot be read: %r", node.node_id, error)
+                continue
+            here.add(replica.descriptor.partition_id)
+            self._keep(node, replica)
+            if is_first:
+                self._found.add(replica.descriptor.table_identifier)
+        if "held" in report or report.get("is_whole", True):
+            for partition_id in node.replicas.keys() - here:
+                self._drop(node, partition_id)
+
+    def _like(self, node: NodeView, said: dict[str, Any]) -> list[ReportedReplica]:
+        """Return known replicas whose descriptor or table `said` may share, to save parsing."""
+        descriptor = said["descriptor"]
+        partition_id = descriptor["partition_id"]
+        of_table = self._by_table.get(descriptor["table_identifier"], {}).values()
+        found = node.replicas.get(partition_id), self._by_partition.get(partition_id)
+        return [*filter(None, found), *islice(reversed(of_table), 1)]
+
+    def _keep(self, node: NodeView, replica: ReportedReplica) -> None:
+        partition_id = replica.descriptor.partition_id
+        known = node.replicas.get(partition_id)
+        if known is not None and known.said == replica.said:
+            return
+        is_news = known is None or not replica.routes_like(known)
+        if known is not None and is_news:
+            self._drop(node, partition_id)
+        node.replicas[partition_id] = self._by_partition[partition_id] = replica
+        identifier = replica.descriptor.table_identifier
+        of_table = self._by_table.setdefault(identifier, {})
+        of_table[node.node_id, partition_id] = replica
+        if replica.said["leads"]:  # At once: the poll may still wait for the silent old leader.
+            self.hints.note(LeaderHint(partition_id, node.node_id, replica.said["term"]))
+        if is_news:
+            self._changed.add(identifier)
+
+    def _drop(self, node: NodeView, partition_id: int) -> None:
+        identifier = node.replicas.pop(partition_id).descriptor.table_identifier
+        del self._by_table[identifier][node.node_id, partition_id]
+        self._by_partition.pop(partition_id, None)
+        self._changed.add(identifier)
+
+    def _combine(self) -> None:
+        """Rebuild the maps, leaders and tables that the reports have changed."""
+        fresh = {node.node_id for node in self.fresh()}
+        for node_id in fresh ^ self._believed:
+            if (node := self.nodes.get(node_id)) is not None:
+                self._changed |= {
+                    each.descriptor.table_identifier for each in node.replicas.values()
+                }
+        self._believed = fresh
+        for node_id in fresh - self._combined_at.keys():
+            self._combined_at[node_id] = self._clock.monotonic()
+        changed, self._changed = self._changed, set()
+        self.changes += len(changed)
+        for identifier in changed:
+            self._combine_table(identifier)
+        if changed <= {SYSTEM_IDENTIFIER}:
+            if self.unconfirmed:
+                self._note_unconfirmed(self.unconfirmed)
+            return
+        self.hints.keep_only(self.maps.values())
+        self.feeds = {key: feed for feeds in self._feeds.values() for key, feed in feeds.items()}
+        by_name: dict[str, tuple[bool, Table]] = {}
+        for leads, described in self._described.values():
+            known = by_name.get(described.name)
+            if known is None or (leads, name_order(described)) > (known[0], name_order(known[1])):
+                by_name[described.name] = leads, described
+        self.tables = {name: described for name, (_, described) in by_name.items()}
+        self.undeletion_flags = flags_by_identifier(self.tables.values())
+        self.with_policies = names_with_policies(self.tables.values(), self.deleted.values())
+        self._note_unconfirmed(self.tables)
+
+    def _note_unconfirmed(self, names: Iterable[str]) -> None:
+        is_confirmed, tables = self._newest.is_confirmed, self.tables
+        self.unconfirmed = {
+            name
+            for name in names
+            if not is_confirmed(tables[name].identifier, self.replicas_of, self._surely_leads)
+        }
+        self.unconfirmed_since_start = {
+            name for name in self.unconfirmed if tables[name].identifier in self._found
+        }
+
+    def _surely_leads(self, replica: ReportedReplica) -> bool:
+        """Return whether a lead has lasted: a replaced leader that thaws claims it for a second."""
+        since, node = self._combined_at.get(replica.node_id), self.nodes[replica.node_id]
+        if since is None or node.heard_at is None or not replica.said.get("serves"):
+            return False
+        return self.leads(replica) and node.heard_at - since > FIRST_REPORTS_SECONDS
+
+    def _combine_table(self, identifier: int) -> None:
+        """Rebuild the map, leaders, feeds and description of one table or global index."""
+        replicas = self.replicas_of(identifier)
+        self.maps.pop(identifier, None)
+        self._feeds.pop(identifier, None)
+        self._described.pop(identifier, None)
+        if not replicas:
+            self._by_table.pop(identifier, None)
+            self._newest.forget(identifier)
+            self._found.discard(identifier)
+            return
+        leaders = [each for each in replicas if self.leads(each)]
+        led = {id(each.descriptor) for each in leaders}  # A follower that shares one adds nothing.
+        reports = [
+            PartitionReport(each.node_id, each.descriptor, self.leads(each), each.said["term"])
+            for each in (*leaders, *[it for it in replicas if id(it.descriptor) not in led])
+        ]
+        maps, hints = partition_map.from_reports(reports)
+        self.maps.update(maps)
+        for hint in hints.by_partition.values():
+            self.hints.note(hint)
+        if identifier == SYSTEM_IDENTIFIER:
+            return  # It is no table, and has no feed.
+        # An index's partitions describe the table too, but the table's own are more current.
+        own = [each for each in replicas if each.table.identifier == identifier]
+        self._feeds[identifier] = newest_feeds(own, maps.get(identifier), self._believed)
+        writable = [each.descriptor.partition_id for each in self._writers_of(identifier)]
+        if (newest := self._newest.choose(identifier, own, writable)) is not None:
+            self._described[identifier] = newest
+
+    def _writers_of(self, identifier: int) -> list[ReportedReplica]:
+        """Return the leaders that can store a new description: one frozen for a merge cannot."""
+        replicas = self.replicas_of(identifier)
+        return [each for each in replicas if self.leads(each) and not each.said.get("frozen_for")]

@@ -1,0 +1,1 @@
+"""When the replicas of a pod work: the timers that they share."""
