@@ -10,6 +10,9 @@ above the transport can tell the two apart. That needs the relay to pass on ever
 both connections: had it dropped an append and passed on the next PING, a follower would believe
 that it is current (`replicas/peer_contact.py`). See "Detours" in docs/design/network.md.
 
+A try only asks the third node whether it reaches the receiver, over the link that is up. So a dead
+node costs no connection and no TLS handshake.
+
 Invariants: only a node that has offered it in its HELLO is asked, so an older release never is; a
 detour has one hop; when the direct link is back, the detour stays until its requests are answered.
 """
@@ -50,6 +53,7 @@ class AnyLink(Protocol):
     @property
     def has_ended(self) -> bool: ...
     def sweep(self, now: float, *, pings: bool) -> None: ...
+    def ask_to_relay(self, node_id: str, now: float) -> None: ...
     def close(self) -> None: ...
 
 
@@ -79,13 +83,13 @@ class Detours(Generic[Link]):
     """The detours of one pod, by the id of the node that they lead to."""
 
     def __init__(
-        self, own: Hello, direct: Mapping[str, Link], begin: Callable[[str, Link], Link]
+        self, own: Hello, direct: Mapping[str, Link], connect: Callable[[str, Link], Link]
     ) -> None:
-        """`direct` is kept by the caller. `begin` connects to a node through another's link."""
+        """`direct` is kept by the caller. `connect` calls a node through another's link."""
         self.links: dict[str, Link] = {}
         self._own = own
         self._direct = direct
-        self._begin = begin
+        self._connect = connect
         self._tries: dict[str, Tries] = {}
 
     def sweep(self, now: float) -> None:
@@ -100,7 +104,7 @@ class Detours(Generic[Link]):
         self.try_needed(now)
 
     def try_needed(self, now: float) -> None:
-        """Begin the detours that are due, to nodes whose direct link is down."""
+        """Try the detours that are due, to nodes whose direct link is down."""
         due: list[tuple[Link, Tries]] = []
         for node_id, link in self._direct.items():
             if link.is_up:
@@ -114,6 +118,12 @@ class Detours(Generic[Link]):
             due.sort(key=lambda each: each[1].since_sign)
         for link, tries in due[:TRIES_PER_SWEEP]:
             self._try(link, tries, now)
+
+    def begin(self, node_id: str, relay: Link) -> None:
+        """Connect through a relay that says it reaches the node, if a detour is still needed."""
+        direct = self._direct.get(node_id)
+        if direct is not None and not direct.is_up and node_id not in self.links:
+            self.links[node_id] = self._connect(node_id, relay)
 
     def note_sign_of_life(self, node_id: str) -> None:
         """Shorten the pauses between tries again, because the node seems to run."""
@@ -133,7 +143,7 @@ class Detours(Generic[Link]):
 
     def _try(self, down: Link, tries: Tries, now: float) -> None:
         if relays := self._relays_to(down, tries.spread):
-            self.links[down.node_id] = self._begin(down.node_id, relays[tries.count % len(relays)])
+            relays[tries.count % len(relays)].ask_to_relay(down.node_id, now)
             tries.count += 1
             tries.since_sign += 1
             tries.latest_at = now

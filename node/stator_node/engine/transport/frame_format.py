@@ -9,7 +9,7 @@ it).
               a leading supervisor's epoch, and for detours relays, via and origin; knows_files,
               knows_batches, packs; format_level; excluded; marks, marks_passed_on
     REFUSED   JSON: reason
-    PING      sender's monotonic milliseconds u64 | ASKS_TIME, if it does
+    PING      sender's monotonic milliseconds u64 | nothing, ASKS_TIME, or ASKS_RELAY and a node id
     PONG      the PING's payload | a node's time, if asked (`agreed_clock.py`); a release adds none
     RAFT      partition_id u64 | message, or a batch of them (`raft_message_format.py`)
     REQUEST   request_id u64 | partition_id u64 | flags u8 | operation u8 | body
@@ -48,6 +48,8 @@ ANSWER_HEADER: Final = Struct(">QB")
 PARTITION_HEADER: Final = Struct(">Q")
 CLOCK: Final = Struct(">Q")
 ASKS_TIME: Final = b"t"
+# Such a PING gets a PONG only if its receiver reaches that node. Up to 0.4.0, it always gets one.
+ASKS_RELAY: Final = b"r"
 # Bound once: a method of an imported name is bound again at every call.
 pack_frame_header: Final = FRAME_HEADER.pack
 read_frame_header: Final[Callable[[bytes, int], tuple[int, int]]] = FRAME_HEADER.unpack_from

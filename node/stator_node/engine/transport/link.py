@@ -25,6 +25,7 @@ from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import (
     ANSWER,
     ANSWER_BODY_AT,
+    ASKS_RELAY,
     ASKS_TIME,
     CLOCK,
     NO_HISTORY,
@@ -106,6 +107,7 @@ class LinkOwner(Protocol):
     def choose_route(self, node_id: str) -> None: ...
     def is_up(self, node_id: str) -> bool: ...
     def wake(self, hello: Hello) -> None: ...
+    def begin_detour(self, node_id: str, relay: Link) -> None: ...
 
 
 class Link:
@@ -227,6 +229,10 @@ class Link:
         asks = b"" if self.links.on_time is None else ASKS_TIME
         self.send(Kind.PING, CLOCK.pack(int(now * 1000)), asks)
 
+    def ask_to_relay(self, node_id: str, now: float) -> None:
+        """Ask whether the other side reaches a node. If it does, its PONG begins a detour."""
+        self.send(Kind.PING, CLOCK.pack(int(now * 1000)), ASKS_RELAY + node_id.encode())
+
     def close(self) -> None:
         """Close the link for good. Requests under way end as LOST at once."""
         self._task.cancel()
@@ -324,13 +330,15 @@ class Link:
         self._settle(number, status, payload[ANSWER_BODY_AT:])
 
     def ponged(self, payload: bytes) -> None:
-        """Note which PING this PONG answers, and the time that it carries. Raises struct.error."""
+        """Note which PING this PONG answers, and what it says. Raises struct.error."""
         self.answered_at = CLOCK.unpack_from(payload)[0] / 1000
         round_trip = self.links.clock.monotonic() - self.answered_at
         self.pings.peak_seconds = starvation.next_peak(self.pings.peak_seconds, round_trip)
-        if self.links.on_time is not None:
-            told = payload[CLOCK.size + len(ASKS_TIME) :]
-            self.links.on_time(self.node_id, self.answered_at, told)
+        said = payload[CLOCK.size :]
+        if said.startswith(ASKS_RELAY):
+            self.links.begin_detour(said[len(ASKS_RELAY) :].decode(errors="replace"), self)
+        elif self.links.on_time is not None:
+            self.links.on_time(self.node_id, self.answered_at, said[len(ASKS_TIME) :])
 
     def _settle(self, number: int, status: Status, body: bytes) -> None:
         waiting = self._requests.pop(number, None)

@@ -142,6 +142,9 @@ class Links:
         """Try a detour to this node soon, because it seems to run."""
         self._detours.note_sign_of_life(node_id)
 
+    def begin_detour(self, node_id: str, relay: Link) -> None:
+        self._detours.begin(node_id, relay)
+
     def disconnect(self, node_id: str) -> None:
         """Close the link and the detour to a node that is gone for good."""
         self._detours.end(node_id)

@@ -14,7 +14,13 @@ from dataclasses import replace
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import FrameRefused, Hello, Kind, encode_hello
 from stator_node.engine.transport.link import CONNECT_SECONDS
-from stator_node.engine.transport.links import Address, Links
+from stator_node.engine.transport.links import Address, Link, Links
+
+
+def relayed_link(links: Links, node_id: str) -> Link | None:
+    """Return the direct link to a node, if a detour may lead there."""
+    link = links.link(node_id)
+    return link if link is not None and link.is_up else None
 
 
 class Relay:
@@ -27,9 +33,9 @@ class Relay:
         # Each end compresses only if the other end's HELLO allows it.
         asker.compresses = self._receiver.compresses = True
         self._connecting: asyncio.Task[None] | None = None
-        link = links.link(hello.receiver_id or "")
-        if link is None or not link.is_up:
-            asker.close()  # Not logged: detours to a dead node are tried again and again.
+        link = relayed_link(links, hello.receiver_id or "")
+        if link is None:
+            asker.close()  # Not logged: older versions try a dead node again and again.
         else:
             self._connecting = asyncio.create_task(self._connect(links, link.address))
 

@@ -24,6 +24,7 @@ from stator_node.engine.transport.compression import LinkCompression, Streams, m
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import (
     ANSWER,
+    ASKS_RELAY,
     ASKS_TIME,
     CLOCK,
     NO_HISTORY,
@@ -51,7 +52,7 @@ from stator_node.engine.transport.large_messages import (
 )
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
-from stator_node.engine.transport.relay import Relay
+from stator_node.engine.transport.relay import Relay, relayed_link
 from stator_node.listening import Listener, Serve
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
@@ -323,6 +324,16 @@ class FrameServer:
         connection.send(Kind.HELLO, encode_hello(replace(self.hello, packs=packs)))
         return None
 
+    def answer_ping(self, connection: FrameConnection, payload: bytes) -> None:
+        question = payload[CLOCK.size :]
+        if question == ASKS_TIME:
+            payload += self.tell_time()
+        elif question.startswith(ASKS_RELAY) and self._relays_by is not None:
+            node_id = question[len(ASKS_RELAY) :].decode(errors="replace")
+            if relayed_link(self._relays_by, node_id) is None:
+                return
+        connection.send(Kind.PONG, payload)
+
     def _check(self, connection: FrameConnection, hello: Hello) -> None:
         own = self.hello
         if hello.sender_id in own.excluded:
@@ -406,8 +417,7 @@ class _InboundOwner:
         elif sender is None:
             self._greet(connection, kind, payload)
         elif kind == Kind.PING:
-            told = self._server.tell_time() if payload[CLOCK.size :] == ASKS_TIME else b""
-            connection.send(Kind.PONG, payload + told)
+            self._server.answer_ping(connection, payload)
         else:
             raise FrameRefused(f"frame kind {kind} is not expected here")
 

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from stator_node.engine.transport import detours
-from stator_node.engine.transport.frame_format import Hello, Status
+from stator_node.engine.transport.frame_format import Hello, Kind, Status
 from support.engine.linked_pods import LinkedPods
 
 
@@ -55,6 +55,25 @@ def test_a_node_of_a_release_is_not_asked_to_relay(caplog):
         assert "you look for" not in caplog.text
 
 
+def test_a_dead_node_costs_the_others_no_connection():
+    with LinkedPods() as pods:
+        opened = []
+        pods["c"].server.opened = opened.append
+        pods.world.nodes["b"].kill()
+        pods.run(5.0)
+
+        assert opened == []
+
+
+def test_a_node_that_echoes_every_ping_as_older_versions_do_still_relays():
+    with LinkedPods() as pods:
+        pods["c"].server.answer_ping = lambda to, payload: to.send(Kind.PONG, payload)
+        pods.network.cut("a", "b")
+        pods.run(2.0)
+
+        assert pods["a"].via("b") == "c"
+
+
 def link(node_id, *, is_up):
     peer = Hello("c", node_id, "node", node_id[0], relays=True)
     return SimpleNamespace(node_id=node_id, is_up=is_up, has_failed=not is_up, peer=peer)
@@ -64,17 +83,13 @@ def tries_while_zone_c_is_dead(own, per_zone, seconds, sweep_seconds=0.1):
     """The time, the target and the relay of every try of one pod."""
     names = [f"{zone}{number}" for zone in "abc" for number in range(per_zone)]
     direct = {name: link(name, is_up=name[0] != "c") for name in names if name != own}
-    failed = SimpleNamespace(has_ended=True, sweep=lambda *_, **__: None, close=lambda: None)
-    tries, now = [], 0.0
+    tries = []
+    for name, each in direct.items():
+        each.ask_to_relay = lambda node_id, now, relay=name: tries.append((now, node_id, relay))
 
-    def begin(node_id, relay):
-        tries.append((now, node_id, relay.node_id))
-        return failed
-
-    of_pod = detours.Detours(Hello("c", own, "node", own[0]), direct, begin)
+    of_pod = detours.Detours(Hello("c", own, "node", own[0]), direct, None)
     for sweep in range(round(seconds / sweep_seconds)):
-        now = sweep * sweep_seconds
-        of_pod.sweep(now)
+        of_pod.sweep(sweep * sweep_seconds)
     return tries
 
 
