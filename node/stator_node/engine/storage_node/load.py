@@ -19,14 +19,20 @@ from stator_node.engine.tables.range_count import (
     RangeSize,
     Sample,
     Walk,
+    can_samples_follow,
     carried_on,
     halving_hash,
+    is_walk_due,
 )
 from stator_node.engine.tables.recount_budget import RecountBudget
 from stator_node.interfaces import Operation
 
 SAMPLES_MAX: Final = 400
 LARGE_WRITE_BYTES: Final = 2_048  # as stored. A smaller write counts as one unit, unread.
+# Reading an encrypted entry costs up to a tenth of a write. So where estimates suffice, it takes so
+# many writes for each entry that a sample or a scan reads to bring that forward.
+WRITES_PER_ENTRY_READ: Final = 4
+ESTIMATE_SECONDS: Final = 55.0  # The manual promises figures that are at most a minute old.
 
 
 @dataclass(slots=True)
@@ -114,6 +120,38 @@ class Load:
             return False
         before = self.sampled[0]
         return (before.descriptor, before.table) == (state.descriptor, state.table)
+
+    @property
+    def do_estimates_suffice(self) -> bool:
+        """Whether samples have proved right, and an exact count would be outdated at once."""
+        if self.was_being_filled or not self.is_busy:
+            return False
+        return can_samples_follow(self.walk, self.sample)
+
+    def is_estimate_recent(self, now: float) -> bool:
+        """Return whether neither time (`maintenance.now`) nor writes call for another sample."""
+        if self.sample is None or self.figures is None or not self.do_estimates_suffice:
+            return False
+        # A partition that may have doubled must not wait, because it may need a split.
+        enough = min(WRITES_PER_ENTRY_READ * self.sample.seen.entries, self.figures.entries)
+        writes = self.all_writes - self.sampled_writes
+        return writes < enough and now < self.sampled_at + ESTIMATE_SECONDS
+
+    def is_walk_due(self, applied: int, now: float) -> bool:
+        """Return whether to scan the partition, which has applied this index."""
+        walk, writes = self.walk, self.unwalked_writes
+        if self.sample is None or now < self.walk_at:
+            return False
+        if self.lacks_byte_cut or self.lacks_local_walk():
+            return True
+        if (
+            walk
+            and self.do_estimates_suffice
+            and writes < WRITES_PER_ENTRY_READ * walk.found.entries
+        ):
+            writes = 0
+        changes = applied - self.walked_index
+        return is_walk_due(walk, self.sample, changes, now, is_busy=self.is_busy, writes=writes)
 
     def lacks_local_walk(self) -> bool:
         samples = self.local_samples.items()

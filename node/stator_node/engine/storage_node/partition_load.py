@@ -45,7 +45,6 @@ from stator_node.engine.tables.range_count import (
     Walk,
     can_walk_wait,
     carried_on,
-    is_walk_due,
 )
 from stator_node.interfaces import Clock, StorageDamaged, StorageFailed
 from stator_node.scheduler import running_scheduler
@@ -375,7 +374,7 @@ class PartitionLoads:
         is_spared = load.is_spared and self.is_spared(hosted)
         if is_spared or _is_as_stored(hosted, load) or load.sampled == (state, hosted.log.applied):
             return
-        if self._clock.monotonic() < load.sample_at and load.has_sampled_ranges_of(state):
+        if self._can_sample_wait(load) and load.has_sampled_ranges_of(state):
             return
         is_routine = load.sampled is not None and load.sampled[0].descriptor == state.descriptor
         if self._is_over_budget(hosted, load):
@@ -480,16 +479,14 @@ class PartitionLoads:
             return True
         return not load.budget.allows(self._clock.monotonic(), load.all_writes)
 
-    def _is_walk_due(self, load: Load, applied: int) -> bool:
-        now = self._clock.monotonic()
-        if load.sample is None or now < load.walk_at:
+    def _can_sample_wait(self, load: Load) -> bool:
+        if not load.sample_at:
             return False
-        if load.lacks_byte_cut or load.lacks_local_walk():
-            return True
-        changes = applied - load.walked_index
-        return is_walk_due(
-            load.walk, load.sample, changes, now, is_busy=load.is_busy, writes=load.unwalked_writes
-        )
+        is_resting = self._clock.monotonic() < load.sample_at
+        return is_resting or load.is_estimate_recent(maintenance.now(self._clock))
+
+    def _is_walk_due(self, load: Load, applied: int) -> bool:
+        return load.is_walk_due(applied, self._clock.monotonic())
 
 
 def _is_as_stored(hosted: HostedReplica, load: Load) -> bool:

@@ -38,7 +38,7 @@ SAMPLE_LOAD_BYTES = 128 << 10  # at first; more where the entries are large
 USUAL_ENTRY_BYTES = 1_200
 SAMPLE_HASHES_MIN = 20  # Fewer partition keys than this give no estimate.
 ESTIMATE_MAX = 1 << 53  # so that an estimate fits a JSON number, whatever the hashes
-# Scanning an entry takes about a microsecond, so scans get a thousandth of the time.
+# Scanning an entry takes up to ten microseconds, so scans get at most a hundredth of the time.
 REST_SECONDS_PER_ENTRY = 0.001
 BUSY_REST_SECONDS_PER_ENTRY = 0.1
 REST_SECONDS_MAX = 6 * 3_600.0
@@ -328,7 +328,7 @@ def is_walk_due(
     if writes > DOUBT_SHARE * walk.found.entries or (
         writes and _has_drifted(walk, sample, DOUBT_SHARE)
     ):
-        can_follow = is_busy and sample.estimate is not None and _is_even(walk)
+        can_follow = is_busy and can_samples_follow(walk, sample)
         each = REST_SECONDS_PER_ENTRY if can_follow else DOUBT_REST_SECONDS_PER_ENTRY
         rest = min(rest, (walk.found.entries + walk.found.size / WALK_BYTES_PER_ENTRY) * each)
     return abs(now - walk.ended) >= rest  # The clock may have been set back.
@@ -341,8 +341,10 @@ def can_walk_wait(walk: Walk | None, sample: Sample) -> bool:
     return not sample.is_whole and not _has_drifted(walk, sample)
 
 
-def _is_even(walk: Walk) -> bool:
-    """Return whether the sample at the time of a scan foretold what that found."""
+def can_samples_follow(walk: Walk | None, sample: Sample | None) -> bool:
+    """Return whether samples give an estimate, and have foretold what the last scan found."""
+    if walk is None or sample is None or sample.estimate is None:
+        return False
     pairs = zip(walk.estimate or RangeSize(), walk.found, strict=True)
     return all(abs(estimate - found) <= DRIFT_MAX * found for estimate, found in pairs)
 

@@ -374,7 +374,8 @@ def apply(measured, keys, family="items", size=7):
     """Store these keys as one entry of the log."""
     stored = [(family, key, item_format.encode(key, bytes(size), size, 0)) for key in keys]
     measured.store.write(stored, sync=True)
-    measured.held.on_stored["load"](stored)
+    if measured.held.raft.leads:
+        measured.held.on_stored["load"](stored)
     measured.held.log.applied += 1
 
 
@@ -445,3 +446,38 @@ def test_one_write_a_second_reads_few_entries_and_is_counted_within_half_a_minut
 
     assert reads.entries < 30_000
     assert measured.report["item_count"] == 700
+
+
+def spread(count, offset=0):
+    return [place_key(1, number * HASH_SPACE // count + offset) for number in range(count)]
+
+
+def write_each_second(measured, batches):
+    async def story():
+        measuring = asyncio.create_task(measured.loads.run({1: measured.held}))
+        for keys in batches:
+            apply(measured, keys)
+            measured.clock.advance(1)
+            await asyncio.sleep(1)
+        measuring.cancel()
+
+    run(story())
+
+
+@pytest.mark.parametrize("leads", [True, False])
+def test_steady_writes_read_less_than_an_entry_each_and_are_counted_in_a_minute(measured, leads):
+    measured.held.raft.leads = leads
+    write_each_second(measured, [keys := spread(3_000), *[keys[:40]] * 11])
+    reads = CountedReads(measured.store)
+
+    write_each_second(measured, [*[keys[:40]] * 120, spread(300, 1), *[keys[:40]] * 59])
+
+    assert reads.entries < 180 * 40
+    assert measured.report["item_count"] == pytest.approx(3_300, rel=0.01)
+
+
+@pytest.mark.parametrize("added", [spread(1_500, 1), collection(HASH_SPACE - 1, range(6_000))])
+def test_a_burst_amid_steady_writes_is_counted_at_once(measured, added):
+    write_each_second(measured, [keys := spread(1_500), *[keys[:1]] * 11, added, *[keys[:1]] * 11])
+
+    assert measured.report["item_count"] == 1_500 + len(added)
