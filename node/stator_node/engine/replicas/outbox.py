@@ -2,7 +2,8 @@
 
 The messages share one frame, or on a compressed link one for each run of the same history.
 A peer whose HELLO lacks `knows_batches` gets a frame for each message, as releases expect.
-Invariants: the messages for one node leave in order. `lost` is called for each that cannot be sent.
+If all are responses, they return on the peer's own connection (`transport/return_paths.py`).
+Invariants: other messages for one node arrive in order. `lost` is called for each that is not sent.
 """
 
 from __future__ import annotations
@@ -10,9 +11,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from stator_core.model.formats.raft_message_format import BATCH, encode_batch
+from stator_core.model.formats.raft_message_format import BATCH, encode_batch, is_response
 from stator_node.engine.transport.compression import PACKED_BYTES_MAX
-from stator_node.engine.transport.frame_format import COUNTERS, NO_HISTORY
+from stator_node.engine.transport.connection import FrameConnection
+from stator_node.engine.transport.frame_format import COUNTERS, NO_HISTORY, RAFT, partition_header
 from stator_node.engine.transport.links import Links
 
 # Larger messages gain nothing from sharing a frame, and together they might not be compressed.
@@ -52,6 +54,10 @@ class Outbox:
         link = self._links.route(node_id)
         if link is None:
             return messages
+        if all(is_response(data) for _, _, data, _ in messages):
+            connection = self._links.return_paths.to(node_id)
+            if connection is not None and _send_responses(connection, messages):
+                return []
         link.cork()
         if len(messages) == 1 or link.peer is None or not link.peer.knows_batches:
             dropped = self._send_each(node_id, messages)
@@ -91,3 +97,17 @@ class Outbox:
             if not self._links.send_raft(node_id, partition_id, data, history):
                 dropped.append(message)
         return dropped
+
+
+def _send_responses(connection: FrameConnection, messages: list[Addressed]) -> bool:
+    """Write one frame, and return whether the connection took it."""
+    partition_id, _, data, history = messages[0]
+    if len(messages) > 1:
+        partition_id = BATCH
+        data = encode_batch([each[0] for each in messages], [each[2] for each in messages])
+        if any(each[3] != history for each in messages):
+            history = NO_HISTORY
+    connection.cork()
+    is_sent = connection.send(RAFT, partition_header(partition_id), data, history)
+    connection.flush()
+    return is_sent

@@ -110,6 +110,10 @@ class FrameConnection(asyncio.Protocol):
         return self._transport is not None
 
     @property
+    def is_writable(self) -> bool:
+        return self._transport is not None and not self._paused
+
+    @property
     def is_peer_busy(self) -> bool:
         """Whether the peer may be silent because it works on a large item."""
         return self._loop.time() < self._peer_busy_until

@@ -1,6 +1,6 @@
 """Watches both directions between this node and each other one.
 
-A node sends on the connections that it has made, and receives on those that its peers have made. So
+A node calls on the connections that it has made, and only responds on those of its peers. So
 a link that is up shows only one direction. `Contacts` combines links and server: it calls back when
 either direction is lost or made, and knows when both last worked (`replicas/peer_contact.py`).
 """

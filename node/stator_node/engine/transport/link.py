@@ -29,6 +29,7 @@ from stator_node.engine.transport.frame_format import (
     ASKS_TIME,
     CLOCK,
     NO_HISTORY,
+    RAFT,
     REQUEST,
     FrameRefused,
     Hello,
@@ -97,6 +98,7 @@ class LinkOwner(Protocol):
     too_large: TooLargeWatch
     compression: LinkCompression | None
     on_busy: Callable[[str], None]
+    on_returned: Callable[[Hello, bytes], None] | None
     on_up: Callable[[str], None]
     on_down: Callable[[str, str], None]
     on_rerouted: Callable[[str], None]
@@ -387,6 +389,8 @@ class _Attempt:
             connection.abort(f"it refuses this pod: {link.refused}")
         elif not self.was_up:
             self._greet(connection, kind, payload)
+        elif kind == RAFT and link.peer is not None and link.links.on_returned is not None:
+            link.links.on_returned(link.peer, payload)
         elif kind == Kind.PONG:
             link.ponged(payload)
         elif kind == Kind.BUSY:

@@ -44,6 +44,7 @@ from stator_node.engine.transport.link import (
 )
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
 from stator_node.engine.transport.pings import SWEEP_SECONDS
+from stator_node.engine.transport.return_paths import ReturnPaths
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending
 
@@ -87,6 +88,9 @@ class Links:
         # Called with a node, which may be this one, that begins to work on a large item.
         self.on_busy: Callable[[str], None] = lambda _: None
         self.announce_busy: Callable[[], None] = lambda: None  # A node's server sets it.
+        self.return_paths = ReturnPaths()
+        # Gets the RAFT frames that come back on a link. A node's server sets it.
+        self.on_returned: Callable[[Hello, bytes], None] | None = None
         self.on_up: Callable[[str], None] = lambda _: None
         self.on_down: Callable[[str, str], None] = lambda _node, _reason: None
         # Called when a node that is up gets another connection, or its route changes.

@@ -53,6 +53,7 @@ from stator_node.engine.transport.large_messages import (
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
 from stator_node.engine.transport.relay import Relay, relayed_link
+from stator_node.engine.transport.return_paths import ReturnPaths
 from stator_node.listening import Listener, Serve
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
@@ -170,6 +171,8 @@ class FrameServer:
         self._busy_sweeps = 0
         if relays_by is not None:
             relays_by.announce_busy = self.announce_busy
+            relays_by.on_returned = self._raft_returned
+        self.return_paths = ReturnPaths() if relays_by is None else relays_by.return_paths
         self.inbound = inbound
         self.compression: LinkCompression | None = None  # None: offers of it are declined.
         self.complaints = PeerWarnings()
@@ -300,7 +303,21 @@ class FrameServer:
         if reason.startswith("refused"):
             self.complaints.say(_name_of(connection, sender), reason)
         if sender is not None:
+            self.return_paths.remove(sender, connection)
             self.on_left(sender)
+
+    def raft_received(self, sender: Hello, payload: bytes) -> None:
+        """Hand on the message of a RAFT frame. Raises struct.error."""
+        (partition_id,) = read_partition_header(payload)
+        try:
+            self.inbound.raft_received(sender, partition_id, payload[RAFT_MESSAGE_AT:])
+        except Exception:
+            # One partition's failure must not cut off the others of this pair of nodes.
+            logger.exception("a Raft message for partition %d could not be handled", partition_id)
+
+    def _raft_returned(self, sender: Hello, payload: bytes) -> None:
+        if self.return_paths.is_accepted(sender):
+            self.raft_received(sender, payload)
 
     def greet(self, connection: FrameConnection, hello: Hello) -> Relay | None:
         """Accept a sender, or return a `Relay` if it asks for a detour. Raises FrameRefused."""
@@ -316,6 +333,7 @@ class FrameServer:
         connection.peer_name = _name_of(connection, hello)
         connection.on_too_large = self._too_large.note
         self.complaints.well(_name_of(connection, hello))
+        self.return_paths.add(hello, connection)
         self.on_greeted(hello)
         # A relay of a release drops the offer too, so it never meets a frame that it does not know.
         if hello.packs and self.compression is not None and may_cross_zones(own, hello):
@@ -395,14 +413,8 @@ class _InboundOwner:
         if len(payload) >= STEP_BYTES_MAX and sender is not None:
             self._server.announce_busy()
         if sender is not None and kind == RAFT:
-            (partition_id,) = read_partition_header(payload)
-            try:
-                self._server.inbound.raft_received(sender, partition_id, payload[RAFT_MESSAGE_AT:])
-            except Exception:
-                # One partition's failure must not cut off the others of this pair of nodes.
-                logger.exception(
-                    "a Raft message for partition %d could not be handled", partition_id
-                )
+            self._server.return_paths.note_message(sender, connection)
+            self._server.raft_received(sender, payload)
         elif sender is not None and kind == REQUEST:
             request = Request(connection, payload, self._server.on_slow)
             try:

@@ -1,0 +1,70 @@
+"""Raft's responses return on the connection of the append, if both nodes allow that."""
+
+import asyncio
+from types import SimpleNamespace
+
+from stator_node.engine.transport.frame_format import RAFT, Hello, partition_header
+from stator_node.engine.transport.return_paths import ReturnPaths
+from support.engine.linked_pods import LinkedPods
+from support.small_cluster import SmallCluster
+from support.virtual_hosts import in_virtual_time
+
+
+@in_virtual_time
+async def test_followers_respond_on_the_leaders_links():
+    cluster, returned = SmallCluster(), []
+    async with cluster:
+        await cluster.create_table()
+        links = cluster.leader().node.links
+        deliver = links.on_returned
+        links.on_returned = lambda *frame: returned.append(deliver(*frame))
+        for number in range(5):
+            await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": f"{number}"}})
+            await asyncio.sleep(0.01)
+
+    assert len(returned) >= 10
+
+
+def test_a_release_gets_no_response_on_its_own_link():
+    paths, connection = ReturnPaths(), SimpleNamespace(is_writable=True)
+    for node_id, level in (("old", 2), ("new", 3)):
+        paths.note_message(Hello("c", node_id, "node", "z", format_level=level), connection)
+
+    assert (paths.to("old"), paths.to("new")) == (None, connection)
+
+
+def path_after_a_message(pods):
+    """Send from a to b, and return the connection on which b would respond."""
+    pods["b"].raft_received = lambda *_: None
+    pods["a"].loop.call_soon(pods["a"].links.send_raft, "b", 7, b"append")
+    pods.run(0.1)
+    return pods["b"].links.return_paths.to("a")
+
+
+def is_response_delivered(pods):
+    received = []
+    pods["a"].raft_received = lambda sender, *message: received.append((sender.sender_id, *message))
+    pods["b"].loop.call_soon(path_after_a_message(pods).send, RAFT, partition_header(7), b"yes")
+    pods.run(0.1)
+    return received == [("b", 7, b"yes")]
+
+
+def test_a_response_counts_only_while_the_server_accepts_its_sender():
+    with LinkedPods() as pods:
+        assert is_response_delivered(pods)
+        pods["b"].loop.call_soon(pods["b"].links.disconnect, "a")
+        assert not is_response_delivered(pods)
+
+
+def test_a_response_follows_a_detour():
+    with LinkedPods() as pods:
+        assert is_response_delivered(pods)
+        pods.network.cut("a", "b")
+        pods.run(8.0)
+        assert pods["a"].via("b") == "c" and is_response_delivered(pods)
+
+
+def test_a_response_does_not_wait_behind_large_answers():
+    with LinkedPods() as pods:
+        path_after_a_message(pods).pause_writing()
+        assert path_after_a_message(pods) is None
