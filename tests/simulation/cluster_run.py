@@ -166,7 +166,6 @@ def shape_of(seed: int) -> Shape:
         snapshot_file_bytes=files.choice((300, 2_000, 1 << 20)),
         log_age_max=random.Random(f"age {seed}").choice((1_000, 3_600_000)),
         busy_groups=random.Random(f"busy {seed}").choice((0, 50)),
-        round_rate_min=random.Random(f"rounds {seed}").choice((0, 350)),
     )
     return Shape(
         nodes=chance.choice((3, 3, 3, 4, 5)),

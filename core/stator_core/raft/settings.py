@@ -26,9 +26,6 @@ class Settings:
     commit_notice_delay: int = 5
     # With this many groups awake, the shell does not announce the commits of writes.
     busy_groups: int = 50
-    # From this many log writes a second on, the shell may sync only once in each `round_interval`.
-    round_rate_min: int = 350
-    round_interval: int = 5
     # How long a group stays awake after anything but a write or a read, such as an election. With 0
     # it never goes quiet.
     quiesce_after: int = 5_000
@@ -70,7 +67,6 @@ class Settings:
             "a lease must outlast the wait for the next heartbeat"
         )
         assert 0 <= self.commit_notice_delay <= self.heartbeat_interval
-        assert self.round_interval > 0
         assert self.quiesce_after >= 0
         assert 0 < self.append_bytes_max <= self.inflight_bytes_max
         assert self.inflight_messages_max > 0

@@ -21,7 +21,6 @@ LIMITS = (
     {"append_bytes_max": (1, 700), "inflight_messages_max": (1, 3)},
     {"apply_bytes_max": (1, 3_000), "tail_bytes_max": (0, 2_000)},
     {"quiesce_after": (300, 1_000), "busy_groups": (1, 50)},
-    {"round_rate_min": (0,), "round_interval": (5, 20)},
     {"snapshot_chunk_bytes": (3_001, 20_000)},
     {"snapshot_files_from_bytes": (0,), "snapshot_file_bytes": (5_000, 1 << 20)},
     {"split_bytes": (5_000, 30_000), "partitions_per_table_max": (2, 4)},

@@ -21,7 +21,6 @@ from stator_core.raft.settings import Settings
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import RaftCommit, WritesInFlight
 from stator_node.engine.replicas.sync_loop import SyncLoop
-from stator_node.engine.replicas.timing.rounds import Rounds
 from stator_node.engine.storage.log_store import LogStore
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import ItemStore, Operation
@@ -97,7 +96,6 @@ class ReplicaContext(ABC, Generic[Hosted]):
 
     store: ItemStore
     sync: SyncLoop
-    rounds: Rounds
     links: Links
     writes_in_flight: WritesInFlight
     stamps: HybridClock

@@ -27,7 +27,6 @@ from __future__ import annotations
 import contextlib
 import logging
 from collections.abc import Callable
-from typing import Final
 
 from stator_core.engine.ingestion.tickets import Tickets
 from stator_core.engine.partitions.state import PartitionState
@@ -57,8 +56,6 @@ from stator_node.interfaces import Operation, StorageFailed
 from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
-
-WAITING_BYTES_MAX: Final = 16 * 1024  # A larger write to the log is worth a sync of its own.
 
 
 class HostedReplica(ReplicaParts):
@@ -329,18 +326,7 @@ class HostedReplica(ReplicaParts):
             if raft.persisted(self._context.now(), ready.number) or self.commit.has_more():
                 self._context.process_soon(self)
 
-        self._context.sync.append(operations, durable, self._seconds_to_round(raft, ready))
-
-    def _seconds_to_round(self, raft: Raft, ready: Ready) -> float:
-        """Return how long a Ready's write may wait. Only small writes of items ever do."""
-        entries, context = ready.entries, self._context
-        if not entries or not are_writes(entries):
-            return 0.0
-        if sum(len(entry.data) for entry in entries) > WAITING_BYTES_MAX:
-            return 0.0
-        if raft.leads:
-            context.rounds.note_proposal(raft)
-        return context.rounds.note_write(context.now_milliseconds()) / 1000
+        self._context.sync.append(operations, durable)
 
     # Taking part without a state.
 

@@ -50,7 +50,6 @@ from stator_node.engine.replicas.registration import check_free
 from stator_node.engine.replicas.snapshot_resources import SnapshotResources
 from stator_node.engine.replicas.snapshots import Snapshots
 from stator_node.engine.replicas.sync_loop import SyncLoop
-from stator_node.engine.replicas.timing.rounds import Rounds
 from stator_node.engine.replicas.timing.ticks import Ticks
 from stator_node.engine.storage.log_store import LockedLog, LogStore, ReplicaRecord, read_replica
 from stator_node.engine.transport.frame_format import PARTITION_HEADER, Hello
@@ -88,7 +87,6 @@ class ReplicaHost(Host):
     ) -> None:
         self.store = store
         self.sync = sync
-        self.rounds = Rounds(settings)
         self.links = links
         self.clock = clock
         self.started_at = self.now()

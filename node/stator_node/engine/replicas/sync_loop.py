@@ -43,30 +43,17 @@ class SyncLoop:
         self._waiting: list[Done] = []
         self._syncing: list[Done] | None = None
         self._scheduled = False
-        self._is_due = False  # whether the waiting batches get the next sync as soon as possible
-        self._round: asyncio.TimerHandle | None = None  # It makes them due.
         self._broken = False
         self.times = SyncTimes(self._now)
         self.on_synced: Done = lambda: None  # Called after the callbacks of each sync.
         self._thread = machine.part(thread)(self._sync, loop, self._synced)
 
-    def append(
-        self, operations: Sequence[Operation], done: Done, wait_seconds: float = 0.0
-    ) -> None:
-        """Write `operations`; call `done` when they are durable.
-
-        With `wait_seconds`, the batch waits for others, until the first batch's time is over or one
-        comes that cannot wait (`timing/rounds.py`).
-        """
+    def append(self, operations: Sequence[Operation], done: Done) -> None:
+        """Write `operations`; call `done` when they are durable."""
         if self._broken:
             return
         self._operations += operations
         self._waiting.append(done)
-        if wait_seconds and not self._is_due:
-            if self._round is None:
-                self._round = self._loop.call_later(wait_seconds, self._end_round)
-            return
-        self._is_due = True
         if not self._scheduled and self._syncing is None:
             self._scheduled = True
             self._loop.call_soon(self._loop.call_soon, self.begin_now)
@@ -76,9 +63,9 @@ class SyncLoop:
         self._scheduled = True
 
     def begin_now(self) -> None:
-        """Begin to sync what is due, unless a sync is under way."""
+        """Begin to sync what waits, unless a sync is under way."""
         self._scheduled = False
-        if self._syncing is None and self._is_due and not self._broken:
+        if self._syncing is None and self._waiting and not self._broken:
             self._begin()
 
     def write_now(self, operations: Sequence[Operation]) -> None:
@@ -106,22 +93,10 @@ class SyncLoop:
 
     def close(self) -> None:
         """End the sync thread."""
-        self._cancel_round()
         self._thread.close()
-
-    def _end_round(self) -> None:
-        self._round, self._is_due = None, True
-        self.begin_now()
-
-    def _cancel_round(self) -> None:
-        if self._round is not None:
-            self._round.cancel()
-            self._round = None
 
     def _begin(self) -> None:
         """Write what waits, and have a thread sync it."""
-        self._is_due = False
-        self._cancel_round()
         waiting = self._write()
         if waiting:
             self._syncing = waiting
@@ -152,7 +127,7 @@ class SyncLoop:
         if error is not None:
             self._break(error)
             return
-        if self._is_due and not self._broken:
+        if self._waiting:
             self._begin()  # The next sync runs while these callbacks do.
         self._notify(waiting)
         self.on_synced()

@@ -288,33 +288,3 @@ def test_a_sync_whose_beginning_is_promised_costs_no_turn():
     unused.begin_now()
     unused.append((), None)
     assert scheduled
-
-
-@in_virtual_time
-async def test_batches_that_may_wait_share_the_first_ones_sync_or_that_of_one_that_may_not():
-    (sync, disk, _), heard = without_thread(), []
-    for name in "ab":
-        sync.append((), lambda name=name: heard.append(name), 3)
-        sync.begin_now()
-        await asyncio.sleep(1)
-    assert (heard, disk.done) == ([], [])
-    await asyncio.sleep(1.5)
-    assert (heard, sync.times.begun) == (["a", "b"], 1)
-
-    sync.append((), lambda: heard.append("c"), 3)
-    sync.append((), lambda: heard.append("vote"))
-    await asyncio.sleep(1)
-    assert (heard[2:], sync.times.begun) == (["c", "vote"], 2)
-
-
-@in_virtual_time
-async def test_a_round_that_ends_during_a_sync_gets_the_next_one():
-    (sync, disk, _), heard = without_thread(), []
-    disk.hold()
-    sync.append((), lambda: None)
-    sync.begin_now()
-    sync.append((), lambda: heard.append(sync.times.begun), 1)
-    await asyncio.sleep(2)
-    disk.release()
-    await asyncio.sleep(0.1)
-    assert heard == [2]
