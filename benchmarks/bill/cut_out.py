@@ -72,8 +72,8 @@ class CutOut:
     def __init__(self, tree: Path, parent: Path, stack: contextlib.ExitStack) -> None:
         (parent / "sitecustomize.py").write_text(WITHOUT_BALANCING)
         path = ":".join(map(str, [parent, *import_path(tree)]))
-        self._python = "env", f"PYTHONPATH={path}", sys.executable, "-P"
-        self.pool = pool = Pool(parent, stack, [*self._python, "-m", "stator_node"])
+        self.python = "env", f"PYTHONPATH={path}", sys.executable, "-P"
+        self.pool = pool = Pool(parent, stack, [*self.python, "-m", "stator_node"])
         pool.start([[OWN, SMALL_CACHE], *PEERS * [[OTHER], [LOST]]], [OWN, OTHER, LOST, OWN])
         self.pod, self.folder = pool.pods[0], parent / "node-0"
         self.own_gateway, self.other_gateway, self.lost_gateway, self.spare_gateway = pool.gateways
@@ -162,7 +162,7 @@ class CutOut:
             shutil.copytree(self.folder, copy, copy_function=link_or_copy)
             os.kill(self.pod.process_id, signal.SIGCONT)
         words = stored_items.__file__, copy, self.pool.parent / "encryption-key", len(NAMES)
-        return dict(json.loads(subprocess.check_output([*self._python, *map(str, words)])))
+        return dict(json.loads(subprocess.check_output([*self.python, *map(str, words)])))
 
     def work(self) -> dict[str, float]:
         """A meter of milliseconds of CPU time, and of the whole disk's operations."""

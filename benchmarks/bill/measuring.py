@@ -1,6 +1,6 @@
 """Measures what the bill needs. Each version has a cut-out, and they take turns.
 
-Traffic and the archive are measured with all zones up. Then a zone is killed. Each round sizes the
+Traffic is measured with all zones up. Then a zone is killed. Each round sizes the
 example's pool by the figures so far, and measures again at the rates of that pool's pods.
 """
 
@@ -19,18 +19,15 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from bill import full_objects
 from bill.cut_out import LOST, TRIES, CutOut, Meter, Turn, rises_since
 from bill.sizing import EXAMPLE, PEERS, sized
 from bill.tables import NAMES, Table
 from features import backups
-from harness import calls
 from harness.pools import Pod
 from harness.realistic import random_item
 from harness.servers import ROOT
 from pages.performance_page import Figures
-from stator_core.model.formats import object_format
-from stator_node.engine.object_store.keyring import read_keys
-from stator_node.engine.object_store.object_encryption import decrypt_object
 
 SO_FAR = ROOT / ".bench" / "bill.json"
 PARTITION_WRITES = EXAMPLE.writes / EXAMPLE.partitions
@@ -84,7 +81,7 @@ class Version:
         cut.fill(tables)
         for step in (backups.switch_on, backups.catch_up):
             self._for_tables(partial(step, cut.pool.gateway), NAMES)
-        self._found["archived item"] = _archived(cut.pool.parent, "slices")
+        self._found |= full_objects.figures(cut.python)
         self._found["stored item"] = cut.stored_item()
         cut.place_leaders()
         for _ in range(3):
@@ -97,8 +94,6 @@ class Version:
         traffic["realistic"] = cut.run(writes, cut.traffic, 0.4 * seconds, 0.8 * seconds)
         light = writes._replace(tables=tables, rate=len(tables) * LIGHT_WRITES)
         traffic["light"] = cut.run(light, cut.traffic, 0.3 * seconds, 0.5 * seconds)
-        self._for_tables(self._write_segments, cut.names[:PEERS])
-        self._found["archived change"] = _archived(cut.pool.parent, "changes")
         cut.fill(others := [Table(name, RANDOM_ITEMS, random_item) for name in cut.names[:PEERS]])
         traffic["random"] = cut.run(writes._replace(tables=others), cut.traffic, 1, seconds / 2)
 
@@ -168,16 +163,6 @@ class Version:
         for count, rise in rises_since(before, meter(), began).items():
             least[count] = min(rise, least.get(count, rise))
 
-    def _write_segments(self, table: str) -> None:
-        """A backup has the changes so far written as a segment, as a compaction would."""
-        call = partial(calls.call, self.cut_out.pool.gateway)
-        arn = call("CreateBackup", TableName=table, BackupName=table)["BackupDetails"]["BackupArn"]
-        calls.until(
-            lambda: call("DescribeBackup", BackupArn=arn)["BackupDescription"]["BackupDetails"],
-            "BackupStatus",
-            "AVAILABLE",
-        )
-
     @staticmethod
     def _for_tables(step: Callable[[str], None], names: list[str]) -> None:
         def with_retries(name: str) -> None:
@@ -189,15 +174,3 @@ class Version:
 
         with ThreadPoolExecutor(2 * PEERS) as threads:
             list(threads.map(with_retries, names))
-
-
-def _archived(parent: Path, kind: str) -> dict[str, float]:
-    """Return the bytes of an entry in the archive's objects of one kind, raw and as stored."""
-    keys, entries, raw, stored = read_keys(parent / "archive-keys"), 0, 0, 0
-    for path in (parent / "archive").glob(f"**/{kind}/**/[!.]*"):
-        if path.is_file():
-            name = "data/" + str(path).rpartition("/data/")[2]
-            content = decrypt_object(name, path.read_bytes(), keys)
-            entries += sum(1 for _ in object_format.read(name, content)[1])
-            raw, stored = raw + len(content), stored + path.stat().st_size
-    return {"raw": raw / entries, "stored": stored / entries, "count": entries}
