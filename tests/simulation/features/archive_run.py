@@ -71,7 +71,7 @@ SMALLER = (
     (archivers, "RETRY_SECONDS", 0.2),
     (archivers, "BEGIN_SECONDS", 0.5),
     (archivers, "CHECKPOINT_SECONDS", 0.05),
-    (pool_watermark, "ROUND_SECONDS", 0.2),
+    (pool_watermark, "COVER_SECONDS", 0.2),
     (compaction, "LOOK_SECONDS", 0.2),
     (compaction, "SOON_SECONDS", 0.2),
     (compaction, "COMPACTION_SECONDS", 1.0),

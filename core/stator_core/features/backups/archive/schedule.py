@@ -7,6 +7,9 @@ from typing import Final, NamedTuple
 
 INTERVAL_SECONDS: Final = 2  # between bundles, unless a pool is known to have another
 INTERVAL_SECONDS_MAX: Final = 5  # New pools have this one.
+COVER_SECONDS: Final = 2.0  # While any table changes, idle partitions are asked this often.
+# A restore ends at the oldest cover, so a bundle must replace each within the longest interval.
+COVER_WAIT_SECONDS: Final = INTERVAL_SECONDS_MAX - COVER_SECONDS
 COMPACTION_SECONDS: Final = 900.0
 OBJECT_BYTES: Final = 4 << 20  # of a slice
 BUNDLE_BYTES: Final = 16 << 20
@@ -22,6 +25,8 @@ DAY_SECONDS: Final = 86_400
 REQUESTS_AT_REST: Final = 2_000
 PROBES_PER_NODE: Final = 2_880
 BUNDLES_OF_ONE_WRITE: Final = 3  # its own, and two for the idle partitions
+EARLY_BUNDLE_SECONDS: Final = 2 * COVER_SECONDS  # between bundles that idle partitions need
+STEADY_WRITE_UNITS: Final = 2  # a second: a partition with so many is in nearly every bundle
 REQUESTS_PER_COMPACTION: Final = 8
 # Per day and partition of a table that changes: the hourly removal, a slice and its segment.
 UPKEEP_REQUESTS: Final = 50
@@ -103,8 +108,20 @@ def requests_per_day(
     if partitions := sum(each.partitions for each in busy):
         leaders = min(nodes, partitions)
         bundles = min(leaders * (1 + bundled_bytes / leaders // BUNDLE_BYTES), partitions)
+        bundles += _early_bundles(busy, leaders, interval_seconds)
         requests += min(bundles * rounds, BUNDLES_OF_ONE_WRITE * all_writes)
     return round(requests)
+
+
+def _early_bundles(busy: list[ArchivedLoad], leaders: int, interval_seconds: float) -> float:
+    """Return the bundles that idle partitions add to an interval. Their covers add up to one."""
+    of_a_node = max(0, interval_seconds / EARLY_BUNDLE_SECONDS - 1)
+    sometimes_idle = sum(
+        each.partitions
+        for each in busy
+        if each.write_units_per_second < STEADY_WRITE_UNITS * each.partitions
+    )
+    return min(leaders * of_a_node, 1 + sometimes_idle * of_a_node)
 
 
 def probes_per_day(nodes: int) -> int:

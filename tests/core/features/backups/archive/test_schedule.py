@@ -27,6 +27,10 @@ def test_nodes_count_only_as_far_as_writes_keep_them_busy():
     assert 100 * 43_200 < requests_per_day([ArchivedLoad(1_000, 500)], 100) < 106 * 43_200
 
 
+def test_partitions_that_are_often_idle_take_a_bundle_every_four_seconds():
+    assert requests_per_day([SLOW], 3, 5) == requests_per_day([SLOW], 3, 4) == 82_176
+
+
 def test_only_a_clusters_nodes_probe_the_store():
     assert (probes_per_day(1), probes_per_day(3)) == (0, 8_640)
 
@@ -41,7 +45,7 @@ def test_requests_grow_about_as_the_writes_do(interval):
 
 def test_a_terabyte_with_5000_writes_a_second():
     table = ArchivedLoad(128, 5_000, 2_375, 1e12)
-    assert requests_per_day([table], 30, 5) < 760_000 < 1_500_000 < requests_per_day([table], 30)
+    assert requests_per_day([table], 30, 5) < 780_000 < 1_500_000 < requests_per_day([table], 30)
     assert [round(each / 1e12) for each in kept_bytes(table)] == [15, 37]
     assert kept_bytes(table._replace(write_units_per_second=0)) == (1e12, 0)
 

@@ -81,6 +81,7 @@ class Archiver:
         self._watermark_for: tuple[int, int, int] | None = None
         self._owed = 0  # the timestamp of a change that segments should have
         self._bundled = self._bundled_bytes = 0  # last timestamp bundled; bytes since a segment
+        self._known_oldest = 0  # It is asked for often, and later writes cannot change it.
         self._turn_bytes = 0  # of the changes that were new in the last turn
         self._latest = self._moved = self._segments = self._size = 0
         self._caught_up_at = clock.monotonic()
@@ -110,6 +111,7 @@ class Archiver:
                 attempt.was_idle = True
                 logger.error("%s: %s", self.work, error)
                 self.is_lost = not self.feed.source.repair(error)
+        self._known_oldest = 0  # A failed sync may have taken that change back.
 
     def progress(self, request: CheckpointRequest, *, is_too_large: bool) -> Progress:
         """Note the archive manager's request, and report how far we are. Raises StorageFailed."""
@@ -200,7 +202,10 @@ class Archiver:
         return max(self.feed.cursor(), self._bundled)
 
     def _oldest(self) -> int:
-        return self.feed.reader.first_stamp(self._stored())
+        """Return the timestamp of the oldest change that the store lacks, or 0."""
+        if self._known_oldest <= (stored := self._stored()):
+            self._known_oldest = self.feed.reader.first_stamp(stored)
+        return self._known_oldest
 
     def _last_change(self, until: int) -> int:
         """Return the timestamp of the last change up to `until`, or the cursor if that is later.

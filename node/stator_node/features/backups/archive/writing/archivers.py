@@ -22,7 +22,7 @@ from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.errors import DynamoDBError
 from stator_core.exposition import Family, one
 from stator_core.features.backups.archive.bundles import Part
-from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS
+from stator_core.features.backups.archive.schedule import COVER_WAIT_SECONDS, INTERVAL_SECONDS
 from stator_node import periodic
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.sources import Source
@@ -80,6 +80,8 @@ class Archivers:
         self._is_started = False
         self._asked_at = clock.monotonic()
         self._begins_at = math.inf
+        self._last_turns: list[Archiver] = []  # those that had a turn in the last round
+        self._due_at = math.inf  # by the loop's time: idle partitions need the next round by then
 
     @property
     def is_original(self) -> bool:
@@ -140,6 +142,8 @@ class Archivers:
         async def ask(archiver: Archiver) -> Cover | None:
             if archiver.awaits_bundle():
                 changed.add(archiver.feed.timeline)
+                if archiver not in self._last_turns:
+                    self._limit_wait()
                 return None
             return await archiver.idle_cover(above)
 
@@ -179,6 +183,8 @@ class Archivers:
         self._writer.add_covers(
             Part(timeline, each) for timeline, its in covers.items() for each in its
         )
+        if covers:
+            self._limit_wait()
 
     def families(self) -> Iterator[Family]:
         led = self._led()
@@ -202,6 +208,10 @@ class Archivers:
     def _forget(self, partition_id: int) -> None:
         if (ended := self._running.pop(partition_id, None)) is not None:
             self.problems.forget(ended.work)
+
+    def _limit_wait(self) -> None:
+        """Have the next round begin before the last cover of an idle partition is too old."""
+        self._due_at = min(self._due_at, asyncio.get_running_loop().time() + COVER_WAIT_SECONDS)
 
     def _begin_within(self, seconds: float) -> None:
         now = self._clock.monotonic()
@@ -234,7 +244,9 @@ class Archivers:
             each.work in self.problems.present for each in self._running.values()
         )
         if not (has_skipped or has_work_left) and self.interval_seconds > RETRY_SECONDS:
-            await wait_until_set(self._hurry, began + self.interval_seconds - now())
+            # Any `_due_at` that is set from now on lies after the end of the interval.
+            due_at = min(began + self.interval_seconds, self._due_at)
+            await wait_until_set(self._hurry, due_at - now())
 
     async def _round(self) -> bool:
         """Give each archiver with work a turn, and return whether a bundle was written."""
@@ -244,12 +256,13 @@ class Archivers:
         if self._clock.monotonic() - self._asked_at >= ALONE_SECONDS:
             self._asked_at = self._clock.monotonic()
             self.relay((await self.idle_covers(set(self._timelines()), 0))[0])
-        turns = [
-            self._start_turn(each)
+        self._due_at = math.inf
+        self._last_turns = [
+            each
             for each in self._led()
             if not each.is_busy and each.feed.timeline not in self._writer.lost and each.has_work()
         ]
-        if turns:
+        if turns := [self._start_turn(each) for each in self._last_turns]:
             await asyncio.wait(turns, timeout=CHECKPOINT_SECONDS)
         return await self._writer.flush(may_write=self._clock.monotonic() >= self._begins_at)
 

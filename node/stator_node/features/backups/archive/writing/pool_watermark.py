@@ -11,12 +11,12 @@ import asyncio
 import math
 from collections.abc import Mapping
 
+from stator_core.features.backups.archive.schedule import COVER_SECONDS
 from stator_node.features.backups.archive.management.timeline_maintenance import (
     TimelineContext,
     TimelineMaintenance,
 )
 
-ROUND_SECONDS = 2.0  # An idle partition's cover is at most this old when a bundle takes it.
 # People restore to whole seconds. A checkpoint this long after a change covers its whole second.
 ROUNDING_SECONDS = 1.0
 CHECKPOINTS_PER_SECOND = 50  # of idle tables, which take turns beyond a hundred partitions
@@ -39,10 +39,11 @@ class PoolWatermark:
     async def run(self) -> None:
         loop = asyncio.get_running_loop()
         while await self._news.wait():
-            due = loop.time() + ROUND_SECONDS
+            due = loop.time() + COVER_SECONDS
             with self._shared.problems.noted(WORK):
                 await self._round()
-            await asyncio.sleep(due - loop.time())
+            if self._news.is_set():
+                await asyncio.sleep(due - loop.time())
 
     async def _round(self) -> None:
         shared, now = self._shared, self._shared.clock.monotonic()
@@ -65,7 +66,7 @@ class PoolWatermark:
 
     def _chosen(self, behind: list[TimelineMaintenance]) -> list[TimelineMaintenance]:
         """Choose the changed timelines, and as many idle ones as credit allows, oldest first."""
-        allowed = CHECKPOINTS_PER_SECOND * ROUND_SECONDS
+        allowed = CHECKPOINTS_PER_SECOND * COVER_SECONDS
         self._credit, chosen = min(self._credit + allowed, allowed), []
         for work in sorted(behind, key=lambda each: each.asked_at):
             if work.covered_at < work.moved_at + ROUNDING_SECONDS:

@@ -104,6 +104,18 @@ async def test_changes_that_only_a_bundle_has_stay_in_the_feed_until_a_segment_h
 
 
 @in_virtual_time
+async def test_the_oldest_waiting_change_is_looked_up_once_for_each_turn():
+    feed, looks = Feed(), []
+    await feed.turn()
+    feed.first_stamp = lambda after: looks.append(after) or Feed.first_stamp(feed, after)
+    feed.stamps.append(110)
+    for _ in range(5):
+        assert feed.archiver.has_work() and feed.archiver.awaits_bundle() and feed.progress()
+    await feed.turn(time=200)
+    assert looks == [100, 110] and not feed.archiver.has_work()
+
+
+@in_virtual_time
 async def test_a_segment_that_stops_short_of_its_checkpoint_has_no_watermark(monkeypatch):
     monkeypatch.setattr(archiver, "SEGMENT_BYTES", 3 * len(b"change"))
     feed = Feed(5, 10, 20, 30)
@@ -268,6 +280,7 @@ async def test_segments_grow_in_number_with_the_bytes_as_the_formula_says(change
     segments, full = len(feed.archive.objects) - 1, turns * changes * 128_000 / SEGMENT_BYTES
     assert full - 1 <= segments <= 3 * full
     daily = requests_per_day([ArchivedLoad(1, changes / 5, 128_000)], 1, 5)
+    daily -= 17_280 / 4  # No idle partition makes a bundle early here.
     assert abs(turns + segments - (daily - 2_914) / 17_280 * turns) <= 1
 
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import random
 from types import SimpleNamespace
 
 import pytest
@@ -108,7 +109,7 @@ async def test_five_seconds_take_one_bundle_of_a_node_and_one_checkpoint_of_a_bu
         await it.put("a", "begins the rounds")
         await asyncio.sleep(3)
         requests = requests_to(it.archive)
-        assert await worst_lag(it, all_keys) < 5 + 3
+        assert await worst_lag(it, all_keys) <= 5
         assert sum(name.startswith("bundles/") for _, name in requests) <= 3 * 2 + 1
 
         log = cluster.leader(2).partitions[2].log
@@ -118,7 +119,26 @@ async def test_five_seconds_take_one_bundle_of_a_node_and_one_checkpoint_of_a_bu
                 "PutItem", TableName="Idle", Item=item | {"at": {"N": str(it.now())}}
             )
             await asyncio.sleep(0.1)
-        assert 100 + 2 <= log.applied - before <= 100 + 3
+        # Music is idle now, so this node carries its covers, and writes a bundle more.
+        assert 100 + 2 <= log.applied - before <= 100 + 4
+
+
+@pytest.mark.long
+@in_virtual_time
+async def test_partitions_that_are_idle_now_and_then_hold_no_write_back_beyond_five_seconds():
+    async with SmallCluster(settings=SLOW) as cluster:
+        cluster.archive_manager.shared.interval = Interval(5)
+        it, chance, written = await spread(cluster), random.Random(1), []
+        lines, requests = (await it.reader.timelines())[0], requests_to(it.archive)
+        began = it.now()
+        for step in range(60):
+            await it.put([chance.choice(all_keys(step))], str(step))
+            written.append(it.now())
+            await asyncio.sleep(0.4)
+            instant = min([(await it.reader.window(each)).latest for each in lines])
+            assert all(each <= instant for each in written if it.now() - each > stamp_at(5_000))
+        seconds = (it.now() - began) / stamp_at(1_000)
+        assert sum(name.startswith("bundles/") for _, name in requests) <= 3 * (seconds / 4 + 1)
 
 
 @pytest.mark.long
@@ -311,6 +331,21 @@ async def test_a_timeline_is_asked_again_if_a_partition_is_slow_or_locked(runnin
     covers, again = await archivers.idle_covers(names[:4], 5)
     assert (covers, again) == ({it.timeline: [it.cover] for it in (ready, locked)}, names[1:3])
     assert await archivers.settled_covers([slow.timeline]) == {slow.timeline: [slow.cover]}
+
+
+@pytest.mark.parametrize("news, count", [("a cover", 1), ("a first change", 1), ("one more", 0)])
+@in_virtual_time
+async def test_a_bundle_comes_early_only_for_a_partition_that_was_idle(running, news, count):
+    busy, idle = Led(1), Led(2, "owner/idle")
+    busy.parts = [Part(LINE, busy.cover)] * 2
+    (archivers := running(busy, idle)).progress({})
+    archivers.interval_seconds = 5
+    await asyncio.sleep(0.5)
+    idle.parts = [Part(idle.timeline, idle.cover)] if news == "a first change" else []
+    covers, _ = await archivers.idle_covers([LINE, idle.timeline], 0)
+    archivers.relay(covers if news == "a cover" else {})
+    await asyncio.sleep(3.01)
+    assert len(bundled_by(archivers)) == 1 + count
 
 
 @in_virtual_time

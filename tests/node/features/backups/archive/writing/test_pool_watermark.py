@@ -107,3 +107,18 @@ async def test_idle_timelines_take_turns_while_changed_and_locked_ones_are_asked
     await asyncio.sleep(5)
     running.cancel()
     assert ([each.moved for each in works], len(asked)) == ([10, 10, 10, 10, 0, 0], 3)
+
+
+@in_virtual_time
+async def test_a_round_that_had_nothing_to_ask_does_not_delay_the_next():
+    it, asked, works = ScriptedArchive(), [], {}
+    it.store_idle_covers = lambda timelines, _: asked.extend(timelines) or asyncio.sleep(0, [])
+    running = asyncio.create_task((watermark := PoolWatermark(it.shared, works)).run())
+    watermark.advance()
+    await asyncio.sleep(0.1)
+    times = {"asked_at": 0, "covered_at": 0, "moved_at": 0, "moved": 0}
+    works["a"] = SimpleNamespace(name="a", table=object, kept=SimpleNamespace(days=1), **times)
+    watermark.advance()
+    await asyncio.sleep(0.1)
+    running.cancel()
+    assert asked == ["a"]
