@@ -21,7 +21,7 @@ import statistics
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
@@ -31,6 +31,7 @@ from features.backups import catch_up, sized, switch_on
 from harness.calls import BESIDE_RATE, WAIT_SECONDS_MAX, Rewriting, call
 from harness.clusters import ZONES, stator_single, stator_zones
 from harness.processor_time import children_of
+from harness.realistic import Item
 from harness.servers import SIGNER, STATOR, Server, free_port
 from harness.workloads import create_table, key_of
 from stator_core.engine.partitions.state import place_key
@@ -43,6 +44,7 @@ from stator_core.model.values.item import item_size
 from stator_node.engine.object_store.settings import StoreSettings
 from stator_node.engine.object_store.store import EncryptedObjects
 from stator_node.features.backups.archive.reading.reader import Reader
+from stator_node.features.backups.jobs.lookups import NOT_YET
 
 ITEM_BYTES = 1000
 MEGABYTES = (500, 5000)
@@ -64,6 +66,12 @@ ADDED: dict[str, dict[str, object]] = {
     },
     "region": {"ReplicaUpdates": [{"Create": {"RegionName": FAR_REGION}}]},
 }
+
+ItemOf = Callable[[int], Item]
+
+
+def sized_item(number: int) -> Item:
+    return sized(number, ITEM_BYTES)
 
 
 class Cost(NamedTuple):
@@ -169,26 +177,30 @@ def give_idle_priority(pid: int) -> None:
         give_idle_priority(child)
 
 
-def make_sources(parent: Path, count: int, cases: list[Case]) -> None:
+def make_sources(parent: Path, count: int, cases: list[Case], item_of: ItemOf = sized_item) -> None:
     (parent / "keys").write_text(secrets.token_hex(32))
     (parent / BUCKET).mkdir()
     if not all(case.is_import for case in cases):
-        archive(parent, count)
+        archive(parent, count, item_of)
     for first in range(IMPORTED_FILES if any(case.is_import for case in cases) else 0):
         with gzip.open(parent / BUCKET / f"{first}.json.gz", "wb", compresslevel=1) as file:
             for number in range(first, count, IMPORTED_FILES):
-                file.write(orjson.dumps({"Item": sized(number, ITEM_BYTES)}) + b"\n")
+                file.write(orjson.dumps({"Item": item_of(number)}) + b"\n")
 
 
-def archive(parent: Path, count: int) -> None:
-    """Of a table `source` with so many items."""
+def store_in(parent: Path) -> EncryptedObjects:
     settings = StoreSettings((parent / "archive").as_uri(), parent / "keys", parent / "buckets")
+    return EncryptedObjects(settings)
+
+
+def archive(parent: Path, count: int, item_of: ItemOf) -> None:
+    """Archive a table `source` with so many items."""
     with started(parent, Case("", 1)) as server:
         create_table(server.port, SIGNER, "source")
         switch_on(server, "source")
         catch_up(server, "source")
-        asyncio.run(until_restorable(Reader(EncryptedObjects(settings))))
-    asyncio.run(replace_base(EncryptedObjects(settings), count))
+        asyncio.run(until_restorable(Reader(store_in(parent))))
+    asyncio.run(replace_base(store_in(parent), count, item_of))
 
 
 async def until_restorable(reader: Reader) -> None:
@@ -201,16 +213,16 @@ async def until_restorable(reader: Reader) -> None:
             await asyncio.sleep(LOOK_SECONDS)
 
 
-async def replace_base(store: EncryptedObjects, count: int) -> None:
+async def replace_base(store: EncryptedObjects, count: int, item_of: ItemOf) -> None:
     (timeline,), _ = await Reader(store).timelines()
     listed = await store.listed(objects.bases_of(timeline.name))
     ((began, ended),) = objects.numbers_in(each.name for each in listed)
-    source, slices, step = timeline.table, [], OBJECT_BYTES // ITEM_BYTES
+    source, slices, step = timeline.table, [], OBJECT_BYTES // len(orjson.dumps(item_of(0)))
     numbers = sorted((item_key(source, {"id": key_of(n)}), n) for n in range(count))
     borders = [key for key, _ in numbers[step::step]]
     first, last = (place_key(source.identifier, each) for each in (0, HASH_SPACE))
     for at, (start, end) in enumerate(itertools.pairwise([first, *borders, last])):
-        items = [(key, sized(n, ITEM_BYTES)) for key, n in numbers[at * step : (at + 1) * step]]
+        items = [(key, item_of(n)) for key, n in numbers[at * step : (at + 1) * step]]
         sizes = [item_size(item) for _, item in items]
         entries = [
             (key, item_format.encode(key, orjson.dumps(item), size, began))
@@ -253,7 +265,12 @@ class Filling:
         else:
             names = {"TargetTableName": self._target, "ClientToken": self._target}
             asked = {"SourceTableName": "source", "UseLatestRestorableTime": True}
-            shown = call(self._server, "StatorRestore", **names, **asked)["Restore"]
+            try:
+                shown = call(self._server, "StatorRestore", **names, **asked)["Restore"]
+            except RuntimeError as error:
+                if NOT_YET in str(error):
+                    return False
+                raise
             status, self.items = shown["Status"], shown["Items"]
         assert status in ("IN_PROGRESS", "COMPLETED"), shown
         return bool(status == "COMPLETED")
@@ -287,7 +304,13 @@ def restore(server: Server, case: Case, target: str) -> None:
 
 
 def measure(
-    parent: Path, case: Case, count: int, program: Path = STATOR, *, verifies: bool = True
+    parent: Path,
+    case: Case,
+    count: int,
+    program: Path = STATOR,
+    *,
+    verifies: bool = True,
+    item_of: ItemOf = sized_item,
 ) -> Cost:
     """From the request until all is ACTIVE. An index has all attributes of every item."""
     with started_regions(parent, case, program) as servers:
@@ -301,16 +324,19 @@ def measure(
             is_done, memory = work.is_done(), max(memory, *map(greatest_megabytes, pids))
         took, used = time.perf_counter() - began, sum(map(processor_seconds, pids)) - before
         assert isinstance(work, Adding) or work.items == count
-        (check_index if case.adds == "index" else check_samples)(servers[-1], count)
+        if case.adds == "index":
+            check_index(servers[-1], count)
+        else:
+            check_samples(servers[-1], count, item_of)
         if verifies:
             verify(servers[-1], case, count)
     return Cost(took, count * ITEM_BYTES / 1e6 / used, memory)
 
 
-def check_samples(server: Server, count: int) -> None:
+def check_samples(server: Server, count: int, item_of: ItemOf) -> None:
     for number in range(0, count, count // CHECKED_ITEMS):
         asked = {"TableName": "filled", "Key": {"id": key_of(number)}, "ConsistentRead": True}
-        assert call(server, "GetItem", **asked)["Item"] == sized(number, ITEM_BYTES)
+        assert call(server, "GetItem", **asked)["Item"] == item_of(number)
 
 
 def check_index(server: Server, count: int) -> None:
