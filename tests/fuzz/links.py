@@ -21,7 +21,7 @@ def packed_frames(data: bytes) -> None:
 
 
 async def _seeds():
-    sent = [list(map(item, range(5))), [bytes(16_000)] * 4, [bytes(PACKED_BYTES_MAX - 5)]]
+    sent = [list(map(item, range(16))), [bytes(16_000)] * 4, [bytes(PACKED_BYTES_MAX - 5)]]
     return [Pair().send(7, *messages) for messages in sent]
 
 

@@ -5,11 +5,12 @@ or global index, and `cluster_client/histories.py` lists what may have one. Cons
 one history are packed together:
 
     PACKED   slot u8 | size u16 | CRC-32 of the frames u32 | whole frames in zstd
-    STREAM   signal u8 | slot u8
+    STREAM   signal u8 | slot u8 | with RESTART, a zstd dictionary
 
 A slot names a stream in one direction. The sender asks for it (OPEN), the receiver answers by its
 free memory (GRANT or DENY), and the sender ends it (CLOSE). Frames without a stream are compressed
-alone: slot and size are then 0, and zstd's own header has the size.
+alone: slot and size are then 0, and zstd's own header has the size. The sender may begin a
+stream anew with a dictionary (RESTART), which it has trained on that stream (`dictionaries.py`).
 
 Invariants: a stream has one history for life. A process has at most `streams_max` streams in each
 direction, however many peers and tables there are. No frame unpacks to more than PACKED_BYTES_MAX.
@@ -27,6 +28,7 @@ from zlib import crc32
 import zstandard
 
 from stator_core.exposition import Family
+from stator_node.engine.transport.dictionaries import DICTIONARY_BYTES, Trainer
 from stator_node.engine.transport.frame_format import (
     COUNTERS,
     NO_HISTORY,
@@ -55,7 +57,7 @@ _SIGNAL: Final = Struct(">BB")
 _PACKED: Final = int(Kind.PACKED)
 _FLUSH_BLOCK: Final[int] = zstandard.COMPRESSOBJ_FLUSH_BLOCK
 _PARAMETERS: Final = zstandard.ZstdCompressionParameters(
-    strategy=zstandard.STRATEGY_DFAST, window_log=WINDOW_LOG, hash_log=12, chain_log=12, min_match=6
+    strategy=zstandard.STRATEGY_DFAST, window_log=WINDOW_LOG, hash_log=12, chain_log=12, min_match=5
 )
 
 
@@ -64,10 +66,12 @@ class Signal(IntEnum):
     GRANT = 2
     DENY = 3
     CLOSE = 4
+    RESTART = 5
 
 
-def signal_frame(signal: Signal, slot: int) -> bytes:
-    return pack_frame_header(_SIGNAL.size + 1, Kind.STREAM) + _SIGNAL.pack(signal, slot)
+def signal_frame(signal: Signal, slot: int, dictionary: bytes = b"") -> bytes:
+    payload = _SIGNAL.pack(signal, slot) + dictionary
+    return pack_frame_header(len(payload) + 1, Kind.STREAM) + payload
 
 
 def is_worth_packing(history: int, size: int) -> bool:
@@ -126,6 +130,12 @@ class _Outgoing:
         self.next_skips = 0  # if the next try gains nothing
         self.slot = ALONE
         self.stream: Any = None  # zstandard's compression object, once the slot is granted
+        self.trainer = Trainer()
+
+    def start(self, dictionary: bytes = b"") -> None:
+        self.stream = zstandard.ZstdCompressor(
+            compression_params=_PARAMETERS, dict_data=zstandard.ZstdCompressionDict(dictionary)
+        ).compressobj()
 
     def note_try(self, *, has_gained: bool) -> None:
         """Back off gradually, because a table may mix items that compress with some that do not."""
@@ -147,10 +157,15 @@ class _Input:
 class _Incoming:
     """The receiving end of a stream. It uses a reader, because `decompressobj` has no limit."""
 
-    def __init__(self) -> None:
+    def __init__(self, dictionary: bytes = b"") -> None:
+        """Raises FrameRefused."""
         self._input = _Input()
-        decompressor = zstandard.ZstdDecompressor(max_window_size=WINDOW_BYTES)
-        self._reader = decompressor.stream_reader(self._input)
+        try:
+            self._reader = zstandard.ZstdDecompressor(
+                zstandard.ZstdCompressionDict(dictionary), max_window_size=WINDOW_BYTES
+            ).stream_reader(self._input)
+        except zstandard.ZstdError as error:
+            raise FrameRefused(f"a stream's dictionary is damaged: {error}") from None
 
     def decompress(self, data: bytes, size: int) -> bytes:
         self._input.data = data
@@ -193,6 +208,10 @@ class Streams:
                 packed = _packed_frame(outgoing.slot, size, frames, data)
         if size >= ALONE_BYTES_MIN:
             outgoing.note_try(has_gained=len(packed) <= size - size // 32)
+        is_sample = stream is not None and size <= WINDOW_BYTES and history != COUNTERS
+        if is_sample and (dictionary := outgoing.trainer.note(frames, len(packed))):
+            outgoing.start(dictionary)
+            packed += signal_frame(Signal.RESTART, outgoing.slot, dictionary)
         return packed
 
     def _pack_alone(self, frames: bytes) -> bytes:
@@ -233,7 +252,9 @@ class Streams:
 
     def signal_received(self, payload: bytes) -> bytes:
         """Handle a STREAM frame, and return any reply. Raises FrameRefused, struct.error."""
-        signal, slot = _SIGNAL.unpack(payload)
+        signal, slot = _SIGNAL.unpack_from(payload)
+        if len(payload) > _SIGNAL.size + DICTIONARY_BYTES:
+            raise FrameRefused("a stream's dictionary is too large")
         process = self.process
         is_asked_for = slot in self._outgoing and self._outgoing[slot].stream is None
         if signal == Signal.OPEN and slot != ALONE and slot not in self._incoming:
@@ -245,9 +266,10 @@ class Streams:
         if signal == Signal.CLOSE and slot in self._incoming:
             del self._incoming[slot]
             process.receiving -= 1
+        elif signal == Signal.RESTART and slot in self._incoming:
+            self._incoming[slot] = _Incoming(payload[_SIGNAL.size :])
         elif signal == Signal.GRANT and is_asked_for:
-            compressor = zstandard.ZstdCompressor(compression_params=_PARAMETERS)
-            self._outgoing[slot].stream = compressor.compressobj()
+            self._outgoing[slot].start()
         elif signal == Signal.DENY and is_asked_for:
             self._outgoing.pop(slot).slot = ALONE
             process.sending -= 1

@@ -23,6 +23,7 @@ from stator_node.engine.transport.compression import (
     Signal,
     signal_frame,
 )
+from stator_node.engine.transport.dictionaries import DICTIONARY_BYTES
 from stator_node.engine.transport.frame_format import (
     COUNTERS,
     NO_HISTORY,
@@ -199,6 +200,7 @@ def packed(slot, content, *, size=None, window_log=WINDOW_LOG, tells_size=False)
 
 
 SMALL, HUGE = frame(RAFT, b"message"), 4 << 20
+DICTIONARY_MAGIC = bytes.fromhex("37a430ec")
 BAD = {
     "more than it says": lambda: packed(1, frame(RAFT, bytes(HUGE)), size=100),
     "more than a window": lambda: packed(1, frame(RAFT, bytes(WINDOW_BYTES))),
@@ -209,6 +211,9 @@ BAD = {
     "half a frame": lambda: packed(1, SMALL[:-1]),
     "packed twice": lambda: packed(1, packed(1, SMALL)),
     "no header": lambda: frame(Kind.PACKED, b"\1"),
+    "a damaged dictionary": lambda: signal_frame(Signal.RESTART, 1, DICTIONARY_MAGIC + bytes(99)),
+    "a large dictionary": lambda: signal_frame(Signal.RESTART, 1, bytes(DICTIONARY_BYTES + 1)),
+    "restarted unopened": lambda: signal_frame(Signal.RESTART, 2),
     "opened twice": lambda: OPEN,
     "granted unasked": lambda: signal_frame(Signal.GRANT, 1),
 }
