@@ -17,8 +17,8 @@ until a recovery has accepted it, so that others treat it as silent.
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterable
-from dataclasses import asdict
 from functools import partial
 from itertools import islice
 from typing import Final
@@ -46,6 +46,8 @@ VERSION: Final = 1
 VOLUME_KEY: Final = b"volume"
 FORMAT_LEVEL: Final = 3  # Nodes that support it know the request, whatever the cluster's level.
 MARK_SECONDS: Final = 0.5
+# A busy node stores its mark so long before it is told. It then shares a packet with the PING.
+EARLY_SECONDS: Final = 0.03
 ANSWER_SECONDS: Final = 2.0
 PEERS_AT_ONCE: Final = 8  # In a larger pool they take turns.
 GAPS_TOLD: Final = 3
@@ -68,6 +70,9 @@ class VolumeWatch:
         self._history = self._load().started(node.host.clock.now())
         self._durable_mark = 0
         self._is_syncing = False
+        self._early: asyncio.TimerHandle | None = None
+        self._has_new_mark = False  # for entries that were applied, since the last look
+        self._is_turn_due = False  # The next peers' turn waits for the sync.
         self._syncs, self._applied = 0, 0  # at the last look
         self._urgent: set[str] = set()  # the nodes of the replicas that have changed
         self._untold: dict[str, None] = {}  # those that lack the durable mark, in their turns
@@ -93,7 +98,11 @@ class VolumeWatch:
     # Storing marks, and telling them.
 
     async def _run(self) -> None:
-        await periodic.every(MARK_SECONDS, self._look)
+        try:
+            await periodic.every(MARK_SECONDS, self._look)
+        finally:
+            if self._early is not None:
+                self._early.cancel()
 
     def _look(self) -> None:
         host = self._host
@@ -103,14 +112,26 @@ class VolumeWatch:
             for node_id in self._next_peers():
                 self._send(node_id, note=note | {"seconds": RUNNING_SECONDS})
             return
+        if not self._has_new_mark:
+            self._mark_applied()
+        if self._has_new_mark:
+            seconds = periodic.seconds_to_tick(MARK_SECONDS) - EARLY_SECONDS
+            self._early = host.loop.call_later(seconds, self._mark_applied)
+        if self._has_new_mark and self._is_syncing:
+            self._is_turn_due = True
+        elif self._untold:
+            self._tell(self._next_peers())
+        self._has_new_mark = False
+
+    def _mark_applied(self) -> None:
+        """Store a new mark if entries have been applied since the last call."""
+        host = self._host
         if self._syncs != host.sync.times.begun and not self._is_syncing:
             self._syncs, before = host.sync.times.begun, self._applied
             self._applied = sum(each.log.applied for each in host.partitions.values())
             if self._applied != before:
-                self._advance(takes_turn=True)
-                return
-        if self._untold:
-            self._tell(self._next_peers())
+                self._has_new_mark = True
+                self._advance()
 
     def _replica_changed(self, hosted: HostedReplica) -> None:
         if hosted.state is not None:
@@ -119,7 +140,7 @@ class VolumeWatch:
             self._advance()
         self._tell_others(hosted)
 
-    def _advance(self, *, takes_turn: bool = False) -> None:
+    def _advance(self) -> None:
         if self._is_syncing or self._is_rewound():
             return
         self._history = self._history.advanced(self._host.clock.now())
@@ -130,7 +151,8 @@ class VolumeWatch:
             if not self._is_rewound():
                 self._durable_mark = mark
                 self._queue_peers()
-                self._tell(sorted(urgent.union(self._next_peers() if takes_turn else ())))
+                self._tell(sorted(urgent.union(self._next_peers() if self._is_turn_due else ())))
+            self._is_turn_due = False
             if self._urgent:
                 self._advance()
 
@@ -227,8 +249,14 @@ class VolumeWatch:
 
     def _store(self, durable: Callable[[], None] | None = None) -> None:
         """Write the record before any later entry. It gets a sync of its own only for `durable`."""
-        peers = {"peers": self._remembered.by_node, "gaps_of_peers": self._known_gaps()}
-        members = {"version": VERSION, **asdict(self._history), **peers}
+        members = {
+            "version": VERSION,
+            "mark": self._history.mark,
+            "gaps": self._history.gaps,
+            "rewound_to": self._history.rewound_to,
+            "peers": self._remembered.by_node,
+            "gaps_of_peers": self._known_gaps(),
+        }
         stored = log_format.with_checksum(VOLUME_KEY, orjson.dumps(members))
         try:
             self._host.store.write([("meta", VOLUME_KEY, stored)], sync=False)

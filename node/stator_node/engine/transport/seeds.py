@@ -92,7 +92,8 @@ class Seeds:
         found = [address for each in resolved for address in each][:ADDRESSES_MAX]
         if (host := self._reported_host()) is not None:
             found += [Address(host, seed.port) for seed in self._seeds]
-        met = await asyncio.gather(*(self._meet(each) for each in dict.fromkeys(found)))
+        unlinked = [each for each in dict.fromkeys(found) if not self._has_link_to(each)]
+        met = await asyncio.gather(*map(self._meet, unlinked))
         self.unanswered = met.count(False) + resolved.count([])
 
     async def _look_up_names(self) -> None:
@@ -126,11 +127,12 @@ class Seeds:
         finally:
             del self._lookups[seed]
 
-    async def _meet(self, address: Address) -> bool:
-        """Greet an address unless its pod is linked, and return whether the pod is known."""
+    def _has_link_to(self, address: Address) -> bool:
         met = self._met.get(address)
-        if met is not None and self._is_linked(met):
-            return True
+        return met is not None and self._is_linked(met)
+
+    async def _meet(self, address: Address) -> bool:
+        """Greet an address, and return whether a pod has answered."""
         name = host_and_port(address.host, address.port)
         try:
             hello = await shake_hands(address, self._hello, self._tls())

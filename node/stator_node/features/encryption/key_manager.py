@@ -103,7 +103,8 @@ class KeyManager:
         """Raises StorageFailed."""
         store, versions = self._store, dict[str, set[str]]()
         # What a deleted table has left under a key that is gone is not needed.
-        lost = (self._key_sets.refused | self.keyless).keys() - store.owners.living().keys()
+        if lost := {*self._key_sets.refused, *self.keyless}:
+            lost -= store.owners.living().keys()
         for number, (key, wrapped) in self._key_sets.key_records.items():
             if key is not None and number not in lost:
                 versions.setdefault(key, set()).add(wrapped.version)

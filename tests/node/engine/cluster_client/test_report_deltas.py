@@ -1,14 +1,16 @@
 """Short reports are small, and leave their readers with all that a whole report has."""
 
 import asyncio
+import itertools
 import random
 from contextlib import asynccontextmanager
 
 import orjson
 import pytest
 
+from stator_core.problems import Cause
 from stator_node.engine.cluster_client.report_deltas import FIGURES, VersionedMembers, changed
-from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
+from stator_node.engine.cluster_client.view import MARK, SUPERVISORS, ClusterView
 from stator_node.engine.storage_node.replica_reports import ENTRIES_UNREPORTED_MAX
 from stator_node.engine.transport.links import LOST, Address
 from stator_node.pending import Pending
@@ -135,5 +137,24 @@ def test_a_held_report_waits_through_writes_and_other_polls_but_not_for_a_new_su
             pod.node.requests.reported[SUPERVISORS] = lambda: {"epoch": 9}
             await asyncio.sleep(0.3)
             assert watcher.view.epoch == 9
+
+    virtual_hosts.run(run())
+
+
+def test_a_pod_describes_itself_seldom_for_gateways_but_its_mark_and_problems_are_current():
+    async def run():
+        async with cluster_with(1) as cluster:
+            cluster.supervising.cancel()
+            pod, descriptions = cluster.pods[0], itertools.count()
+            gateway, reported = Watcher(cluster, pod), pod.node.requests.reported
+            reported["descriptions"] = descriptions.__next__
+            for mark in range(12):
+                reported[MARK] = lambda mark=mark: mark
+                pod.node.host.problems.set(Cause.FILE_DAMAGED, str(mark))
+                await gateway.view.poll_node(gateway.node, with_members=False)
+                assert gateway.node.report[MARK] == mark
+                assert [each.detail for each in gateway.node.problems] == [str(mark)]
+                await asyncio.sleep(0.25)
+            assert gateway.node.report["descriptions"] == 1
 
     virtual_hosts.run(run())

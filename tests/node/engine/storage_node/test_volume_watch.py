@@ -1,5 +1,7 @@
 """Volumes that come back from copies serve nothing until a person has chosen a way on."""
 
+from collections import defaultdict
+
 import pytest
 
 from simulation.quorum_recovery.recovery_world import TABLE, item_of
@@ -8,6 +10,7 @@ from stator_node.engine.cluster_client.reports import NodeView
 from stator_node.engine.cluster_client.view import MARK
 from stator_node.engine.storage_node.volume_watch import MARK_SECONDS, VOLUME_KEY
 from stator_node.engine.supervisor.pool_problems import pool_problems
+from stator_node.engine.transport.frame_format import Kind
 from stator_node.engine.transport.links import Address
 
 pytestmark = pytest.mark.long
@@ -245,3 +248,19 @@ def test_the_peers_of_a_large_pool_store_a_mark_in_their_next_turn(pool):
         assert mark() > durable or str(durable).encode() in record
 
     assert mark() > before
+
+
+def test_the_marks_of_a_busy_node_leave_in_the_packets_of_its_pings(pool):
+    connection = pool.node("n1").links.route("n2.1").connection
+    send, sent_at = connection.send, defaultdict(set)
+
+    def noted(kind, *rest):
+        sent_at[kind].add(pool.world.now)
+        return send(kind, *rest)
+
+    for number in range(20):
+        connection.send = noted if number >= 8 else send
+        pool.put(f"key{number}")
+        pool.run(0.2)
+
+    assert len(sent_at[Kind.REQUEST]) >= 4 and sent_at[Kind.REQUEST] <= sent_at[Kind.PING]

@@ -185,3 +185,19 @@ def test_where_nobody_answers_is_counted() -> None:
         assert seeds.unanswered == 2
 
     run(body())
+
+
+def test_a_look_starts_no_task_for_a_pod_that_is_linked():
+    async def body():
+        met, started = Met(), []
+        seeds = met.seeds(Address(HOST, (await Pod("n1").start()).server.port))
+        await seeds.look()
+        met.linked.add("n1")
+        asyncio.get_running_loop().set_task_factory(
+            lambda loop, work, **more: started.append(work) or asyncio.Task(work, loop=loop, **more)
+        )
+        await seeds.look()
+
+        assert (len(started), seeds.unanswered) == (1, 0)  # That one looks up the name.
+
+    run(body())

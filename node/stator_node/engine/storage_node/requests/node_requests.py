@@ -11,7 +11,8 @@ Other kinds of request `register` here, in `storage_node/node.py`. The rest go t
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping
+import math
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 import orjson
@@ -23,12 +24,17 @@ from stator_node.engine.cluster_client.members import ClusterMembers
 from stator_node.engine.cluster_client.operation_codes import OperationCode, name_of
 from stator_node.engine.cluster_client.problem_notes import NOTE, NOTES, ProblemNotes
 from stator_node.engine.cluster_client.report_deltas import FIGURES
-from stator_node.engine.cluster_client.view import SUPERVISORS
+from stator_node.engine.cluster_client.view import MARK, SUPERVISORS
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.snapshot_transfer import ChunkRefused
 from stator_node.engine.storage_node.held_reports import HeldReports
 from stator_node.engine.storage_node.partition_load import PartitionLoads
-from stator_node.engine.storage_node.replica_reports import POD_NEWS, ReplicaReports, known_version
+from stator_node.engine.storage_node.replica_reports import (
+    POD_NEWS,
+    UNASKED_SECONDS,
+    ReplicaReports,
+    known_version,
+)
 from stator_node.engine.storage_node.requests.control_requests import OK, Handler
 from stator_node.engine.storage_node.requests.epoch_requests import EpochRequests
 from stator_node.engine.storage_node.requests.partition_requests import (
@@ -60,7 +66,8 @@ class NodeRequests:
         reports: ReplicaReports,
     ) -> None:
         self._reports = reports
-        self._held_reports = HeldReports(host, reports, self._pod_news)
+        self._held_reports = HeldReports(host, reports, lambda: self._told(POD_NEWS))
+        self._pod_noted_at = -math.inf  # when the reports last got all of `_pod`
         self._members = members
         self._host = host
         self._items = items
@@ -160,19 +167,29 @@ class NodeRequests:
         if NOTE in asked:
             self.notes.take(asked[NOTE])
 
+        with_figures = asked.get(FIGURES, 0) is not None
+
         def answer() -> None:
-            self._reports.note_pod(self._pod(), is_whole=True)
+            self._note_pod(with_figures=with_figures)
             news = self._reports.since(known, asked)
             if known is None or asked.get("members"):
                 news["members"] = self._members.known  # a starting process must know whom to ask
             request.answer(Status.RESULT, orjson.dumps(news))
 
-        with_figures = asked.get(FIGURES, 0) is not None
         if known is not None and isinstance(seconds := asked.get("hold"), int | float):
             self._held_reports.hold(known, seconds, answer, with_figures=with_figures)
         else:
             self._reports.look(known, with_figures=with_figures)
             answer()
+
+    def _note_pod(self, *, with_figures: bool) -> None:
+        """Gateways ask often and read little, so most members may be some seconds old for them."""
+        now = self._host.clock.monotonic()
+        if with_figures or now - self._pod_noted_at >= UNASKED_SECONDS:
+            self._reports.note_pod(self._pod(), is_whole=True)
+            self._pod_noted_at = now
+        else:
+            self._reports.note_pod(self._told((*POD_NEWS, MARK)) | self._health(), is_whole=False)
 
     def summary(self) -> dict[str, Any]:
         """Return the part of `report` that this pod's metrics need."""
@@ -182,25 +199,31 @@ class NodeRequests:
         """Return a fresh description of all that this pod holds."""
         return {**self._pod(), "partitions": self._reports.all()}
 
-    def _pod_news(self) -> dict[str, Any]:
-        return {name: self.reported[name]() for name in POD_NEWS if name in self.reported}
+    def _told(self, names: Iterable[str]) -> dict[str, Any]:
+        return {name: self.reported[name]() for name in names if name in self.reported}
+
+    def _health(self) -> dict[str, Any]:
+        """Return how the pod is. `life` is the monotonic milliseconds since its start."""
+        return {
+            "ending": self._host.is_ending,
+            "problems": problems.to_json(self._host.problems),
+            "life": self._host.now() - self._host.started_at,
+        }
 
     def _pod(self) -> dict[str, Any]:
-        """Return the report's part on the pod itself. `life` is its monotonic milliseconds."""
+        """Return the report's part on the pod itself."""
         copied = [
             each for each in self._host.partitions.values() if each.rebuilding or each.state is None
         ]
         empty = [each for each in copied if each.state is None]
         return {
-            **{name: told() for name, told in self.reported.items()},
+            **self._told(self.reported),
+            **self._health(),
             "node_id": self._host.node_id,
             "zone": self._host.links.hello.zone,
             "pod": machine.host_name(),
-            "ending": self._host.is_ending,
-            "problems": problems.to_json(self._host.problems),
             NOTES: self.notes.report(),
             "free_bytes": self._loads.free_bytes(),
-            "life": self._host.now() - self._host.started_at,
             "rebuilding": [hosted.partition_id for hosted in copied],
             "empty": [
                 {"partition_id": hosted.partition_id, "replica_id": hosted.replica_id}
