@@ -38,7 +38,7 @@ bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter
 	$(BIN)/python benchmarks/headline.py --quick
 
 bench-overload: setup ## answers and refusals at twice the maximum throughput, in two minutes
-	$(BIN)/python benchmarks/overload.py
+	$(BIN)/python benchmarks/overload.py $(OPTIONS)
 
 bench-shapes: setup ## aged servers, queues, large items and lopsided keys, each with its aim (OPTIONS="queue --zones 1 --scale 0.1")
 	PYTHONPATH=benchmarks $(BIN)/python -m shapes $(OPTIONS)

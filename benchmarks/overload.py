@@ -9,6 +9,7 @@ the overload has begun.
 
 from __future__ import annotations
 
+import argparse
 import contextlib
 import os
 import signal
@@ -16,7 +17,7 @@ import statistics
 import tempfile
 import time
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -41,6 +42,11 @@ TURN_SECONDS = 0.002  # the generator sends and receives in turns: it shares the
 MEGABYTE = 1_000_000
 # Write buffers so small that they are full before memory is measured.
 MEMORY_OF_ONE, MEMORY_OF_ZONES = "256Mi", "768Mi"
+CASES = {  # the server, its memory, and whether it loses a zone
+    "one process": (stator_single, MEMORY_OF_ONE, False),
+    "three zones": (stator_zones, MEMORY_OF_ZONES, False),
+    "with a zone lost": (stator_zones, MEMORY_OF_ZONES, True),
+}
 
 
 @dataclass
@@ -103,13 +109,11 @@ class Overload(Connections):
                 period.errors += 1
 
 
-def figures(seconds: float = 10.0) -> dict[str, dict[str, float]]:
+def figures(seconds: float = 10.0, cases: Iterable[str] = CASES) -> dict[str, dict[str, float]]:
     found = {}
-    for shown, server, memory, loses_zone in (
-        ("one process", stator_single(), MEMORY_OF_ONE, False),
-        ("three zones", stator_zones(), MEMORY_OF_ZONES, False),
-        ("with a zone lost", stator_zones(), MEMORY_OF_ZONES, True),
-    ):
+    for shown in cases:
+        make_server, memory, loses_zone = CASES[shown]
+        server = make_server()
         server.words = [*server.words, "--memory", memory]
         with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
             stack.callback(server.stop)
@@ -209,4 +213,6 @@ def megabytes_of(server: Server) -> float:
 
 
 if __name__ == "__main__":
-    print(overload_table(figures()))
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--only", action="append", choices=CASES, help="measure only this case")
+    print(overload_table(figures(cases=parser.parse_args().only or CASES)))
