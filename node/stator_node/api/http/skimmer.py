@@ -27,6 +27,7 @@ class Skimmer:
     __slots__ = ("_begun", "_parser", "_stays_open")
 
     def __init__(self) -> None:
+        self._begun, self._stays_open = 0, False
         self._parser = httptools.HttpRequestParser(self)
 
     def skim(self, data: bytes) -> tuple[bytes, bytes] | None:
@@ -44,7 +45,8 @@ class Skimmer:
         if not self._is_one_request(data):
             self._parser = httptools.HttpRequestParser(self)  # It may stand within a request.
             return None
-        return data[target.start(1) : target.end(1)], data[length + len(_END_OF_HEAD) :]
+        start, end = target.span(1)
+        return data[start:end], data[length + len(_END_OF_HEAD) :]
 
     def _is_one_request(self, data: bytes) -> bool:
         """Return whether `data` is one whole request, after which its connection stays open."""
