@@ -27,7 +27,7 @@ STATEMENTS: Final = {
 OF_ONE_TABLE: Final = frozenset(
     ("GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query", "Scan", "SearchVectors")
 )
-MEMBERS: Final = (
+MEMBERS: Final[tuple[str, ...]] = (
     *("TableName", "SourceTableName", "TargetTableName", "GlobalTableName", "ResourceId"),
     *("TableArn", "SourceTableArn", "ResourceArn", "StreamArn", "BackupArn", "ExportArn"),
     *("ImportArn", "BulkOperationArn", "EventSourceArn"),
@@ -44,7 +44,9 @@ class Reference(NamedTuple):
 
 def references(operation: str, body: Body) -> Iterator[Reference]:
     """In the order of the request."""
-    return (Reference(*each) for each in _members(operation, body) if isinstance(each[1], str))
+    for member, text in _members(operation, body):
+        if isinstance(text, str):
+            yield Reference(member, text)
 
 
 def may_have_arn(operation: str, body: Body) -> bool:
@@ -104,11 +106,13 @@ def _members(operation: str, body: Body) -> Iterator[tuple[str, Any]]:
     if operation in OF_ONE_TABLE:
         yield "TableName", body.get("TableName")
     elif operation in BATCHES:
-        parts = body.get("RequestItems")
-        yield from (("TableName", name) for name in (parts if isinstance(parts, dict) else ()))
+        if isinstance(parts := body.get("RequestItems"), dict):
+            for name in parts:
+                yield "TableName", name
     elif operation in TRANSACTIONS:
         for action in structures(body.get("TransactItems")):
-            yield from (("TableName", it.get("TableName")) for it in structures([*action.values()]))
+            for part in structures([*action.values()]):
+                yield "TableName", part.get("TableName")
     elif operation in STATEMENTS:
         for each in statements(operation, body):
             if found := verb_and_table(each.get("Statement")):
@@ -116,6 +120,7 @@ def _members(operation: str, body: Body) -> Iterator[tuple[str, Any]]:
     elif operation == "GetRecords":
         yield "StreamArn", stream_of(body)
     else:
-        yield from ((member, body.get(member)) for member in MEMBERS)
+        for member in MEMBERS:
+            yield member, body.get(member)
         for table in structures([body.get("TableCreationParameters")]):
             yield "TargetTableName", table.get("TableName")

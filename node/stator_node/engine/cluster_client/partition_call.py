@@ -433,7 +433,7 @@ class Hedges:
         self._due[call] = now + self._seconds
         if not self._looking:
             self._looking = True
-            self._loop.call_later(HEDGE_LOOK_SECONDS, self._look)
+            self._loop.call_later(self._seconds, self._look)
 
     def forget(self, call: PartitionCall) -> None:
         self._due.pop(call, None)
@@ -445,7 +445,7 @@ class Hedges:
         while self._due:
             call, at = next(iter(self._due.items()))
             if at > now:
-                self._loop.call_later(HEDGE_LOOK_SECONDS, self._look)
+                self._loop.call_later(max(HEDGE_LOOK_SECONDS, at - now), self._look)
                 return
             del self._due[call]
             if self._saved >= 1 and call.hedge(now):

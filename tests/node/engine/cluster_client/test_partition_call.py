@@ -26,6 +26,7 @@ from stator_node.engine.cluster_client.partition_call import (
     HEDGES_SAVED_MAX,
     REQUEST_SECONDS_MAX,
     TOTAL_SECONDS_MAX,
+    Hedges,
     PartitionCalls,
     Scattered,
     refusal,
@@ -144,6 +145,29 @@ def test_an_eventual_read_asks_a_second_replica_when_the_first_is_slow() -> None
         assert HEDGE_SECONDS <= took <= HEDGE_SECONDS + 2 * HEDGE_LOOK_SECONDS
         await asyncio.sleep(2 * TOTAL_SECONDS_MAX)  # The slow one is heard of, and nobody cares.
         assert len(gateway.asked) == 2
+
+    at_gateway(main)
+
+
+class CountingClock(LoopClock):
+    readings = 0
+
+    def monotonic(self) -> float:
+        self.readings += 1
+        return super().monotonic()
+
+
+def test_quick_eventual_reads_wake_the_gateway_only_when_a_hedge_could_be_due() -> None:
+    async def main(gateway: Gateway) -> None:
+        clock, calls = CountingClock(), gateway.partition_calls
+        calls.hedges = Hedges(clock, calls.loop, HEDGE_SECONDS, saved_max=1)
+        gateway.say(OK)
+        reads = []
+        for _ in range(500):
+            reads.append(gateway.get(eventual=True))
+            await asyncio.sleep(0.002)
+        await asyncio.gather(*reads)
+        assert 0 < clock.readings <= 1.1 / HEDGE_SECONDS
 
     at_gateway(main)
 

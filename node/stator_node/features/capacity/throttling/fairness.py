@@ -30,6 +30,7 @@ REFUSALS_AT_ONCE: Final = 50
 HOLD_SECONDS_MAX: Final = 1.0
 HELD_TABLES_MAX: Final = 1_000
 WINDOWS_MAX: Final = 1_000
+TURN_TABLES_MAX: Final = 100
 OVERLOADED: Final = "Too many requests for this table are waiting. Nothing was begun: try again."
 THROTTLED_CODES: Final = ("ProvisionedThroughputExceeded", "ThrottlingError")
 OF_ITEMS: Final = frozenset({
@@ -56,6 +57,7 @@ class FairExecutor:
         self._now = clock.monotonic
         self._loop = asyncio.get_running_loop()
         self._used: dict[str, float] = {}  # seconds in this turn, by table
+        self._is_turn_ending = False
         self._queues: dict[str, deque[Waiting]] = {}
         self._windows: dict[tuple[str, str], Window] = {}  # by table and operation
         self._last = ""
@@ -120,18 +122,21 @@ class FairExecutor:
     def _run(
         self, table: str, now: float, operation: str, body: dict[str, Any], caller: Caller
     ) -> bytes | Pending[bytes]:
+        """A turn lasts until a table has used its slice, so most requests schedule nothing."""
         used = self._used
-        if not used:
-            self._loop.call_soon(self._next_turn)
         try:
             answer = self._executor.execute(operation, body, caller)
         except Exception as error:  # noqa: BLE001  # Who listens answers it.
             answer = failed(error)
-        used[table] = used.get(table, 0.0) + self._now() - now
+        used[table] = seconds = used.get(table, 0.0) + self._now() - now
+        if not self._is_turn_ending and (seconds >= SLICE_SECONDS or len(used) >= TURN_TABLES_MAX):
+            self._is_turn_ending = True
+            self._loop.call_soon(self._next_turn)
         return answer
 
     def _next_turn(self) -> None:
         self._used = {}
+        self._is_turn_ending = False
         for table, queue in tuple(self._queues.items()):
             while queue and self._has_time(table, now := self._now()):
                 since, operation, body, caller, answer = queue.popleft()

@@ -6,7 +6,11 @@ import pytest
 
 from stator_core.errors import ThrottlingException, ValidationException
 from stator_core.requests.transactions.actions import cancelled
-from stator_node.features.capacity.throttling.fairness import FairExecutor, table_of
+from stator_node.features.capacity.throttling.fairness import (
+    TURN_TABLES_MAX,
+    FairExecutor,
+    table_of,
+)
 from stator_node.features.capacity.throttling.window import UNDER_WAY
 from stator_node.pending import Pending, as_pending
 from support import virtual_time
@@ -77,6 +81,26 @@ async def test_a_table_without_neighbours_waits_for_no_turn(send, work, fair):
     assert not fair.is_shared()
     send("Quiet")
     assert fair.is_shared()
+
+
+@on_fair
+async def test_light_requests_wait_for_no_turn_and_seldom_schedule_one(send, work, fair):
+    ready, scheduled = asyncio.get_running_loop()._ready, 0
+    for number in range(70):
+        assert send(f"Table{number % 2}", seconds=0.000_03).done
+        scheduled += len(ready)
+        await asyncio.sleep(0.001)
+
+    assert scheduled == 5
+
+
+@on_fair
+async def test_a_turn_remembers_few_tables(send, work, fair):
+    for number in range(TURN_TABLES_MAX + 1):
+        send(f"Table{number}", seconds=0)
+        await asyncio.sleep(0)
+
+    assert len(fair._used) < TURN_TABLES_MAX
 
 
 @on_fair
