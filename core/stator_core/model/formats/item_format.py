@@ -169,6 +169,23 @@ def size_of(stored: bytes) -> int:
     return _big_endian(stored[_SIZE_AT:HEADER_BYTES])
 
 
+def total_size(found: list[tuple[bytes, bytes]]) -> int:
+    """Return the sum of `size_of` over stored items, without a call for each."""
+    total, at = 0, _SIZE_AT
+    for _, it in found:
+        if len(it) >= HEADER_BYTES:
+            total += it[at] << 24 | it[at + 1] << 16 | it[at + 2] << 8 | it[at + 3]
+    return total
+
+
+def total_stored_bytes(found: list[tuple[bytes, bytes]]) -> int:
+    """Return the bytes of the keys and values of stored entries."""
+    total = 0
+    for key, stored in found:
+        total += len(key) + len(stored)
+    return total
+
+
 def version_of(stored: bytes) -> tuple[int, int]:
     """Return the timestamp and the region of a stored item, from its header alone."""
     _, _, timestamp, origin_region, _ = _unpack_from(stored, _CHECKSUM_BYTES)

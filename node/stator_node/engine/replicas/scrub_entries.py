@@ -2,14 +2,15 @@
 
 The scan runs in the background, and leaves its digest with the replica for the pod's report. A
 replica has at most two scans: the oldest, so that one always ends, and the newest, which its peers
-also take.
+also take. The same scan counts a large partition, which then needs no scan for that alone.
 """
 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from functools import partial
-from typing import Protocol
+from typing import Any, NamedTuple, Protocol
 
 from stator_core.engine.system_partition import records
 from stator_core.raft.raft import Raft
@@ -17,10 +18,23 @@ from stator_node.engine.commit.committed import Batch
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.scrub_comparison import WITHOUT_MINUTES, CheckedDigest, Scrubbed
-from stator_node.engine.storage.worker.range_walks import RangeJob, Walked, Walker
-from stator_node.interfaces import StorageFailed
+from stator_node.engine.storage.worker.range_walks import (
+    RangeJob,
+    SharedFold,
+    SideFolds,
+    Walked,
+    Walker,
+)
+from stator_node.interfaces import Family, StorageFailed
 
-_Scan = asyncio.Task[Walked[tuple[str, bool]]]
+_Scan = asyncio.Task[Walked[tuple[tuple[str, bool], dict[Family, Any]]]]
+
+
+class Recount(NamedTuple):
+    """The folds that count a partition during its scrub, and what takes their results."""
+
+    folds: SideFolds
+    take: Callable[[dict[Family, Any]], None]
 
 
 class Sizes(Protocol):
@@ -29,6 +43,8 @@ class Sizes(Protocol):
     def size_bytes(self, hosted: HostedReplica) -> int: ...
 
     def is_spared(self, hosted: HostedReplica) -> bool: ...
+
+    def recount(self, hosted: HostedReplica, index: int) -> Recount | None: ...
 
 
 class Scrubbing:
@@ -48,22 +64,26 @@ class Scrubbing:
             batch.when_stored = partial(self._walk, partition, bytes(body))
         return True
 
-    def _walk(self, partition: HostedReplica, body: bytes, _index: int) -> None:
+    def _walk(self, partition: HostedReplica, body: bytes, index: int) -> None:
         """Start digesting the partition as it is now. Damage that the scan meets rebuilds it."""
         assert partition.state is not None
         ranges = partition.state.content_ranges()
         if body == WITHOUT_MINUTES:
             others = (each for each in records.Section if each is not records.Section.MINUTES)
             ranges = [("items", *records.bounds(each)) for each in others]
-        job = RangeJob(CheckedDigest, ranges, self._sizes.size_bytes(partition))
+        recount = None if body == WITHOUT_MINUTES else self._sizes.recount(partition, index)
+        begin = partial(SharedFold, CheckedDigest, recount.folds if recount else {})
+        job: RangeJob[Any] = RangeJob(begin, ranges, self._sizes.size_bytes(partition))
         task = self._walker.still(job, partition.partition_id)
         running = self._scrubs.setdefault(partition, [])
         for superseded in running[1:]:
             superseded.cancel()
         running.append(task)
-        task.add_done_callback(partial(self._walked, partition, partition.raft))
+        task.add_done_callback(partial(self._walked, partition, partition.raft, recount))
 
-    def _walked(self, partition: HostedReplica, raft: Raft, task: _Scan) -> None:
+    def _walked(
+        self, partition: HostedReplica, raft: Raft, recount: Recount | None, task: _Scan
+    ) -> None:
         self._scrubs[partition].remove(task)
         if not self._scrubs[partition]:
             del self._scrubs[partition]
@@ -77,6 +97,9 @@ class Scrubbing:
         except StorageFailed as error:  # A sector that cannot be read is damage too.
             self._host.repair(partition, error)
         else:
+            digest, counts = walked.value
+            if recount is not None:
+                recount.take(counts)
             if partition.scrubbed is None or partition.scrubbed.index < walked.applied:
-                partition.scrubbed = Scrubbed(walked.applied, *walked.value)
+                partition.scrubbed = Scrubbed(walked.applied, *digest)
                 self._host.keep_time(partition)  # Reports examine the replicas that have worked.

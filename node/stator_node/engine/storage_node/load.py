@@ -212,6 +212,12 @@ class Load:
         self.figures = carried_on(self.walk, self.sample or sample)
         self.has_met_damage = self.is_kept = False
 
+    def end_walk(self, local_walks: dict[str, Walk], writes: int) -> None:
+        """Note the local indexes' counts of a scan that has seen so many of the unwalked writes."""
+        self.local_walks, self.unwalked_writes = local_walks, max(self.unwalked_writes - writes, 0)
+        self.update_local()
+        self.keep_at = 0.0
+
 
 def _median_and_hottest(load: Load) -> tuple[int, int, float]:
     weights: dict[int, float] = dict(Counter(load.hashes))

@@ -2,7 +2,7 @@
 
 Traffic comes from `partition_requests.py`, as a few hundred sampled hashes for each partition.
 Sizes come from frequent *samples* and rare *scans* of the stored entries (`tables/range_count.py`).
-A sample that has read all of a small partition counts as its scan.
+A sample that has read all of a small partition counts as its scan, and so does a scrub.
 After a start they come from `kept_sizes.py`, or from a very short sample, until
 `tables/quiet_start.py` lets the partition be counted.
 
@@ -21,7 +21,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import WorkClass
@@ -30,7 +30,8 @@ from stator_core.model.keys.key_cuts import TrafficCuts
 from stator_core.model.keys.key_format import hash_of
 from stator_node import machine, maintenance, periodic
 from stator_node.engine.replicas.hosted_replica import HostedReplica
-from stator_node.engine.storage.worker.range_walks import RangeJob, Walker
+from stator_node.engine.replicas.scrub_entries import Recount
+from stator_node.engine.storage.worker.range_walks import RangeJob, SideFolds, Walker
 from stator_node.engine.storage_node.kept_sizes import KeptSizes, Sizes
 from stator_node.engine.storage_node.load import Load
 from stator_node.engine.tables.quiet_start import QuietStart
@@ -39,6 +40,7 @@ from stator_node.engine.tables.range_count import (
     SHORT_SAMPLE_ENTRIES,
     Count,
     CountedRange,
+    Counting,
     LocalCounting,
     RangeSize,
     Sample,
@@ -46,7 +48,7 @@ from stator_node.engine.tables.range_count import (
     can_walk_wait,
     carried_on,
 )
-from stator_node.interfaces import Clock, StorageDamaged, StorageFailed
+from stator_node.interfaces import Clock, Family, StorageDamaged, StorageFailed
 from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
@@ -73,9 +75,23 @@ WALK_RESTS: Final = 2  # the rest between two scans of a partition, as a multipl
 FILLING_WALK_RESTS: Final = 100
 # A scan also takes the worker from the making of table files.
 FILLING_REST_SECONDS_MIN: Final = 60.0
+# Estimates are scaled by the sample before a scan. So a scrub counts only if the changes since that
+# sample are at most this share of the entries.
+UNSAMPLED_SHARE_MAX: Final = 0.01
 KEEP_SECONDS: Final = 10.0  # between two stored records of a partition's estimates
 UNREADABLE_SECONDS: Final = 60.0
 FREE_BYTES_UNKNOWN: Final = 1 << 40
+
+
+class _BeforeScrub(NamedTuple):
+    """What was known of a partition when its scrub began."""
+
+    state: PartitionState
+    applied: int  # the index up to which the samples hold
+    walk: Walk
+    sample: Sample
+    local_samples: dict[str, Sample]
+    unwalked_writes: int
 
 
 class PartitionLoads:
@@ -193,6 +209,38 @@ class PartitionLoads:
             return False
         load = self._present(hosted)
         return load.is_spared or load.counted is None
+
+    def recount(self, hosted: HostedReplica, index: int) -> Recount | None:
+        """Return how the scrub at this index counts the partition, or None if it should not."""
+        load, state = self._present(hosted), hosted.state
+        if state is None or state.is_purged or load.was_being_filled or _is_being_filled(hosted):
+            return None
+        if load.sampled is None or load.is_all_sampled or not load.has_sampled_ranges_of(state):
+            return None
+        changes = max(index - 1 - load.sampled[1], load.all_writes - load.sampled_writes)
+        if load.walk is None or changes > UNSAMPLED_SHARE_MAX * load.walk.found.entries:
+            return None
+        folds: SideFolds = {"items": partial(Counting, _ranges_of(state)[0])}
+        if load.local_samples:
+            folds["indexes"] = LocalCounting
+        assert load.sample is not None
+        applied = load.sampled[1] if changes else index
+        before = _BeforeScrub(
+            state, applied, load.walk, load.sample, load.local_samples, load.unwalked_writes
+        )
+        return Recount(folds, partial(self._take_recount, hosted, before))
+
+    def _take_recount(
+        self, hosted: HostedReplica, before: _BeforeScrub, found: dict[Family, Any]
+    ) -> None:
+        """Take a scrub's counts, unless a scan, a split or a merge has come since it began."""
+        load = self._present(hosted)
+        if load.walk is not before.walk:
+            return
+        load.take_count(found["items"], before.sample, before.applied, self._clock.monotonic())
+        local = _local_walks(before.state, before.local_samples, found.get("indexes", {}))
+        load.end_walk(local, before.unwalked_writes)
+        self.measured.add(hosted.partition_id)
 
     def free_bytes(self) -> int:
         """Return what the disk has left."""
@@ -450,9 +498,7 @@ class PartitionLoads:
         if counted != load.counted:
             return
         load.take_count(count, sample, applied, ended)
-        load.local_walks, load.unwalked_writes = local_walks, load.unwalked_writes - writes
-        load.update_local()
-        load.keep_at = 0.0
+        load.end_walk(local_walks, writes)
 
     async def _walk_local(
         self, state: PartitionState, samples: dict[str, Sample], size_bytes: int
@@ -462,10 +508,7 @@ class PartitionLoads:
             return {}
         shared = _ranges_of(state)[1].key_range
         found = await self._walker.recent(RangeJob(LocalCounting, [shared], size_bytes))
-        return {
-            each.name: Walk(found.get(each.identifier, RangeSize()), samples[each.name].estimate, 0)
-            for each in state.table.local_indexes
-        }
+        return _local_walks(state, samples, found)
 
     def _is_over_budget(self, hosted: HostedReplica, load: Load) -> bool:
         """Return whether a new sample must wait. One after a split or a fill never does."""
@@ -509,6 +552,16 @@ def _ranges_of(state: PartitionState) -> list[CountedRange]:
     local = () if state.is_of_index else state.table.local_indexes
     shared = replace(counted, family="indexes", shares=len(local) + 1)
     return [counted, *[replace(shared, local=index) for index in local]]
+
+
+def _local_walks(
+    state: PartitionState, samples: dict[str, Sample], found: dict[int, RangeSize]
+) -> dict[str, Walk]:
+    return {
+        each.name: Walk(found.get(each.identifier, RangeSize()), samples[each.name].estimate, 0)
+        for each in state.table.local_indexes
+        if each.name in samples
+    }
 
 
 def _by_name(local: list[CountedRange], samples: list[Sample]) -> dict[str, Sample]:

@@ -20,7 +20,7 @@ from functools import partial
 from typing import NamedTuple
 
 from stator_core.engine.scheduling import WorkClass
-from stator_core.model.formats import item_format
+from stator_core.model.formats.item_format import size_of, total_size, total_stored_bytes
 from stator_core.model.keys import keys
 from stator_core.model.keys.bounds import Bound
 from stator_core.model.keys.key_cuts import ByteCuts
@@ -122,7 +122,7 @@ class CountedRange:
         """Return the count and size of those entries that belong to this range."""
         if self.local is not None:
             found = [each for each in found if keys.is_entry_of(self.local, each[0])]
-        return RangeSize(len(found), sum(item_format.size_of(stored) for _, stored in found))
+        return RangeSize(len(found), total_size(found))
 
     def sample_walk(self) -> misses.Walk:
         """Return what `sample` is likely to read."""
@@ -158,13 +158,13 @@ class CountedRange:
         """Extrapolate from the first entries of a range that has more."""
         seen = self.figures(found)
         if len({key[:PREFIX_BYTES] for key, _ in found}) < SAMPLE_HASHES_MIN:
-            return Sample(seen, False, None, _stored_bytes(found))
+            return Sample(seen, False, None, total_stored_bytes(found))
         last = found[-1][0][:PREFIX_BYTES]  # This hash may have more entries, so leave it out.
         before = [each for each in found if each[0] < last]
         whole, covered = (_place(key) - _place(self.start) for key in (self.end, last))
         entries, size, stored_bytes = (
             min(each * whole // covered, ESTIMATE_MAX)
-            for each in (*self.figures(before), _stored_bytes(before))
+            for each in (*self.figures(before), total_stored_bytes(before))
         )
         return Sample(seen, False, RangeSize(entries, size), stored_bytes)
 
@@ -182,7 +182,7 @@ class _Sampling:
         """Add a slice, and return whether the sample is complete. Raises StorageFailed."""
         counted, found = self._counted, self._found
         found += more
-        self._size += _stored_bytes(more)
+        self._size += total_stored_bytes(more)
         if len(found) < self._entries * counted.shares and self._size < SAMPLE_BYTES:
             return False
         rest = self._store.cursor(counted.family, found[-1][0] + b"\0", counted.end)
@@ -219,17 +219,17 @@ class Counting:
             self._offer_key_cuts(entries)
         self._found = self._found.plus(self._counted.figures(entries))
         before, first, last = self._stored_bytes, hash_of(entries[0][0]), hash_of(entries[-1][0])
-        self._stored_bytes += _stored_bytes(entries)
+        self._stored_bytes += total_stored_bytes(entries)
         if self._last_hash is not None and self._last_hash != first:
             self._borders.append((before, self._last_hash, first))
         self._last_hash = last
         if first != last:
             # A large collection can only end at a slice's first border, or begin at its last.
             at = bisect_right(entries, first, key=_hash_of_entry)
-            size = before + _stored_bytes(entries[:at])
+            size = before + total_stored_bytes(entries[:at])
             self._borders.append((size, first, _hash_of_entry(entries[at])))
             at = bisect_left(entries, last, key=_hash_of_entry)
-            size = self._stored_bytes - _stored_bytes(entries[at:])
+            size = self._stored_bytes - total_stored_bytes(entries[at:])
             self._borders.append((size, _hash_of_entry(entries[at - 1]), last))
 
     def _offer_key_cuts(self, entries: Entries) -> None:
@@ -237,7 +237,7 @@ class Counting:
         if self._last_key:
             self._key_cuts.offer(self._stored_bytes, self._last_key, entries[0][0])
         if middle := len(entries) // 2:
-            before = self._stored_bytes + _stored_bytes(entries[:middle])
+            before = self._stored_bytes + total_stored_bytes(entries[:middle])
             self._key_cuts.offer(before, entries[middle - 1][0], entries[middle][0])
         self._last_key = entries[-1][0]
 
@@ -257,7 +257,7 @@ class LocalCounting:
     def add(self, entries: Entries) -> None:
         for key, stored in entries:
             self._entries[index := local_index_of(key)] += 1
-            self._sizes[index] += item_format.size_of(stored)
+            self._sizes[index] += size_of(stored)
 
     def result(self) -> dict[int, RangeSize]:
         return {each: RangeSize(count, self._sizes[each]) for each, count in self._entries.items()}
@@ -352,10 +352,6 @@ def can_samples_follow(walk: Walk | None, sample: Sample | None) -> bool:
 def _has_drifted(walk: Walk, sample: Sample, share: float = DRIFT_MAX) -> bool:
     moved = zip(carried_on(walk, sample), walk.found, strict=True)
     return any(abs(present - found) > share * found for present, found in moved)
-
-
-def _stored_bytes(entries: Entries) -> int:
-    return sum(len(key) + len(value) for key, value in entries)
 
 
 def _hash_of_entry(entry: tuple[bytes, bytes]) -> int:

@@ -8,6 +8,7 @@ import pytest
 
 from stator_core.engine.system_partition import records
 from stator_core.model.evidence.replicas import SupervisorOrdered
+from stator_core.model.formats import item_format
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.partition_load import FOLLOWER_SECONDS
@@ -153,3 +154,22 @@ async def test_a_scrub_without_minutes_sees_every_other_section_of_the_control_s
         digests.add(pod.hosted.scrubbed.digest)
 
     assert len(digests) == (1 if section is records.Section.MINUTES else 2)
+
+
+@on_lone_pod
+async def test_a_scrub_counts_a_large_partition_and_no_other_scan_follows(pod):
+    keys = sorted(stored_key(f"item {number}") for number in range(1_200))
+    stored = [("items", key, item_format.encode_record(key, b"{}")) for key in keys]
+    pod.store.write(stored[:-1], sync=True)
+    await scrub(pod)
+    await asyncio.sleep(6)
+    pod.store.write([stored[-1], ("indexes", *stored[0][1:])], sync=True)
+    scans = []
+    pod.node.walker.recent = scans.append
+
+    await scrub(pod)
+
+    size = sum(len(key + value) for _, key, value in stored)
+    assert pod.host.snapshot_resources.size_of(pod.hosted) == size
+    await asyncio.sleep(11)
+    assert not scans

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -14,7 +15,13 @@ from stator_core.engine.partitions.state import PartitionState, place_key
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Fill, Index, IndexProjection
-from stator_node.engine.storage.worker.range_walks import SLICE_ENTRIES, Walker
+from stator_node.engine.replicas.scrub_comparison import Digest
+from stator_node.engine.storage.worker.range_walks import (
+    SLICE_ENTRIES,
+    RangeJob,
+    SharedFold,
+    Walker,
+)
 from stator_node.engine.storage_node.kept_sizes import KeptSizes
 from stator_node.engine.storage_node.load import SAMPLES_MAX
 from stator_node.engine.storage_node.partition_load import (
@@ -481,3 +488,25 @@ def test_a_burst_amid_steady_writes_is_counted_at_once(measured, added):
     write_each_second(measured, [keys := spread(1_500), *[keys[:1]] * 11, added, *[keys[:1]] * 11])
 
     assert measured.report["item_count"] == 1_500 + len(added)
+
+
+@pytest.mark.parametrize("is_split, count", [(False, 3_001), (True, 0)])
+def test_a_scrub_counts_items_and_local_indexes_unless_they_were_split(measured, is_split, count):
+    held, state = measured.held, measured.held.state
+    local = Index("local", "LOCAL", 1, state.table.key_schema, IndexProjection("ALL"))
+    held.state = replace(state, table=state.table.changed(local_indexes=(local,)))
+    for numbers in (range(3_000), [3_000]):
+        measured.measure(held)
+        apply(measured, collection(5, numbers))
+        apply(measured, collection(5, numbers, b"\0\0\0\1"), "indexes")
+    assert measured.loads.recount(held, held.log.applied + 100) is None, "its sample is too old"
+    recount = measured.loads.recount(held, held.log.applied + 1)
+    job = RangeJob(partial(SharedFold, Digest, recount.folds), state.content_ranges(), 0)
+    if is_split:
+        held.state = replace(held.state, descriptor=Held(HALF).state.descriptor)
+        measured.measure(held)
+
+    recount.take(run(measured.walker.recent(job))[1])
+
+    assert measured.report["item_count"] == measured.report["local_indexes"]["local"][0] == count
+    assert bool(measured.report["size_bytes"]) != is_split

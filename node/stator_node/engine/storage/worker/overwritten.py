@@ -8,13 +8,13 @@ Invariant: an `Overwritten` has every key that has changed since it began, or el
 
 from __future__ import annotations
 
-import heapq
+from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, Final
 
-from stator_node.interfaces import Cursor, Family, ItemStore, KeyRange, Operation, StorageFailed
-from stator_node.memory import WalkCursor
+from stator_node.engine.storage.worker.range_walks import Entries, slices_of
+from stator_node.interfaces import Family, ItemStore, KeyRange, Operation, StorageFailed
 
 OldValues = dict[Family, dict[bytes, bytes | None]]  # None: there was no such key
 
@@ -117,13 +117,23 @@ class WatchedItemStore:
         self._store.delete_range(family, start, end)
 
 
-def as_it_was(view: ItemStore, walked: KeyRange, old_values: OldValues) -> Cursor:
-    """Return a cursor over a later view, with the old values put back. Raises StorageFailed."""
+def as_it_was(view: ItemStore, walked: KeyRange, old_values: OldValues) -> Iterator[Entries]:
+    """Yield the slices of a later view, with the old values put back. Raises StorageFailed."""
     family, start, end = walked
-    old = {key: value for key, value in old_values.get(family, {}).items() if start <= key < end}
-    cursor = view.cursor(family, start, end)
-    if not old:
-        return cursor
-    unchanged = filter(lambda entry: entry[0] not in old, cursor)
-    replaced = sorted((key, value) for key, value in old.items() if value is not None)
-    return WalkCursor(iter(heapq.merge(unchanged, replaced)))
+    old = old_values.get(family, {})
+    changed, done = sorted([key for key in old if start <= key < end]), 0
+    for entries in slices_of([view.cursor(family, start, end)]):
+        reached = bisect_right(changed, entries[-1][0], done)
+        if reached == done:
+            yield entries
+        elif restored := _restored(entries, changed[done:reached], old):
+            yield restored
+        done = reached
+    if restored := _restored([], changed[done:], old):
+        yield restored
+
+
+def _restored(entries: Entries, changed: list[bytes], old: dict[bytes, bytes | None]) -> Entries:
+    found = [entry for entry in entries if entry[0] not in old]
+    found += [(key, value) for key in changed if (value := old[key]) is not None]
+    return sorted(found)

@@ -15,12 +15,12 @@ import asyncio
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass
-from typing import Generic, NamedTuple, Protocol, TypeVar
+from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
 from stator_core.engine.scheduling import Clients, WorkClass
 from stator_node.engine.disk_reads.background import STEP_BYTES, ReadAhead
 from stator_node.engine.storage.staged_files.staging import MemoryStaging, Staging
-from stator_node.interfaces import Cursor, ItemStore, KeyRange
+from stator_node.interfaces import Cursor, Family, ItemStore, KeyRange
 from stator_node.scheduler import running_scheduler
 
 T = TypeVar("T")
@@ -50,6 +50,32 @@ class Fold(Protocol[T_co]):
         """Take the next entries in key order. There is at least one."""
 
     def result(self) -> T_co: ...
+
+
+SideFolds = dict[Family, Callable[[], Fold[Any]]]
+
+
+class SharedFold(Generic[T]):
+    """A fold that shares its scan with side folds, each of which sees only one family."""
+
+    def __init__(self, begin: Callable[[], Fold[T]], sides: SideFolds) -> None:
+        self._main = begin()
+        self._sides = {family: each() for family, each in sides.items()}
+        self.family: Family = "items"  # of the range that is being read
+
+    def add(self, entries: Entries) -> None:
+        self._main.add(entries)
+        if (side := self._sides.get(self.family)) is not None:
+            side.add(entries)
+
+    def result(self) -> tuple[T, dict[Family, Any]]:
+        return self._main.result(), {family: it.result() for family, it in self._sides.items()}
+
+
+def begin_range(fold: Fold[object], walked: KeyRange) -> None:
+    """Tell a fold that needs to know which range its next entries are from."""
+    if isinstance(fold, SharedFold):
+        fold.family = walked[0]
 
 
 @dataclass(frozen=True)
@@ -184,6 +210,7 @@ async def fold_in_slices(
     """Run a job on the event loop, reading from `cursors`, one for each range, if given."""
     fold = job.begin()
     for at, walked in enumerate(job.ranges):
+        begin_range(fold, walked)
         found = slices(store, walked) if cursors is None else slices_of([cursors[at]])
         loaded = LoadedSlices(store, walked, found)
         while (entries := await loaded.next(job.work_class, SLICE_ENTRIES)) is not None:

@@ -33,7 +33,7 @@ from stator_node.engine.storage.worker.range_walks import (
     Step,
     Steps,
     applied_index,
-    slices_of,
+    begin_range,
 )
 from stator_node.engine.storage.worker.still_view import StillView
 from stator_node.interfaces import ItemStore, SeekingStore, StorageFailed
@@ -110,9 +110,11 @@ def folded(
     if applied is not None and applied_index(view, applied[0]) < applied[1]:
         raise StorageFailed(f"the view lacks entry {applied[1]} of the log")
     fold = job.begin()
-    for entries in slices_of(as_it_was(view, each, old_values) for each in job.ranges):
-        fold.add(entries)
-        yield Step(len(entries))
+    for walked in job.ranges:
+        begin_range(fold, walked)
+        for entries in as_it_was(view, walked, old_values):
+            fold.add(entries)
+            yield Step(len(entries))
     return fold.result()
 
 

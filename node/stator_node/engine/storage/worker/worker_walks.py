@@ -65,6 +65,7 @@ LOG_BYTES_PER_BYTE_MAX: Final = 4  # No view is opened if the logs are this many
 # A view has its own copy of the write buffers. A smaller budget leaves no room for that.
 WRITE_BUFFERS_BYTES_MIN: Final = 256 * MIB
 WORKER_BYTES: Final = 128 * MIB  # of memory, besides that copy
+SCAN_READ_AHEAD_BYTES: Final = 512 << 10  # It also keeps a scan's blocks out of the cache.
 WATCHED_MAX: Final = 4  # still scans at a time: each looks at every write
 ATTEMPTS: Final = 3  # If this many fail in a row, no worker is started for a while.
 PAUSE_SECONDS: Final = 600.0
@@ -151,7 +152,7 @@ class WorkerWalker(Walker):
         self._failures = 0  # in a row
         self._paused_until = float("-inf")
         self.command: Sequence[str] = COMMAND
-        self.read_ahead_bytes = 0  # of every cursor of a view; it halves the cost of a long scan
+        self.read_ahead_bytes = 0  # of every cursor of a portion
         self.bytes_below_limit: Callable[[], float] = bytes_below_limit
         self.bytes_min, self.silence_seconds = BYTES_MIN, SILENCE_SECONDS
         self.idle_seconds, self.view_seconds_max = IDLE_SECONDS, VIEW_SECONDS_MAX
@@ -236,7 +237,8 @@ class WorkerWalker(Walker):
         async def attempt() -> Done[T] | None:
             if overwritten is not None and overwritten.is_given_up:
                 return None
-            if (worker := await self._worker_for(self.mark(), job.size_bytes)) is None:
+            worker = await self._worker_for(self.mark(), job.size_bytes, SCAN_READ_AHEAD_BYTES)
+            if worker is None:
                 return None
             if (old_values := {} if overwritten is None else overwritten.hand_over()) is None:
                 return None
@@ -257,7 +259,7 @@ class WorkerWalker(Walker):
         """
 
         async def attempt() -> Done[T] | None:
-            worker = await self._worker_for(since, job_bytes)
+            worker = await self._worker_for(since, job_bytes, self.read_ahead_bytes)
             return None if worker is None else await self._in_thread(worker.ask, call)
 
         return None if self._walks else await self._in_turn(attempt, job_bytes, stays=True)
@@ -297,7 +299,9 @@ class WorkerWalker(Walker):
             until = asyncio.get_running_loop().time() + PAUSE_SECONDS
             self._paused_until = max(self._paused_until, until)
 
-    async def _worker_for(self, since: int | None, size_bytes: int) -> _Worker | None:
+    async def _worker_for(
+        self, since: int | None, size_bytes: int, read_ahead_bytes: int
+    ) -> _Worker | None:
         """Return a worker with a view newer than the mark `since`, or None if none should start.
 
         If `since` is None, the worker needs no view.
@@ -312,14 +316,14 @@ class WorkerWalker(Walker):
                 return worker
             await self._be_without_worker()
         if since is not None:
-            return await self._worker_with_view(size_bytes)
+            return await self._worker_with_view(size_bytes, read_ahead_bytes)
         if self.bytes_below_limit() < WORKER_BYTES:
             return None
         worker = self._start()
         await self._in_thread(worker.tell, Order(os.getpid(), None, self._scratch))
         return worker
 
-    async def _worker_with_view(self, size_bytes: int) -> _Worker | None:
+    async def _worker_with_view(self, size_bytes: int, read_ahead_bytes: int) -> _Worker | None:
         database = self._database
         log_bytes = sum((await self._in_thread(log_sizes, database.path)).values())
         if log_bytes > LOG_BYTES_PER_BYTE_MAX * size_bytes:
@@ -332,7 +336,7 @@ class WorkerWalker(Walker):
             await self.written()
         async with database.pace.lock:  # Housekeeping would change the files under the view.
             files_before, worker = database.table_files().keys(), self._start()
-            order = Order(os.getpid(), database.path, self._scratch, self.read_ahead_bytes)
+            order = Order(os.getpid(), database.path, self._scratch, read_ahead_bytes)
             opened: Opened = await self._in_thread(worker.ask, order)
             if opened.table_files not in (files_before, database.table_files().keys()):
                 raise WorkerFailed("its view has other table files than the database")

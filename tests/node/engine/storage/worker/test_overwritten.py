@@ -1,6 +1,7 @@
 """With the old values that were kept, a later view reads as the store was, or else is not used."""
 
 import random
+from itertools import chain
 
 import pytest
 
@@ -40,7 +41,7 @@ def test_whatever_is_written_a_range_reads_as_it_was(seed):
         old_values = overwritten.hand_over()
 
     assert [list(store.cursor(*each)) for each in RANGES] != before
-    assert [list(as_it_was(store, each, old_values)) for each in RANGES] == before
+    assert [list(chain(*as_it_was(store, each, old_values))) for each in RANGES] == before
     assert "indexes" not in old_values
 
 
@@ -66,3 +67,16 @@ def test_a_write_succeeds_though_the_old_value_cannot_be_read():
 
         assert overwritten.hand_over() is None
     assert list(store.cursor(*RANGES[0])) == [(b"20", b"new")]
+
+
+def test_old_values_are_put_back_between_slices_and_no_slice_is_empty():
+    store, walked = WatchedItemStore(MemoryItemStore()), ("items", b"", b"9")
+    store.write([("items", b"%03d" % n, b"old") for n in range(200, 700)], sync=False)
+    before = list(store.cursor(*walked))
+
+    with store.watch([walked]) as overwritten:
+        store.write([("items", b"%03d" % n, b"new") for n in (*range(100), 299)], sync=False)
+        store.write([("items", b"%03d" % n, None) for n in (300, 699)], sync=False)
+        found = list(as_it_was(store, walked, overwritten.hand_over()))
+
+    assert all(found) and list(chain(*found)) == before

@@ -5,6 +5,7 @@ import os
 import signal
 import sys
 from dataclasses import replace
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -16,7 +17,7 @@ from stator_core.model.formats import item_format
 from stator_core.model.tables.table import Index, IndexProjection
 from stator_node.engine.replicas.scrub_comparison import Digest
 from stator_node.engine.storage.worker.overwritten import BYTES_MAX
-from stator_node.engine.storage.worker.range_walks import RangeJob, Walked, Walker
+from stator_node.engine.storage.worker.range_walks import RangeJob, SharedFold, Walked, Walker
 from stator_node.engine.storage.worker.worker_process import Done
 from stator_node.engine.storage.worker.worker_walks import (
     ATTEMPTS,
@@ -138,12 +139,17 @@ def test_a_worker_counts_and_scrubs_as_the_loop_does(tmp_path, monkeypatch):
     async def story(walker):
         stored = item_format.encode(b"", b"{}", 2, 0)
         walker.store.write([("items", place_key(1, n), stored) for n in range(250)], sync=False)
+        walker.store.write([("indexes", place_key(1, 0), stored)], sync=False)
         counted = CountedRange("items", place_key(1, 0), place_key(2, 0))
         index = Index("local", "LOCAL", 2, music().key_schema, IndexProjection("ALL"))
         jobs = (
             counted.job(BYTES_MIN),
             replace(counted, family="indexes", local=index).job(BYTES_MIN),
-            RangeJob(Digest, [counted.key_range], BYTES_MIN),
+            RangeJob(
+                partial(SharedFold, Digest, {"items": counted.job(0).begin}),
+                [counted.key_range, ("indexes", counted.start, counted.end)],
+                BYTES_MIN,
+            ),
         )
         on_the_loop = [await Walker(walker.store).recent(each) for each in jobs]
 
