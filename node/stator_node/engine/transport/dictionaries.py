@@ -17,7 +17,7 @@ import zstandard
 DICTIONARY_BYTES: Final = 1024
 SAMPLES: Final = 12
 SAMPLE_BYTES_MAX: Final = 2048
-PERIOD_FRAMES = 64
+PERIOD_FRAMES: Final = 64
 PERIODS_MAX: Final = 32  # of one dictionary, because a small loss does not show in the ratio
 RATIO_CHANGE_MAX: Final = 0.12
 
