@@ -19,6 +19,7 @@ import asyncio
 import contextlib
 import os
 import resource
+import sys
 import threading
 import time
 from collections import deque
@@ -33,6 +34,9 @@ CLOSE_SECONDS: Final = 2.0
 EAGER_THREADS: Final = 4  # While no more are reading, a new read gets a thread at once.
 QUEUED_FOR_EACH: Final = 2  # For each awake thread beyond those, this many reads may wait.
 QUEUED_SECONDS: Final = 0.003
+# Each thread that waits for the interpreter wakes once in a switch interval. With a server's short
+# one, a backlog of reads would spend more CPU time on that than on reading.
+SWITCH_SECONDS: Final = 0.002
 OF_THREAD: Final[int] = getattr(resource, "RUSAGE_THREAD", resource.RUSAGE_SELF)
 _IGNORING_ERRORS: Final = contextlib.suppress(Exception)
 
@@ -76,6 +80,8 @@ class ReaderThreads:
         self._timer: asyncio.TimerHandle | None = None
         self._ended: deque[tuple[Miss, float]] = deque()
         self._is_woken = False  # whether the loop will look at `_ended`
+        self._under_way = 0  # reads that were begun, and whose end the loop has not told
+        self._usual_switch_seconds = sys.getswitchinterval()
         self._blocks_read = 0
         self.ended_count = 0  # reads that have ended, even if the loop does not know yet
         self._threads: list[threading.Thread] = []
@@ -90,6 +96,9 @@ class ReaderThreads:
 
     def begin(self, miss: Miss) -> None:
         self._queued.append((miss, time.monotonic()))
+        self._under_way += 1
+        if self._under_way > 1:
+            sys.setswitchinterval(max(SWITCH_SECONDS, self._usual_switch_seconds))
         awake = len(self._awake)
         may_wait = len(self._queued) <= (awake - EAGER_THREADS) * QUEUED_FOR_EACH
         if may_wait or awake >= self._count_max:
@@ -169,6 +178,9 @@ class ReaderThreads:
         self._to_loop.wait()
         self._is_woken = False  # Cleared first, so a read that ends now wakes the loop again.
         for _ in range(len(self._ended)):
+            self._under_way -= 1
+            if self._under_way == 1:
+                sys.setswitchinterval(self._usual_switch_seconds)
             self._loaded(*self._ended.popleft())
 
 

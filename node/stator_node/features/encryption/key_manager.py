@@ -62,8 +62,10 @@ class KeyManager:
 
     def refusal(self, table: Table) -> StorageLocked | None:
         """Why a table is inaccessible here."""
+        if not (self.away or self._key_sets.refused or self.keyless):  # Every request asks.
+            return None
         why = self.away.get(key_name_of(table)) or self._key_sets.refused.get(table.identifier)
-        if why is None and self.keyless:
+        if why is None:
             why = self.keyless.get(table.identifier)
         return None if why is None else locked(why)
 

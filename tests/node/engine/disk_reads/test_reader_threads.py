@@ -6,6 +6,7 @@ import asyncio
 import sys
 import threading
 from collections import deque
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -112,3 +113,22 @@ def test_a_lone_read_wakes_only_one_of_the_idle_threads():
         return woken
 
     assert sorted(asyncio.run(main()))[4] == 1
+
+
+def test_threads_poll_for_the_interpreter_less_often_while_several_read(request):
+    async def main():
+        told, free, intervals = asyncio.Queue(), threading.Event(), []
+        threads = ReaderThreads(asyncio.get_running_loop(), lambda miss, _: told.put_nowait(miss))
+        for _ in range(3):
+            threads.begin(Miss(free.wait, ()))
+            intervals.append(sys.getswitchinterval())
+        free.set()
+        for _ in range(3):
+            await told.get()
+        threads.close()
+        return [*intervals, sys.getswitchinterval()]
+
+    request.addfinalizer(partial(sys.setswitchinterval, sys.getswitchinterval()))
+    sys.setswitchinterval(0.0001)
+
+    assert asyncio.run(main()) == pytest.approx([0.0001, 0.002, 0.002, 0.0001], rel=0.02)
