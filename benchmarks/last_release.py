@@ -11,7 +11,7 @@ import statistics
 import sys
 import time
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
@@ -33,6 +33,8 @@ PARTITIONS = 12  # about as many as a pod of the sizing page has
 REQUESTS = {"put": "PutItem", "strong-get": "strong GetItem"}
 OPEN_CONNECTIONS = 256
 LOOK_SECONDS = 0.05
+# A machine's speed drifts within seconds, so a difference of 5 % shows only in many short turns.
+TURNS_OF_A_ROUND = 8
 
 
 def lines(run: Run) -> Iterator[Line]:
@@ -46,13 +48,15 @@ def _latencies(run: Run, trees: Sequence[Path]) -> Iterator[Line]:
     started = [
         against.filled(run, each, sys.executable, stator_zones, True, PARTITIONS) for each in trees
     ]
+    often = replace(run, rounds=TURNS_OF_A_ROUND * run.rounds)
     for request, shown in REQUESTS.items():
         sides = [Load(server, against.REQUESTS[request](signer)) for server, signer in started]
-        yield _line(f"one client's {shown}, p50", run.turns(*sides, clients=1, length=0.7), 50)
-        (full,) = run.turns(sides[-1], length=0.5)
+        _, full = run.turns(*sides, length=0.5)
         rate = statistics.median(each.outcome.operations_per_second for each in full) / 2
-        turns = run.turns(*(AtRate(each, rate) for each in sides), length=10 / 3)
+        turns = often.turns(*(AtRate(each, rate) for each in sides), length=2 / 3)
         yield _line(f"{shown} at {rate:,.0f} a second, p99", turns, 99)
+        turns = often.turns(*(replace(it, warm_up=0.05) for it in sides), clients=1, length=0.1)
+        yield _line(f"one client's {shown}, p50", turns, 50)
 
 
 @dataclass

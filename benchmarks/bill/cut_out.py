@@ -43,13 +43,7 @@ UNITS = 700  # of each table. More would split it.
 CONNECTIONS = 192
 TRIES = 3
 DROP_SECONDS = 0.5
-# The supervisor would take from the measured pod the partitions that it leads beyond its peers.
-WITHOUT_BALANCING = """
-import sys
-if "supervisor" in sys.orig_argv:
-    from stator_core.engine.placement import leaders
-    leaders.balance_leader = lambda *_: None
-"""
+LIKE_A_LARGE_POOL = Path(__file__).with_name("like_a_large_pool.py")
 
 
 class Turn(NamedTuple):
@@ -70,7 +64,7 @@ class Disturbed(Exception):
 
 class CutOut:
     def __init__(self, tree: Path, parent: Path, stack: contextlib.ExitStack) -> None:
-        (parent / "sitecustomize.py").write_text(WITHOUT_BALANCING)
+        shutil.copy(LIKE_A_LARGE_POOL, parent / "sitecustomize.py")
         path = ":".join(map(str, [parent, *import_path(tree)]))
         self.python = "env", f"PYTHONPATH={path}", sys.executable, "-P"
         self.pool = pool = Pool(parent, stack, [*self.python, "-m", "stator_node"])

@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import itertools
 import json
+import math
 import os
 import statistics
 import time
@@ -129,7 +130,7 @@ class Version:
                 yield f"round {number + 1}, {name}"
 
     def _turn_near(self, name: str, wanted: float, gateways: list[Pod]) -> Turn:
-        """Return a turn at about this rate, or at the greatest that the machine has room for.
+        """Return a turn at or just above this rate, or at the most that the machine has room for.
 
         Partitions are added in pairs, so that the measured pod leads half of them.
         """
@@ -137,7 +138,7 @@ class Version:
         room = 1000 * MACHINE_SHARE_MAX * len(os.sched_getaffinity(0)) - rest
         most = last["rate"] * room / max(1, last["machine"] - rest)
         step = READS_STEP if name.endswith("reads") else 2 * PARTITION_WRITES
-        steps = max(1, round(min(wanted, most) / step))
+        steps = max(1, min(math.ceil(wanted / step), round(most / step)))
         if name.endswith("reads"):
             return Turn(Table.read, self._tables, gateways, steps * step)
         busy = self._tables[: 2 * steps]
