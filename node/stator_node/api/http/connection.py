@@ -147,13 +147,17 @@ class HttpConnection(asyncio.Protocol):
         if parser is None or self._closing:
             self._drain(len(data))
             return
+        server = self._server
         if len(data) > PARSE_SLICE_BYTES or self._paused or self._unparsed:
             self._parse_slices(self._unparsed + data)
             if len(data) >= LONG_READ_BYTES and not self._paused and self._transport is not None:
                 self._paused = True  # until the loop's next iteration
                 self._transport.pause_reading()
                 self._work_soon()
-        elif (batch := self._server.batch.received) is not None:
+        elif server.admission.is_refusing and (queue := self._full_queue(parser, data)):
+            self._busy, self._headers = True, SKIMMED_HEADERS
+            server.admission.turn_away(queue, self._not_admitted)
+        elif (batch := server.batch.received) is not None:
             self._unparsed = data
             batch.append(self)
         else:
@@ -185,14 +189,8 @@ class HttpConnection(asyncio.Protocol):
         """Go on with what waits for its batch, unless that was done."""
         if self._unparsed and not self._paused:
             data, self._unparsed = self._unparsed, b""
-            parser, admission = self._parser, self._server.admission
-            if parser is None or self._closing:
-                return
-            if admission.is_refusing and (queue := self._full_queue(parser, data)):
-                self._busy, self._headers = True, SKIMMED_HEADERS
-                admission.turn_away(queue, self._not_admitted)
-            else:
-                self._parse(parser, data)
+            if self._parser is not None and not self._closing:
+                self._parse(self._parser, data)
 
     def _full_queue(self, parser: RequestParser, data: bytes) -> Queue | None:
         """Return the queue that refuses `data` unparsed, if that is the next request to answer."""
@@ -310,15 +308,14 @@ class HttpConnection(asyncio.Protocol):
             self._busy = True
             begin = partial(self._admitted, method, url, body, SLOW_REQUESTS.now())
             server.admission.enqueue(operation, body, begin, self._not_admitted)
-            server.batch.open()
 
     def _not_admitted(self) -> None:
         self._busy = False
         if self._closing or b"origin" in self._headers:
             self._answer(OVERLOADED)
         elif self._transport is not None:
-            refusal = self._server.answers.overloaded(self._headers.get(b"content-type"))
-            self._write_or_batch(self._transport, refusal)
+            self._since, asked_in = self._server.tick, self._headers.get(b"content-type")
+            self._transport.write(self._server.answers.overloaded(asked_in))
         self._work_soon()
 
     def _admitted(self, method: bytes, url: bytes, body: Body, at: float, into: UnderWay) -> None:
@@ -400,12 +397,10 @@ class HttpConnection(asyncio.Protocol):
         ):
             self._answer(Answer(200, body))
             return
-        answer = self._server.answers.usual(body, headers.get(b"content-type"))
-        self._write_or_batch(transport, answer)
-
-    def _write_or_batch(self, transport: asyncio.Transport, answer: bytes) -> None:
-        self._since = self._server.tick
-        if (batch := self._server.batch.answers) is None or len(answer) > ANSWER_BYTES_MAX:
+        server = self._server
+        answer = server.answers.usual(body, headers.get(b"content-type"))
+        self._since = server.tick
+        if (batch := server.batch.answers) is None or len(body) > ANSWER_BYTES_MAX:
             transport.write(answer)
         else:
             self._busy = True

@@ -3,8 +3,7 @@
 System calls between two requests leave the CPU's caches cold for the second, so this takes a
 fifth less time than one request after the other. A request that is answered at once opens the
 batch, and what other connections receive in the same iteration of the loop joins it. So a lone read
-waits for nobody. Writes make a batch only while they must queue for admission, so that under
-overload their refusals are made step by step too.
+waits for nobody, and writes alone make no batch.
 """
 
 from __future__ import annotations

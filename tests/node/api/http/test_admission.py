@@ -244,7 +244,6 @@ def test_a_request_is_refused_unparsed_unless_it_stands_behind_or_within_another
         parsed.clear()
         wire.statuses.clear()
         wire.connection.data_received(data)
-        wire.connection.parse_received()
         return bool(parsed), wire.statuses
 
     async def main():
@@ -272,23 +271,3 @@ def test_a_request_is_refused_unparsed_unless_it_stands_behind_or_within_another
                 each.connection.connection_lost(None)
 
     http_wire.run(main())
-
-
-def test_the_refusals_of_one_iteration_are_all_decided_before_they_are_written(monkeypatch):
-    monkeypatch.setattr(admission, "UNDER_WAY_MAX", 0)
-    monkeypatch.setattr(admission, "WAITING_MAX", 0)
-    shed_at_writes = []
-
-    async def main():
-        async with http_wire.serving(http_wire.ScriptedExecutor()) as served:
-            wires = [Wire(served.endpoint) for _ in range(5)]
-            for each in wires:
-                each.write = lambda _: shed_at_writes.append(served.endpoint.admission.shed)
-                each.connection.data_received(http_wire.request("PutItem"))
-            await asyncio.sleep(0)
-            for each in wires:
-                each.connection.connection_lost(None)
-
-    http_wire.run(main())
-
-    assert shed_at_writes == [1, 5, 5, 5, 5]
