@@ -23,23 +23,23 @@ VERSION = b"\x01"
 NONCE_BYTES = 12
 _NONCE_AT = len(VERSION) + ID_BYTES
 _TEXT_AT = _NONCE_AT + NONCE_BYTES
-# Full slices and segments stay for weeks, so it pays to look further for repeats. Most smaller
-# objects are bundles. Higher levels cost as much in CPU time as they save in the store.
+# Full slices and segments stay for weeks, so it pays to look further for repeats. Higher levels
+# cost as much in CPU time as they save in the store. Bundles stay for minutes.
 LARGE_BYTES = 4 << 20
-_FOR_LARGE = zstandard.ZstdCompressionParameters.from_level(1, window_log=21, hash_log=17)
+LARGE_LEVEL = 5
+BUNDLES = "bundles/"
 
 
 def encrypt_object(name: str, content: bytes, keys: Mapping[bytes, bytes]) -> bytes:
     key_id, key = next(iter(keys.items()))
     nonce = secrets.token_bytes(NONCE_BYTES)
-    text = AESGCM(key).encrypt(nonce, _compressed(content), name.encode())
+    text = AESGCM(key).encrypt(nonce, _compressed(name, content), name.encode())
     return VERSION + key_id + nonce + text
 
 
-def _compressed(content: bytes) -> bytes:
-    if len(content) < LARGE_BYTES:
-        return zstandard.compress(content, 1)
-    return zstandard.ZstdCompressor(compression_params=_FOR_LARGE).compress(content)
+def _compressed(name: str, content: bytes) -> bytes:
+    is_worth_more = len(content) >= LARGE_BYTES and not name.startswith(BUNDLES)
+    return zstandard.compress(content, LARGE_LEVEL if is_worth_more else 1)
 
 
 def decrypt_object(name: str, encrypted: bytes, keys: Mapping[bytes, bytes]) -> bytes:

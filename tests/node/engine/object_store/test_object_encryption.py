@@ -6,6 +6,7 @@ import random
 
 import pytest
 
+from stator_core.features.backups.archive.bundles import bundle_name
 from stator_node.engine.object_store.bucket import KeyMissing, ObjectDamaged
 from stator_node.engine.object_store.object_encryption import decrypt_object, encrypt_object
 
@@ -33,7 +34,8 @@ def test_every_change_is_found_and_named():
         decrypt_object("a/c", GOLDEN, KEYS)
 
 
-def test_a_large_object_is_searched_for_repeats_that_lie_far_apart():
+def test_a_large_object_is_searched_for_repeats_that_lie_far_apart_unless_it_is_a_bundle():
     content = 4 * random.Random(1).randbytes(1 << 19).hex().encode()
     stored = encrypt_object("a/b", content, KEYS)
     assert len(stored) < len(content) / 4 and decrypt_object("a/b", stored, KEYS) == content
+    assert len(encrypt_object(bundle_name("owner", 1, 1), content, KEYS)) > 2 * len(stored)

@@ -18,7 +18,7 @@ SEGMENT_BYTES: Final = 16 << 20
 PART_BYTES: Final = SEGMENT_BYTES // 3
 BASE_WEIGHT_MIN = 64 << 20
 # A restore reads a base in the time that it takes for changes of this share of the base's size.
-BASE_COST: Final = 0.5
+BASE_COST: Final = 0.2
 BASE_BYTES_PER_SECOND: Final = 10e6  # assumed for writing a base, which goes slice by slice
 
 DAY_SECONDS: Final = 86_400

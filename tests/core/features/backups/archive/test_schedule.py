@@ -13,7 +13,7 @@ from stator_core.features.backups.archive.schedule import (
 )
 
 SLOW, IDLE = ArchivedLoad(100, 0.5), ArchivedLoad(5_000, 0)
-BASE_SECONDS, CHANGE_SECONDS = 1, 2  # to restore a gigabyte: see docs/backups/design.md
+BASE_SECONDS, CHANGE_SECONDS = 1, 5  # to restore a gigabyte: see docs/backups/design.md
 
 
 def test_idle_tables_add_nothing():
@@ -45,8 +45,8 @@ def test_requests_grow_about_as_the_writes_do(interval):
 
 def test_a_terabyte_with_5000_writes_a_second():
     table = ArchivedLoad(128, 5_000, 2_375, 1e12)
-    assert requests_per_day([table], 30, 5) < 780_000 < 1_500_000 < requests_per_day([table], 30)
-    assert [round(each / 1e12) for each in kept_bytes(table)] == [15, 37]
+    assert requests_per_day([table], 30, 5) < 800_000 < 1_500_000 < requests_per_day([table], 30)
+    assert [round(each / 1e12) for each in kept_bytes(table)] == [17, 37]
     assert kept_bytes(table._replace(write_units_per_second=0)) == (1e12, 0)
 
 

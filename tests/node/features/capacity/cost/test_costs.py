@@ -173,7 +173,7 @@ def test_the_archives_requests_are_estimated_for_tables_with_recovery(tmp_path):
     assert "46,122 requests a day to its object store: 14.03 dollars" in cost_listing(with_it)
     of_pool = with_it | {"StorageNodes": 3, "ArchiveIntervalSeconds": 5}
     shown = cost_listing(all_costs(settings, lambda *_: of_pool))
-    assert "28,842 requests a day to its object store: 6.25 dollars" in shown
+    assert "33,162 requests a day to its object store: 7.56 dollars" in shown
 
 
 def test_backups_and_what_pages_return_come_on_top(tmp_path):
