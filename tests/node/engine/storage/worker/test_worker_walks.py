@@ -18,7 +18,7 @@ from stator_core.model.tables.table import Index, IndexProjection
 from stator_node.engine.replicas.scrub_comparison import Digest
 from stator_node.engine.storage.worker.overwritten import BYTES_MAX
 from stator_node.engine.storage.worker.range_walks import RangeJob, SharedFold, Walked, Walker
-from stator_node.engine.storage.worker.worker_process import Done
+from stator_node.engine.storage.worker.worker_process import Done, Order
 from stator_node.engine.storage.worker.worker_walks import (
     ATTEMPTS,
     BYTES_MIN,
@@ -154,7 +154,10 @@ def test_a_worker_counts_and_scrubs_as_the_loop_does(tmp_path, monkeypatch):
         on_the_loop = [await Walker(walker.store).recent(each) for each in jobs]
 
         monkeypatch.delattr(Walker, "recent")
+        sent, in_thread = [], walker._in_thread
+        walker._in_thread = lambda *call: sent.extend(call) or in_thread(*call)
         assert [await walker.recent(each) for each in jobs] == on_the_loop
+        assert min(each.read_ahead_bytes for each in sent if isinstance(each, Order)) > 0
 
     with_walker(tmp_path, story)
 
