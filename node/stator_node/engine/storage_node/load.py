@@ -30,7 +30,7 @@ from stator_node.interfaces import Operation
 SAMPLES_MAX: Final = 400
 LARGE_WRITE_BYTES: Final = 2_048  # as stored. A smaller write counts as one unit, unread.
 # Reading an encrypted entry costs up to a tenth of a write. So where estimates suffice, it takes so
-# many writes for each entry that a sample or a scan reads to bring that forward.
+# many writes for each entry that a sample reads to bring the next one forward.
 WRITES_PER_ENTRY_READ: Final = 4
 ESTIMATE_SECONDS: Final = 55.0  # The manual promises figures that are at most a minute old.
 
@@ -144,12 +144,6 @@ class Load:
             return False
         if self.lacks_byte_cut or self.lacks_local_walk():
             return True
-        if (
-            walk
-            and self.do_estimates_suffice
-            and writes < WRITES_PER_ENTRY_READ * walk.found.entries
-        ):
-            writes = 0
         changes = applied - self.walked_index
         return is_walk_due(walk, self.sample, changes, now, is_busy=self.is_busy, writes=writes)
 

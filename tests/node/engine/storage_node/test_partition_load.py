@@ -472,19 +472,20 @@ def write_each_second(measured, batches):
 
 
 @pytest.mark.parametrize("leads", [True, False])
-def test_steady_writes_read_less_than_an_entry_each_and_are_counted_in_a_minute(measured, leads):
+def test_writes_to_under_a_twentieth_of_the_items_are_sampled_once_a_minute(measured, leads):
     measured.held.raft.leads = leads
-    write_each_second(measured, [keys := spread(3_000), *[keys[:40]] * 11])
+    write_each_second(measured, [keys := spread(6_000), *[keys[:1]] * 11])
     reads = CountedReads(measured.store)
 
-    write_each_second(measured, [*[keys[:40]] * 120, spread(300, 1), *[keys[:40]] * 59])
+    write_each_second(measured, [*[keys[:1]] * 120, spread(100, 1), *[keys[:1]] * 59])
 
-    assert reads.entries < 180 * 40
-    assert measured.report["item_count"] == pytest.approx(3_300, rel=0.01)
+    assert reads.entries < 5_000, "four samples"
+    assert measured.report["item_count"] == pytest.approx(6_100, rel=0.005)
 
 
-@pytest.mark.parametrize("added", [spread(1_500, 1), collection(HASH_SPACE - 1, range(6_000))])
+@pytest.mark.parametrize("added", [spread(300, 1), collection(HASH_SPACE - 1, range(3_000))])
 def test_a_burst_amid_steady_writes_is_counted_at_once(measured, added):
+    """Storage quotas and splits need that, and no sample sees the collection."""
     write_each_second(measured, [keys := spread(1_500), *[keys[:1]] * 11, added, *[keys[:1]] * 11])
 
     assert measured.report["item_count"] == 1_500 + len(added)
