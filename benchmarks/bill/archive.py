@@ -5,13 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import NamedTuple
 
-from bill.sizing import TABLES, Pool
+from bill.sizing import TABLES, WINDOW_DAYS, Pool, days_between_bases
 from harness.realistic import BILLED_BYTES
 from pages.performance_page import Figures
 from stator_core.features.backups.archive import schedule
 from stator_core.features.backups.archive.schedule import DAY_SECONDS, INTERVAL_SECONDS_MAX
-
-WINDOW_DAYS = 35
 
 
 class Archive(NamedTuple):
@@ -40,15 +38,13 @@ def of_this_version(
 
 
 def of_release(measured: Figures, pool: Pool) -> Archive:
-    """0.4.0 takes a base when the changes outweigh it, or after a day if they are a tenth of it.
+    """A partition with over 256 KiB of changes in two seconds would write more segments.
 
-    A partition with over 256 KiB of changes in two seconds would write more segments. None of the
-    page's loads has that many.
+    None of the page's loads has that many.
     """
     item, change, load = measured["archived item"], measured["archived change"], pool.load
     items, daily_changes = load.items, load.writes * DAY_SECONDS
-    days_to_outweigh = load.gigabytes * 1e9 / (daily_changes * change["raw"])
-    days_apart = min(days_to_outweigh, max(1, days_to_outweigh / 10), WINDOW_DAYS)
+    days_apart = days_between_bases(measured, load)
     bases = (WINDOW_DAYS / days_apart + 1) * items * item["stored"]
     changes = (WINDOW_DAYS + days_apart / 2) * daily_changes * change["stored"]
 

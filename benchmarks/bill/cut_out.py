@@ -14,6 +14,7 @@ import os
 import random
 import shutil
 import signal
+import statistics
 import subprocess
 import sys
 import threading
@@ -36,6 +37,7 @@ from harness.pools import Pod, Pool
 from harness.processor_time import given_to
 from harness.servers import SIGNER, link_or_copy
 from harness.workloads import SEED, Request, create_table
+from stator_node.cli.cluster import NotDone
 
 OWN, OTHER, LOST = "zone-1", "zone-2", "zone-3"
 SMALL_CACHE = "--memory=160Mi"  # The block cache then has 8 MiB.
@@ -77,6 +79,7 @@ class CutOut:
             create_table(pool.gateway.port, SIGNER, name, units=UNITS)
         self._user = access.user(pool.gateway, "keys", NAMES)
         self._chance = random.Random(SEED)
+        self._waits: dict[Path, int] = {}  # of each thread that the measured pod has had
         self.names = self._spread_names()
 
     def fill(self, tables: Sequence[Table]) -> None:
@@ -116,9 +119,9 @@ class CutOut:
         for _ in range(TRIES):
             try:
                 return self._run(turn, meter, warm_up, seconds)
-            except Disturbed as error:
+            except (Disturbed, NotDone, OSError) as error:
                 print(f"A turn does not count, because {error}", flush=True)
-        raise SystemExit(f"{TRIES} turns in a row were disturbed: measure on an idle machine")
+        raise Disturbed(f"{TRIES} turns in a row were disturbed: measure on an idle machine")
 
     def _run(self, turn: Turn, meter: Meter, warm_up: float, seconds: float) -> dict[str, float]:
         self.place_leaders()
@@ -159,20 +162,32 @@ class CutOut:
         return dict(json.loads(subprocess.check_output([*self.python, *map(str, words)])))
 
     def work(self) -> dict[str, float]:
-        """A meter of milliseconds of CPU time, and of the whole disk's operations."""
+        """A meter of milliseconds of CPU time, of wake-ups, and of the machine's disk and TCP."""
         used = {each: given_to(each.process_id) / 1e6 for each in self.pool.pods}
         device = self.folder.stat().st_dev
         counts = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
         if not counts.exists():
             raise SystemExit(f"{self.folder} is on no block device: set TMPDIR to one that is")
-        reads, _, _, _, writes, *_ = map(int, counts.read_text().split())
+        reads, _, _, _, writes, *_, flushes, _ = map(int, counts.read_text().split())
+        protocols = Path("/proc/net/snmp").read_text().splitlines()
+        names, values = (each.split() for each in protocols if each.startswith("Tcp:"))
         return {
             "storage": used[self.pod],
             "gateway": used[self.other_gateway],
             "machine": sum(used.values()) + time.process_time() * 1000,
             "disk_reads": reads,
             "disk_writes": writes,
+            "disk_flushes": flushes,
+            "packets": int(values[names.index("OutSegs")]),
+            "wake_ups": self._wake_ups(),
         }
+
+    def _wake_ups(self) -> int:
+        for thread in Path(f"/proc/{self.pod.process_id}/task").iterdir():
+            with contextlib.suppress(OSError):  # It has ended meanwhile.
+                words = (thread / "status").read_text().split()
+                self._waits[thread] = int(words[words.index("voluntary_ctxt_switches:") + 1])
+        return sum(self._waits.values())
 
     def traffic(self) -> dict[str, float]:
         """A meter of bytes between zones, by the kinds of link that `traffic.py` names."""
@@ -180,6 +195,8 @@ class CutOut:
         for pods, count in self.pool.bytes_between_zones().items():
             roles = "-".join(sorted(each.role for each in pods))
             sent["spare-node" if self.spare_gateway in pods else roles] += count
+            if roles == "node-node":
+                sent[f"pair {sorted(pods)}"] += count
         return dict(sent)
 
 
@@ -187,4 +204,7 @@ def rises_since(
     before: dict[str, float], after: dict[str, float], began: float
 ) -> dict[str, float]:
     seconds = time.monotonic() - began
-    return {name: (count - before.get(name, 0)) / seconds for name, count in after.items()}
+    rises = {name: (count - before.get(name, 0)) / seconds for name, count in after.items()}
+    if pairs := [rises.pop(name) for name in after if name.startswith("pair ")]:
+        rises["median pair"] = statistics.median(pairs)
+    return rises

@@ -21,10 +21,11 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from bill import full_objects
-from bill.cut_out import LOST, TRIES, CutOut, Meter, Turn, rises_since
+from bill.cut_out import LOST, TRIES, CutOut, Disturbed, Meter, Turn, rises_since
 from bill.sizing import EXAMPLE, PEERS, sized
 from bill.tables import NAMES, Table
 from features import backups
+from harness.commits import RELEASE_NAME
 from harness.pools import Pod
 from harness.realistic import random_item
 from harness.servers import ROOT
@@ -38,6 +39,7 @@ MACHINE_SHARE_MAX = 0.85  # On a fuller machine requests queue, and look cheaper
 RANDOM_ITEMS = 240
 SETTLING_SECONDS = 25.0  # For that long after a zone is killed, the other pods are busier.
 BUNDLE_SECONDS_MAX = 5.0
+LAST_TURN_SECONDS = 780  # A slow machine has fewer rounds, because `make bench` ends a part at 900.
 
 
 class Length(NamedTuple):
@@ -51,7 +53,7 @@ WHOLE, QUICK, SMOKE = Length(3, 10.0, 1_560), Length(2, 5.0, 1_560), Length(1, 1
 
 def figures(trees: dict[str, Path], length: Length) -> Figures:
     """Return each version's figures, and keep them in SO_FAR after every turn."""
-    found: Figures = {name: {} for name in trees}
+    found: Figures = {name: {"is release": name == RELEASE_NAME} for name in trees}
     SO_FAR.parent.mkdir(exist_ok=True)
     began = time.monotonic()
     with contextlib.ExitStack() as stack:
@@ -60,6 +62,8 @@ def figures(trees: dict[str, Path], length: Length) -> Figures:
         for step, *_ in itertools.zip_longest(*closed):
             SO_FAR.write_text(json.dumps(found))
             print(f"{time.monotonic() - began:4.0f} s: {step}", flush=True)
+            if step.startswith("round") and time.monotonic() - began > LAST_TURN_SECONDS:
+                break
     return found
 
 
@@ -91,12 +95,15 @@ class Version:
         gateways = cut.own_gateway, cut.other_gateway, cut.lost_gateway
         writes = Turn(Table.write, tables[:PEERS], gateways, PEERS * PARTITION_WRITES)
         traffic["reads"] = cut.run(Turn(Table.read, tables, gateways, 1_000), cut.traffic, 0.5, 2)
-        # The warm-up fills the histories of compressed links.
-        traffic["realistic"] = cut.run(writes, cut.traffic, 0.4 * seconds, 0.8 * seconds)
+        # The warm-ups fill the histories of compressed links, and train their dictionaries.
+        traffic["realistic"] = cut.run(writes, cut.traffic, 0.5 * seconds, seconds)
         light = writes._replace(tables=tables, rate=len(tables) * LIGHT_WRITES)
-        traffic["light"] = cut.run(light, cut.traffic, 0.3 * seconds, 0.5 * seconds)
+        traffic["light"] = cut.run(light, cut.traffic, 0.6 * seconds, 0.5 * seconds)
         cut.fill(others := [Table(name, RANDOM_ITEMS, random_item) for name in cut.names[:PEERS]])
-        traffic["random"] = cut.run(writes._replace(tables=others), cut.traffic, 1, seconds / 2)
+        writes = writes._replace(tables=others)
+        # A stream needs up to 140 frames to replace the dictionary of the other items.
+        cut.run(writes._replace(rate=3 * writes.rate), cut.traffic, 1, seconds / 2)
+        traffic["random"] = cut.run(writes, cut.traffic, 0.2 * seconds, seconds / 2)
 
     def with_a_zone_lost(self) -> Iterator[str]:
         cut, tables = self.cut_out, self._tables
@@ -126,23 +133,26 @@ class Version:
                 ("gateway writes", gateways.writes, far, 0.3),
                 ("gateway reads", gateways.reads, far, 0.2),
             ):
-                self._measure(name, self._turn_near(name, wanted, through), share)
+                with contextlib.suppress(Disturbed):  # The other rounds' turns remain.
+                    self._measure(name, self._turn_near(name, wanted, through), share)
                 yield f"round {number + 1}, {name}"
 
     def _turn_near(self, name: str, wanted: float, gateways: list[Pod]) -> Turn:
         """Return a turn at or just above this rate, or at the most that the machine has room for.
 
-        Partitions are added in pairs, so that the measured pod leads half of them.
+        Partitions are added in fours, of which the measured pod leads two. Only for a gateway may
+        they get more writes than the example's.
         """
         last, rest = self._found[name][-1], self._found["rest"]["machine"]
         room = 1000 * MACHINE_SHARE_MAX * len(os.sched_getaffinity(0)) - rest
         most = last["rate"] * room / max(1, last["machine"] - rest)
-        step = READS_STEP if name.endswith("reads") else 2 * PARTITION_WRITES
+        step = READS_STEP if name.endswith("reads") else PEERS * PARTITION_WRITES
         steps = max(1, min(math.ceil(wanted / step), round(most / step)))
         if name.endswith("reads"):
             return Turn(Table.read, self._tables, gateways, steps * step)
-        busy = self._tables[: 2 * steps]
-        return Turn(Table.write, busy, gateways, len(busy) * PARTITION_WRITES)
+        busy = self._tables[: PEERS * steps]
+        rate = len(busy) * PARTITION_WRITES if name == "storage writes" else steps * step
+        return Turn(Table.write, busy, gateways, rate)
 
     def _measure(self, name: str, turn: Turn, share: float) -> None:
         """A pod archives a write seconds later, so writes warm up and die down for that long."""
@@ -150,7 +160,7 @@ class Version:
         archived = min(seconds, BUNDLE_SECONDS_MAX)
         if name == "storage reads":
             time.sleep(max(0, self._written_at + archived - time.monotonic()))
-        warm_up = archived if name == "storage writes" else 0.5
+        warm_up = {"storage writes": archived, "gateway writes": 1.5}.get(name, 0.5)
         rises = cut.run(turn, cut.work, warm_up, share * seconds)
         self._found.setdefault(name, []).append(rises | {"due": turn.rate})
         if turn.request is Table.write:

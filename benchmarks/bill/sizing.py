@@ -14,6 +14,8 @@ from typing import NamedTuple
 
 from harness.realistic import BILLED_BYTES
 from pages.performance_page import Figures
+from stator_core.features.backups.archive import schedule
+from stator_core.features.backups.archive.schedule import DAY_SECONDS, STORED_PER_BILLED_BYTE
 
 ZONES = 3
 PEERS = 4  # of the measured pod, in each other zone
@@ -21,6 +23,8 @@ MILLISECONDS_MAX = 750  # of a pod's CPU time in a second, with a zone lost
 TABLES = 4
 PARTITION_GIGABYTES, PARTITION_READS = 10.7, 3_000  # at which it splits; a write counts as three
 SCRUB_SECONDS = 3_600
+SCRUBS_PER_COUNT = 6  # 0.4.0 counts a replica's items apart, at least every six hours.
+WINDOW_DAYS = 35
 OPERATION_BYTES = 256 << 10  # gp3 counts a sequential read in such pieces.
 PINGS_PER_SWEEP = 25  # A process with more links pings them in turns.
 
@@ -32,8 +36,9 @@ class Load(NamedTuple):
 
     @property
     def partitions(self) -> int:
+        by_size = self.gigabytes * STORED_PER_BILLED_BYTE / PARTITION_GIGABYTES
         by_rate = (self.reads + 3 * self.writes) / PARTITION_READS
-        of_table = max(self.gigabytes / PARTITION_GIGABYTES, by_rate, TABLES) / TABLES
+        of_table = max(by_size, by_rate, TABLES) / TABLES
         return TABLES << math.ceil(math.log2(of_table))
 
     @property
@@ -61,12 +66,13 @@ class Tier(NamedTuple):
     write_milliseconds: float
     read_milliseconds: float
     rest_milliseconds: float  # in a second
-    scrub_milliseconds: float  # likewise
+    scrub_milliseconds: float  # likewise, with counts of items
+    archive_milliseconds: float  # likewise, for segments and bases
 
     @property
     def milliseconds(self) -> float:
         busy = self.writes * self.write_milliseconds + self.reads * self.read_milliseconds
-        return self.rest_milliseconds + self.scrub_milliseconds + busy
+        return self.rest_milliseconds + self.scrub_milliseconds + self.archive_milliseconds + busy
 
 
 class Pool(NamedTuple):
@@ -89,7 +95,6 @@ def _tier(measured: Figures, role: str, load: Load, pods: int, storage_pods: int
     left = pods * (ZONES - 1) / ZONES
     copies = ZONES - 1 if role == "storage" else 1
     writes, reads = copies * load.writes / left, load.reads / left
-    scrubbed = load.scrubbed_items / pods if role == "storage" else 0
     # As if all that a pod does at rest grew with the links that it pings.
     more_links = max(0, pinged(storage_pods) / (1 + 2 * PEERS) - 1)
     return Tier(
@@ -99,8 +104,31 @@ def _tier(measured: Figures, role: str, load: Load, pods: int, storage_pods: int
         for_a_request(measured, f"{role} writes", role, writes),
         for_a_request(measured, f"{role} reads", role, reads),
         measured["rest"][role] + more_links * measured["rest, all zones"][role],
-        scrubbed * measured["stored item"]["scrub_microseconds"] / 1000,
+        _scrub_milliseconds(measured, load) / pods if role == "storage" else 0,
+        _archive_milliseconds(measured, load) / left if role == "storage" else 0,
     )
+
+
+def _scrub_milliseconds(measured: Figures, load: Load) -> float:
+    item = measured["stored item"]
+    each: float = item["scrub_microseconds"] + item["count_microseconds"] / SCRUBS_PER_COUNT
+    return load.scrubbed_items * each / 1000
+
+
+def _archive_milliseconds(measured: Figures, load: Load) -> float:
+    items = load.items / days_between_bases(measured, load) / DAY_SECONDS
+    of_bases: float = items * measured["archived item"]["microseconds"]
+    of_segments: float = load.writes * measured["archived change"]["microseconds"]
+    return (of_bases + of_segments) / 1000
+
+
+def days_between_bases(measured: Figures, load: Load) -> float:
+    """0.4.0 takes a base when the changes outweigh it, or after a day if they are a tenth of it."""
+    base = load.gigabytes * 1e9 / TABLES
+    daily: float = load.writes / TABLES * DAY_SECONDS * measured["archived change"]["raw"]
+    if measured["is release"]:
+        return min(base / daily, max(1, base / daily / 10), WINDOW_DAYS)
+    return schedule.days_between_bases(base, daily, WINDOW_DAYS)
 
 
 def pinged(storage_pods: int) -> float:
@@ -110,9 +138,14 @@ def pinged(storage_pods: int) -> float:
 def for_a_request(measured: Figures, turns: str, count: str, rate: float) -> float:
     """Return what one request adds to a count at this rate. Turns of one rate are averaged."""
     rest, by_rate = measured["rest"][count], dict[float, list[float]]()
-    for turn in measured[turns]:
+    for turn in sound_turns(measured, turns) or measured[turns]:
         by_rate.setdefault(turn["due"], []).append(max(0, turn[count] - rest) / turn["rate"])
     return between({due: statistics.mean(each) for due, each in by_rate.items()}, rate)
+
+
+def sound_turns(measured: Figures, turns: str) -> list[Figures]:
+    """Leave out those that fell behind, because queued requests share their work."""
+    return [each for each in measured[turns] if each["rate"] >= 0.9 * each["due"]]
 
 
 def between(points: dict[float, float], at: float) -> float:

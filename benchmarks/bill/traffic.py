@@ -3,6 +3,7 @@
 A turn has bytes a second for each kind of link, named by its ends: `node-node`, `gateway-node`,
 `node-supervisor` and `gateway-supervisor`. `spare-node` are the links of a gateway that serves no
 client. They carry only reports and pings, which tells these apart from the requests on the others.
+Likewise `median pair` is what two storage pods send each other if they share no busy partition.
 """
 
 from __future__ import annotations
@@ -37,7 +38,8 @@ def of_pool(turns: Figures, pool: Pool) -> Traffic:
         turns["realistic"]["rate"] / PEERS: for_a_request(turns, "realistic"),
     }
     write = between(by_partition_rate, load.writes / load.partitions)
-    ping = turns["rest"]["node-node"] / NODE_PAIRS / 2  # Each of the two pings the other.
+    # Each of a pair pings the other. Only idle pods skip every second ping.
+    ping = max(turns["realistic"]["median pair"], 2 * turns["rest"]["median pair"]) / 2
 
     def reports(link: str, polled: float) -> float:
         one, four = (turns[each][link] / FAR_NODES for each in ("realistic", "light"))
@@ -57,10 +59,13 @@ def of_pool(turns: Figures, pool: Pool) -> Traffic:
 
 
 def for_a_request(turns: Figures, name: str) -> float:
-    """Return a request's own bytes, without the reports of the three gateways that served."""
+    """Return a request's own bytes, without the added reports and pings of busy pods."""
 
     def added(link: str) -> float:
         return float(turns[name][link] - turns["rest"][link])
 
-    own = added("node-node") + added("gateway-node") - ZONES * added("spare-node")
+    # In the light turn, most pairs may share a busy partition.
+    pair = min(turns[each]["median pair"] for each in (name, "realistic"))
+    periodic = NODE_PAIRS * (pair - turns["rest"]["median pair"]) + ZONES * added("spare-node")
+    own = added("node-node") + added("gateway-node") - float(periodic)
     return max(0, own) / float(turns[name]["rate"])

@@ -45,6 +45,7 @@ class Pool:
     command: Sequence[str] = (str(STATOR),)
     pods: list[Pod] = field(default_factory=list)
     gateways: dict[Pod, Server] = field(default_factory=dict)
+    _sent: dict[tuple[Pod, Pod, str, str], int] = field(default_factory=dict)  # by connection
 
     @property
     def gateway(self) -> Server:
@@ -94,15 +95,20 @@ class Pool:
             self.pods.remove(pod)
 
     def bytes_between_zones(self) -> Counter[tuple[Pod, Pod]]:
-        """Return what open connections have carried from pod to pod, with packets' headers."""
+        """Return what has gone from pod to pod, with packets' headers.
+
+        A closed connection counts with what it had carried when it was last seen.
+        """
         pods = {str(each.process_id): each for each in self.pods}
         listed = subprocess.check_output(["ss", "-Htinp", "state", "established"], text=True)
         sockets = [each for each in _SOCKET.findall(listed) if each[2] in pods]
         pod_at = {(own, peer): pods[pid] for own, peer, pid, _ in sockets}
-        sent = Counter[tuple[Pod, Pod]]()
         for own, peer, pid, counts in sockets:
             if (receiver := pod_at.get((peer, own), pods[pid])).zone != pods[pid].zone:
-                sent[pods[pid], receiver] += _bytes_sent(counts)
+                self._sent[pods[pid], receiver, own, peer] = _bytes_sent(counts)
+        sent = Counter[tuple[Pod, Pod]]()
+        for (sender, receiver, _, _), count in self._sent.items():
+            sent[sender, receiver] += count
         return sent
 
 

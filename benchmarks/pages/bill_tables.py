@@ -6,7 +6,16 @@ from functools import partial
 
 from bill import archive, charges, traffic
 from bill.charges import Charge, Version, of_stator, total
-from bill.sizing import EXAMPLE, ZONES, Load, Tier, disk_operations, for_a_request, sized
+from bill.sizing import (
+    EXAMPLE,
+    ZONES,
+    Load,
+    Tier,
+    disk_operations,
+    for_a_request,
+    sized,
+    sound_turns,
+)
 from harness.commits import RELEASE_NAME
 from pages.performance_page import Figures, text_table, whole
 
@@ -55,6 +64,7 @@ def loads(versions: dict[str, Version]) -> str:
         return {
             "GB of items": whole(load.gigabytes),
             "writes; reads a second": f"{whole(load.writes)}; {whole(load.reads)}",
+            "partitions": whole(load.partitions),
             "storage pods; gateways": f"{pool.storage.pods}; {pool.gateways.pods}",
             "**Stator, $ a month**": f"**{whole(dollars)}**",
             "the hourly scrubs' part of that": whole(dollars - total(of_stator(unscrubbed, load))),
@@ -107,6 +117,7 @@ def example(measured: Figures) -> str:
             f"{whole(tier.writes)} \N{MULTIPLICATION SIGN} {tier.write_milliseconds:.2f} ms",
             f"{whole(tier.reads)} \N{MULTIPLICATION SIGN} {tier.read_milliseconds:.2f} ms",
             f"{whole(tier.scrub_milliseconds)} ms",
+            f"{whole(tier.archive_milliseconds)} ms",
             f"{whole(tier.rest_milliseconds)} ms",
             f"{whole(tier.milliseconds)} ms",
         ]
@@ -115,7 +126,7 @@ def example(measured: Figures) -> str:
         row("storage pods", pool.storage, f"2Gi, {charges.volume_gigabytes(measured, pool)} GB"),
         row("gateways", pool.gateways, "512Mi"),
     ]
-    columns = "", "each has", "writes", "cold reads", "scrubs", "at rest", "in a second"
+    columns = "", "each has", "writes", "cold reads", "scrubs", "archive", "at rest", "in a second"
     return text_table(columns, rows)
 
 
@@ -139,12 +150,16 @@ def _costs(version: Version) -> dict[str, float]:
     sent, archived = traffic.of_pool(measured["traffic"], pool), version.rule(measured, pool)
     periodic = (sent.reports + sent.pings) / EXAMPLE.writes
     reads, writes = disk_operations(measured, pool)
+    of_a_write = partial(for_a_request, measured, "storage writes", rate=storage.writes)
     return {
         "storage pods": storage.pods,
         "gateways": gateways.pods,
         "CPU µs of a write, in all pods": 1000 * write,
         "of a cold read": 1000 * (gateways.read_milliseconds + storage.read_milliseconds),
         "of a scrub, for 1,000 items": 1000 * measured["stored item"]["scrub_microseconds"],
+        "wake-ups of a storage pod, for 100 writes": 100 * of_a_write("wake_ups"),
+        "syncs that reach the disk, with its peers'": 100 * of_a_write("disk_flushes"),
+        "packets of all pods and the client": 100 * of_a_write("packets"),
         "bytes between zones for a write": sent.writes / EXAMPLE.writes + periodic,
         "the same with random items": traffic.for_a_request(measured["traffic"], "random")
         + periodic,
@@ -162,19 +177,18 @@ def _costs(version: Version) -> dict[str, float]:
 
 def turns(figures: Figures) -> str:
     def cell(measured: Figures, name: str) -> str:
-        role, rates = name.split(maxsplit=1)[0], sorted({each["due"] for each in measured[name]})
+        counted = sound_turns(measured, name) or measured[name]
+        role, rates = name.split(maxsplit=1)[0], sorted({each["due"] for each in counted})
         used = (1000 * for_a_request(measured, name, role, rate) for rate in rates)
         return "; ".join(map("{:,.0f} µs at {:,.0f}".format, used, rates))
 
     def unsound(measured: Figures) -> str:
-        each = ((it, name.split()[0]) for name in TURNS for it in measured[name])
-        rest = measured["rest"]
-        return str(sum(it["rate"] < 0.9 * it["due"] or it[role] <= rest[role] for it, role in each))
+        return str(sum(len(measured[it]) - len(sound_turns(measured, it)) for it in TURNS))
 
     def fullest(measured: Figures) -> str:
         return f"{max(it['machine'] for name in TURNS for it in measured[name]) / 1000:.1f}"
 
     rows = [[name, *(cell(each, name) for each in figures.values())] for name in TURNS]
     rows.append(["cores in use, in the fullest turn", *map(fullest, figures.values())])
-    rows.append(["turns that fell behind, or cost nothing", *map(unsound, figures.values())])
+    rows.append(["turns that fell behind", *map(unsound, figures.values())])
     return text_table(("", *figures), rows)

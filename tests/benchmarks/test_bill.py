@@ -27,6 +27,7 @@ block = zstandard.COMPRESSOBJ_FLUSH_BLOCK
 print(json.dumps({
     "storage": pool.storage._asdict(),
     "gateways": pool.gateways._asdict(),
+    "partitions": pool.load.partitions,
     "least": [it.pods for it in sizing.sized(measured, sizing.Load(1, 1, 1))[1:]],
     "traffic": traffic.of_pool(measured["traffic"], pool)._asdict(),
     "amounts": {it.what: it.amount for it in charges.of_stator(version, pool.load)},
@@ -50,11 +51,16 @@ def turn(rate, **for_a_request):
 
 
 def links(rate, request_bytes, busy_replicas):
-    """A link's pings take 100 bytes a second, its reports 200, and a busy replica's 1,000 more."""
+    """A link's pings take 100 bytes a second, its reports 200, and a busy replica's 1,000 more.
+
+    Idle storage pods ping half as often.
+    """
+    pair = 200 if busy_replicas else 100
     reports = 8 * (300 + 1_000 * busy_replicas)
     return {
         "rate": rate,
-        "node-node": 24 * 200 + rate * request_bytes * 0.75,
+        "median pair": pair,
+        "node-node": 24 * pair + rate * request_bytes * 0.75,
         "gateway-node": 18 * 300 + 24_000 * busy_replicas + rate * request_bytes * 0.25,
         "spare-node": reports,
         "node-supervisor": reports,
@@ -62,6 +68,7 @@ def links(rate, request_bytes, busy_replicas):
 
 
 MEASURED = {
+    "is release": True,
     "rest": REST,
     "rest, all zones": {"storage": 9, "gateway": 9},
     "storage writes": [
@@ -70,16 +77,16 @@ MEASURED = {
     ],
     "storage reads": [turn(1_000, storage=0.12, disk_reads=2)],
     "gateway writes": [turn(100, gateway=0.9), turn(300, gateway=0.5)],
-    "gateway reads": [turn(1_000, gateway=0.2)],
+    "gateway reads": [turn(1_000, gateway=0.2), turn(1_500, gateway=0.1) | {"due": 2_000}],
     "traffic": {
         "rest": links(0, 0, 0),
         "reads": links(1_000, 0, 4),
-        "realistic": links(156.25, 2_000, 1),
+        "realistic": links(78.125, 2_000, 1),
         "light": links(160, 3_000, 4),
     },
-    "stored item": {"bytes": 1_500, "scrub_microseconds": 3.6},
-    "archived item": {"raw": 1_500, "stored": 400},
-    "archived change": {"raw": 2_000, "stored": 500},
+    "stored item": {"bytes": 1_500, "scrub_microseconds": 3, "count_microseconds": 3.6},
+    "archived item": {"raw": 1_500, "stored": 400, "microseconds": 3.456},
+    "archived change": {"raw": 2_000, "stored": 500, "microseconds": 4},
 }
 
 
@@ -90,12 +97,16 @@ def found():
 
 
 def test_pods_are_sized_by_the_cost_at_their_own_rate_with_a_zone_lost(found):
-    # 20 pods are left, and each takes 500 + 120 + 26 + 100 ms. Each of 18 would take 763.
-    assert [*found["storage"].values()] == pytest.approx([30, 500, 1_000, 1.0, 0.12, 26, 100])
+    # 20 pods are left, and each takes 500 + 120 + 26 + 100 + 3 ms. Each of 18 would take 766.
+    assert [*found["storage"].values()] == pytest.approx([30, 500, 1_000, 1.0, 0.12, 26, 100, 3])
 
 
-def test_no_gain_is_assumed_beyond_the_greatest_measured_rate(found):
-    assert [*found["gateways"].values()] == pytest.approx([15, 500, 2_000, 0.5, 0.2, 26, 0])
+def test_no_gain_is_assumed_beyond_the_greatest_rate_that_was_kept_up(found):
+    assert [*found["gateways"].values()] == pytest.approx([15, 500, 2_000, 0.5, 0.2, 26, 0, 0])
+
+
+def test_partitions_split_by_stored_bytes_and_not_by_billed_ones(found):
+    assert found["partitions"] == 256
 
 
 def test_the_least_pool_has_a_pod_and_a_gateway_in_each_zone(found):
@@ -103,7 +114,7 @@ def test_the_least_pool_has_a_pod_and_a_gateway_in_each_zone(found):
 
 
 def test_reports_grow_with_askers_and_replicas_and_not_with_requests(found):
-    reports = 16 * 10 * (200 + 12_800) + 30 * (200 + 10_000)
+    reports = 16 * 10 * (200 + 25_600) + 30 * (200 + 10_000)
     periodic = {"reports": reports * 2 / 3, "pings": 47 * 15 * 100 * 2 / 3}
 
     assert found["traffic"] == pytest.approx({"writes": 5_000 * 2_000, "reads": 0, **periodic})
