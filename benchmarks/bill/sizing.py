@@ -23,7 +23,6 @@ MILLISECONDS_MAX = 750  # of a pod's CPU time in a second, with a zone lost
 TABLES = 4
 PARTITION_GIGABYTES, PARTITION_READS = 10.7, 3_000  # at which it splits; a write counts as three
 SCRUB_SECONDS = 3_600
-SCRUBS_PER_COUNT = 6  # 0.4.0 counts a replica's items apart, at least every six hours.
 WINDOW_DAYS = 35
 OPERATION_BYTES = 256 << 10  # gp3 counts a sequential read in such pieces.
 PINGS_PER_SWEEP = 25  # A process with more links pings them in turns.
@@ -110,8 +109,7 @@ def _tier(measured: Figures, role: str, load: Load, pods: int, storage_pods: int
 
 
 def _scrub_milliseconds(measured: Figures, load: Load) -> float:
-    item = measured["stored item"]
-    each: float = item["scrub_microseconds"] + item["count_microseconds"] / SCRUBS_PER_COUNT
+    each: float = measured["stored item"]["scrub_microseconds"]
     return load.scrubbed_items * each / 1000
 
 

@@ -84,7 +84,7 @@ MEASURED = {
         "realistic": links(78.125, 2_000, 1),
         "light": links(160, 3_000, 4),
     },
-    "stored item": {"bytes": 1_500, "scrub_microseconds": 3, "count_microseconds": 3.6},
+    "stored item": {"bytes": 1_500, "scrub_microseconds": 3.6},
     "archived item": {"raw": 1_500, "stored": 400, "microseconds": 3.456},
     "archived change": {"raw": 2_000, "stored": 500, "microseconds": 4},
 }
