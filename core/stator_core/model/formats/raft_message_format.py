@@ -85,7 +85,6 @@ _NUMBERS: Final = {kind: number for number, kind in enumerate(_TYPES)}
 # Every write sends these two types, so they have code of their own.
 _APPEND_ENTRIES_NUMBER: Final[int] = _NUMBERS[AppendEntries]
 _RESPONSE_NUMBER: Final[int] = _NUMBERS[AppendEntriesResponse]
-_HEARTBEAT_RESPONSE_NUMBER: Final[int] = _NUMBERS[HeartbeatResponse]
 _APPEND_ENTRIES_BYTES: Final[int] = _APPEND_ENTRIES.size
 _ENTRY_BYTES: Final[int] = _ENTRY.size
 _pack_append_entries: Final = _APPEND_ENTRIES.pack
@@ -130,9 +129,8 @@ def decode(data: bytes) -> Message:
         raise MessageGarbled(f"no Raft message: {error}") from None
 
 
-def is_response(data: bytes) -> bool:
-    """Return whether an encoded message answers an append or a heartbeat."""
-    return data[1] in (_RESPONSE_NUMBER, _HEARTBEAT_RESPONSE_NUMBER)
+def is_append_response(data: bytes) -> bool:
+    return data[1] == _RESPONSE_NUMBER
 
 
 def encode_batch(partition_ids: Sequence[int], messages: Sequence[bytes]) -> bytes:

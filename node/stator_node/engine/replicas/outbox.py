@@ -2,7 +2,7 @@
 
 The messages share one frame, or on a compressed link one for each run of the same history.
 A peer whose HELLO lacks `knows_batches` gets a frame for each message, as releases expect.
-If all are responses, they return on the peer's own connection (`transport/return_paths.py`).
+If all answer appends, they return on the peer's own connection (`transport/return_paths.py`).
 Invariants: other messages for one node arrive in order. `lost` is called for each that is not sent.
 """
 
@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from stator_core.model.formats.raft_message_format import BATCH, encode_batch, is_response
+from stator_core.model.formats.raft_message_format import BATCH, encode_batch, is_append_response
 from stator_node.engine.transport.compression import PACKED_BYTES_MAX
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import COUNTERS, NO_HISTORY, RAFT, partition_header
@@ -54,7 +54,7 @@ class Outbox:
         link = self._links.route(node_id)
         if link is None:
             return messages
-        if all(is_response(data) for _, _, data, _ in messages):
+        if all(is_append_response(data) for _, _, data, _ in messages):
             connection = self._links.return_paths.to(node_id)
             if connection is not None and _send_responses(connection, messages):
                 return []

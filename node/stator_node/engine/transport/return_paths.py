@@ -1,7 +1,8 @@
-"""Lets a node acknowledge Raft messages on the connection that brought them.
+"""Lets a node acknowledge Raft's appends on the connection that brought them.
 
 TCP's own acknowledgements then ride on data, which nearly halves the packets of an append. Raft
 tolerates that such a response overtakes the messages on the node's own link, or is overtaken.
+Heartbeats are answered on the node's own link, so a leader that nobody can call steps down in time.
 
 Invariant: a response counts only while the server has accepted a connection of the same process.
 So an excluded node, or a second process with one identity, gains no way in.

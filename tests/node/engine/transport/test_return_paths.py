@@ -3,6 +3,11 @@
 import asyncio
 from types import SimpleNamespace
 
+from simulation.cluster_run import ending
+from simulation.cluster_world import ClusterWorld, Shape
+from simulation.transactions.bank_world import BankWorld
+from simulation.workloads import SPREAD
+from stator_core.raft.settings import Settings
 from stator_node.engine.transport.frame_format import RAFT, Hello, partition_header
 from stator_node.engine.transport.return_paths import ReturnPaths
 from support.engine.linked_pods import LinkedPods
@@ -23,6 +28,20 @@ async def test_followers_respond_on_the_leaders_links():
             await asyncio.sleep(0.01)
 
     assert len(returned) >= 10
+
+
+def test_a_leader_that_nobody_can_call_is_replaced_before_the_links_to_it_time_out():
+    cluster = ClusterWorld(0, Shape(parts=1, settings=Settings(quiesce_after=0)), (SPREAD,))
+    leaders = lambda: {node.name for node, hosted in cluster.hosted() if hosted.may_write}
+    with ending(cluster.world):
+        BankWorld(cluster).commands.begin()
+        cluster.run(3.0)
+        (old,) = leaders()
+        for caller in cluster.world.nodes:
+            cluster.world.network.block_calls(caller, old)
+        cluster.run(1.25)
+
+        assert leaders() - {old}
 
 
 def test_a_release_gets_no_response_on_its_own_link():
