@@ -1,9 +1,10 @@
-"""Prints what an item takes in a copy of a pod's folder, and what its scans cost.
+"""Prints what an item takes in a copy of a pod's folder, and what its scans cost an hour.
 
     python -P stored_items.py FOLDER KEY_FILE TABLE_COUNT
 
 A pool scrubs each replica once an hour and counts it more rarely, which no short run meets. So this
 does a worker's part of both. It runs with the measured version's code, the last release's too.
+Before each scrub it rewrites as many items as the example does in an hour, so it changes the copy.
 """
 
 from __future__ import annotations
@@ -13,10 +14,11 @@ import contextlib
 import gc
 import json
 import os
+import pickle
+import random
 import statistics
 import sys
 import time
-from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -35,7 +37,10 @@ from stator_node.features.encryption.opening import Encryption
 from stator_node.interfaces import ItemStore
 
 SCRUBS = 3
-DOES_SCRUB_COUNT = hasattr(range_walks, "SharedFold")  # That of 0.4.0 does not.
+CHANGED_SHARE = 0.018  # of the example's items, in an hour
+POD_ITEMS = 67_000_000  # of one of the example's pods, which share its memory of buckets
+COUNTS_PER_SCRUB = 0.23  # in 0.4.0, whose scrub does not count
+HAS_SUMS = hasattr(scrub_comparison, "SUMMED")  # 0.4.0 has not.
 
 
 async def main() -> None:
@@ -49,40 +54,63 @@ async def main() -> None:
         below.read_ahead_bytes = getattr(worker_walks, "SCAN_READ_AHEAD_BYTES", 0)
         with contextlib.closing(store := encryption.over(below)):
             files = below.files_by_column()["items"]
-            counted = CountedRange("items", (1).to_bytes(4), (int(tables) + 1).to_bytes(4))
-            timed = partial(scan, store, Path(node), counted)
-            count_seconds, count = timed(partial(Counting, counted), {})
-            # A busy partition is written to while the worker of its scrub starts.
-            old: OldValues = {"items": dict(store.cursor(*counted.key_range, reverse=True).take(1))}
-            scrub_seconds = statistics.median(timed(scrub(counted), old)[0] for _ in range(SCRUBS))
+            numbers = range(1, int(tables) + 1)
+            replicas = [Replica(store, Path(node), number) for number in numbers]
+            hours = []
+            for _ in range(1 + SCRUBS):  # The first is that after a start, which remembers nothing.
+                for each in replicas:
+                    each.rewrite_some()
+                store.flush()
+                hours.append(sum(each.scan_for_an_hour() for each in replicas))
+    items = sum(len(each.keys) for each in replicas)
     found = {
         "bytes": sum(it.size for it in files) / sum(it.entries - it.deletions for it in files),
-        "scrub_microseconds": scrub_seconds / count.found.entries * 1e6,
-        "count_microseconds": 0 if DOES_SCRUB_COUNT else count_seconds / count.found.entries * 1e6,
+        "scrub_microseconds": statistics.median(hours[1:]) / items * 1e6,
     }
     print(json.dumps(found))
 
 
-def scrub(counted: CountedRange) -> Callable[[], Any]:
-    """Return what begins a scrub's fold."""
-    if not DOES_SCRUB_COUNT:
-        return scrub_comparison.Digest
-    sides: range_walks.SideFolds = {"items": partial(Counting, counted)}
-    return partial(range_walks.SharedFold, scrub_comparison.CheckedDigest, sides)
+class Replica:
+    """The items of one table, with buckets as large as those of the example's partitions."""
 
+    def __init__(self, store: ItemStore, node: Path, table: int) -> None:
+        self._store, self._node, self._chance = store, node, random.Random(table)
+        self._counted = CountedRange("items", table.to_bytes(4), (table + 1).to_bytes(4))
+        self._memory = b""
+        self.keys = [key for key, _ in store.cursor(*self._counted.key_range)]
 
-def scan(
-    store: ItemStore, node: Path, counted: CountedRange, begin: Callable[[], Any], old: OldValues
-) -> tuple[float, Any]:
-    """Return the seconds of CPU time that a fold takes, and its result."""
-    drop_from_page_cache(node)
-    steps = folded(range_walks.RangeJob(begin, [counted.key_range], 0), old, None, store)
-    began = time.thread_time()
-    try:
-        while True:
-            next(steps)
-    except StopIteration as end:
-        return time.thread_time() - began, end.value
+    def rewrite_some(self) -> None:
+        """A write has a new nonce, so it changes the stored bytes even of an equal item."""
+        keys = self._chance.sample(self.keys, round(CHANGED_SHARE * len(self.keys)))
+        self._store.write([("items", key, self._store.get(key)) for key in keys], sync=False)
+
+    def scan_for_an_hour(self) -> float:
+        """Return the seconds of CPU time."""
+        ranges, counting = [self._counted.key_range], partial(Counting, self._counted)
+        # A busy partition is written to while the worker of its scrub starts.
+        old: OldValues = {"items": {key: self._store.get(key) for key in self.keys[-1:]}}
+        if not HAS_SUMS:
+            seconds, _ = self._timed(range_walks.RangeJob(scrub_comparison.Digest, ranges, 0), old)
+            return seconds + COUNTS_PER_SCRUB * self._timed(self._counted.job(0), {})[0]
+        from stator_node.engine.replicas.scrub_sums import memories, scan
+
+        memory = self._memory or memories.Memories().for_scan(0, len(self.keys), POD_ITEMS)
+        job = scan.summing_job(ranges, 0, {"items": counting}, memory)
+        seconds, (digested, _) = self._timed(job, old)
+        self._memory = digested.memory
+        return seconds
+
+    def _timed(self, job: range_walks.RangeJob[Any], old: OldValues) -> tuple[float, Any]:
+        """Return the CPU time of a job with its way to a worker and back, and its result."""
+        drop_from_page_cache(self._node)
+        began = time.thread_time()
+        steps = folded(pickle.loads(pickle.dumps(job)), old, None, self._store)
+        try:
+            while True:
+                next(steps)
+        except StopIteration as end:
+            result = pickle.loads(pickle.dumps(end.value))
+            return time.thread_time() - began, result
 
 
 def drop_from_page_cache(node: Path) -> None:

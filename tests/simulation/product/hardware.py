@@ -5,6 +5,7 @@ is the product, which also keeps its small files, such as FORMAT and the keys, i
 """
 
 import asyncio
+import itertools
 import os
 import random
 import shutil
@@ -35,7 +36,7 @@ from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.staged_files.folder_staging import FolderStaging
 from stator_node.engine.storage.staged_files.kept_files import FolderKeptFiles, MemoryKeptFiles
 from stator_node.engine.storage.staged_files.staging import MemoryStaging
-from stator_node.engine.storage.worker.range_walks import Walker
+from stator_node.engine.storage.worker.range_walks import Walked, Walker, applied_index
 from stator_node.engine.storage.worker.worker_walks import WorkerWalker
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.resource_use import ResourceUse
@@ -46,8 +47,10 @@ from stator_node.features.encryption.key_sources.kms_key_source import KmsKeySou
 from stator_node.features.encryption.key_sources.kms_plugin import KmsPlugin
 from stator_node.features.triggers.targets.calls import TargetCalls
 from stator_node.health import Health
+from stator_node.interfaces import StorageFailed
 from stator_node.processes.process import settle
 from support.storage.slow_reads import RandomReads
+from support.storage.worker_jobs import result_of
 
 VOLUME_BYTES = 100 << 30
 KMS_SPEED = (
@@ -200,19 +203,36 @@ class Staging(MemoryStaging):
 
 
 class SlowWalker(Walker):
-    """Its scrubs take `seconds`, as those of a large partition do."""
+    """Its scrubs take `seconds`, as those of a large partition do.
+
+    Two of three take a worker's path if they have one, so that replicas compare both paths.
+    """
 
     def __init__(self, store, seconds):
         super().__init__(store)
+        self._is_on_view = itertools.cycle((True, True, False))
         self._seconds = seconds
 
     def still(self, job, partition_id):
-        walking = super().still(job, partition_id)
+        if job.on_view is not None and next(self._is_on_view):
+            walking = self._on_view(job, partition_id)
+        else:
+            walking = super().still(job, partition_id)
 
         async def slowly():
             return await asyncio.sleep(self._seconds, await walking)
 
         return asyncio.create_task(slowly())
+
+    def _on_view(self, job, partition_id):
+        """The store stands still like a view, because all steps are taken at once."""
+        try:
+            value = result_of(job.on_view({}, self.store))
+        except StorageFailed:
+            return super().still(job, partition_id)
+        walked = asyncio.get_running_loop().create_future()
+        walked.set_result(Walked(value, applied_index(self.store, partition_id)))
+        return walked
 
     def close(self):
         pass

@@ -45,6 +45,14 @@ def computing():
     return os.getpid()
 
 
+def result_of(steps):
+    try:
+        while True:
+            next(steps)
+    except StopIteration as end:
+        return end.value
+
+
 def applied_up_to(index):
     return "log", APPLIED, log_format.encode_applied(APPLIED, index, 0)
 

@@ -11,17 +11,19 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from xxhash import xxh3_64
 
-from stator_core.model.formats import item_format
+from stator_node.engine.replicas.scrub_sums.buckets import has_damage
 from stator_node.engine.storage.worker.range_walks import Entries
 
 DIGESTS_MAJORITY = 2
 # The bodies of a SCRUB request and its log entry. The second leaves CloudWatch's minutes out of the
 # system partition's digest. It needs format level 2, because an older replica would digest all.
 WHOLE, WITHOUT_MINUTES = b"{}", b'{"without":"minutes"}'
+# This body asks for the digest of `scrub_sums/`, which a replica before format level 3 lacks.
+SUMMED, SUMMED_LEVEL = b'{"digest":"sum"}', 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +33,14 @@ class Scrubbed:
     index: int
     digest: str
     is_damaged: bool = False  # An entry has a wrong checksum. Releases up to 0.4.0 do not say.
+
+
+class Digested(NamedTuple):
+    """What a scan has found, and what it leaves for the replica's next one."""
+
+    digest: str
+    is_damaged: bool
+    memory: bytes = b""
 
 
 class Digest:
@@ -58,13 +68,10 @@ class CheckedDigest:
 
     def add(self, entries: Entries) -> None:
         self._digest.add(entries)
-        try:
-            item_format.check_all("indexes", entries)  # This family's rule allows for counters.
-        except item_format.Damaged:
-            self._is_damaged = True
+        self._is_damaged |= has_damage(entries)
 
-    def result(self) -> tuple[str, bool]:
-        return self._digest.result(), self._is_damaged
+    def result(self) -> Digested:
+        return Digested(self._digest.result(), self._is_damaged)
 
 
 def outvoted(reports: Sequence[dict[str, Any]]) -> Iterable[int]:

@@ -17,7 +17,14 @@ from stator_core.raft.raft import Raft
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
-from stator_node.engine.replicas.scrub_comparison import WITHOUT_MINUTES, CheckedDigest, Scrubbed
+from stator_node.engine.replicas.scrub_comparison import (
+    SUMMED,
+    WITHOUT_MINUTES,
+    CheckedDigest,
+    Scrubbed,
+)
+from stator_node.engine.replicas.scrub_sums.memories import Memories
+from stator_node.engine.replicas.scrub_sums.scan import Scanned, summing_job
 from stator_node.engine.storage.worker.range_walks import (
     RangeJob,
     SharedFold,
@@ -27,7 +34,7 @@ from stator_node.engine.storage.worker.range_walks import (
 )
 from stator_node.interfaces import Family, StorageFailed
 
-_Scan = asyncio.Task[Walked[tuple[tuple[str, bool], dict[Family, Any]]]]
+_Scan = asyncio.Task[Walked[Scanned]]
 
 
 class Recount(NamedTuple):
@@ -42,6 +49,8 @@ class Sizes(Protocol):
 
     def size_bytes(self, hosted: HostedReplica) -> int: ...
 
+    def item_count(self, hosted: HostedReplica) -> int: ...
+
     def is_spared(self, hosted: HostedReplica) -> bool: ...
 
     def recount(self, hosted: HostedReplica, index: int) -> Recount | None: ...
@@ -55,6 +64,7 @@ class Scrubbing:
         self._sizes = sizes
         self._host = host
         self._scrubs: dict[HostedReplica, list[_Scan]] = {}
+        self._memories = Memories()
 
     def apply(self, partition: HostedReplica, _stamp: int, body: bytes, batch: Batch) -> bool:
         """A `context.Applier`."""
@@ -72,14 +82,24 @@ class Scrubbing:
             others = (each for each in records.Section if each is not records.Section.MINUTES)
             ranges = [("items", *records.bounds(each)) for each in others]
         recount = None if body == WITHOUT_MINUTES else self._sizes.recount(partition, index)
-        begin = partial(SharedFold, CheckedDigest, recount.folds if recount else {})
-        job: RangeJob[Any] = RangeJob(begin, ranges, self._sizes.size_bytes(partition))
+        sides, size_bytes = recount.folds if recount else {}, self._sizes.size_bytes(partition)
+        if body == SUMMED:
+            job = summing_job(ranges, size_bytes, sides, self._memory_of(partition))
+        else:
+            job = RangeJob(partial(SharedFold, CheckedDigest, sides), ranges, size_bytes)
         task = self._walker.still(job, partition.partition_id)
         running = self._scrubs.setdefault(partition, [])
         for superseded in running[1:]:
             superseded.cancel()
         running.append(task)
         task.add_done_callback(partial(self._walked, partition, partition.raft, recount))
+
+    def _memory_of(self, partition: HostedReplica) -> bytes:
+        hosted, count = self._host.partitions, self._sizes.item_count
+        # A rebuild drops the digest. The memory goes too, in case a wrong sum was the cause.
+        self._memories.forget_all_but({key for key, it in hosted.items() if it.scrubbed})
+        pod_items = sum(map(count, hosted.values()))
+        return self._memories.for_scan(partition.partition_id, count(partition), pod_items)
 
     def _walked(
         self, partition: HostedReplica, raft: Raft, recount: Recount | None, task: _Scan
@@ -97,9 +117,10 @@ class Scrubbing:
         except StorageFailed as error:  # A sector that cannot be read is damage too.
             self._host.repair(partition, error)
         else:
-            digest, counts = walked.value
+            (digest, is_damaged, memory), counts = walked.value
+            self._memories.keep(partition.partition_id, memory)
             if recount is not None:
                 recount.take(counts)
             if partition.scrubbed is None or partition.scrubbed.index < walked.applied:
-                partition.scrubbed = Scrubbed(walked.applied, *digest)
+                partition.scrubbed = Scrubbed(walked.applied, digest, is_damaged)
                 self._host.keep_time(partition)  # Reports examine the replicas that have worked.

@@ -203,6 +203,11 @@ class PartitionLoads:
         """Return the estimated size of a partition's items."""
         return self._present(hosted).size_bytes
 
+    def item_count(self, hosted: HostedReplica) -> int:
+        """Return the estimated number of a partition's items."""
+        load = self._loads.get(hosted.partition_id)
+        return 0 if load is None or load.figures is None else load.figures.entries
+
     def is_spared(self, hosted: HostedReplica) -> bool:
         """Return whether a partition's scan must wait, because this pod has just started."""
         if self._quiet.is_over or hosted.range_since is not None:

@@ -18,7 +18,13 @@ from stator_core.format_level import FIRST
 from stator_node import maintenance
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.replicas.scrub_comparison import WHOLE, WITHOUT_MINUTES, outvoted
+from stator_node.engine.replicas.scrub_comparison import (
+    SUMMED,
+    SUMMED_LEVEL,
+    WHOLE,
+    WITHOUT_MINUTES,
+    outvoted,
+)
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.interfaces import Clock
 
@@ -74,6 +80,8 @@ class Scrubs:
         is_system = partition_id == SYSTEM_PARTITION
         is_partial = is_system and format_level > FIRST and now < self._minutes_at
         body = WITHOUT_MINUTES if is_partial else WHOLE
+        if not is_system and format_level >= SUMMED_LEVEL:
+            body = SUMMED
         if await self._actions.ask(node_id, partition_id, OperationCode.SCRUB, body):
             maintenance.count("scrub")
             if is_system and not is_partial:

@@ -232,9 +232,18 @@ class Counting:
             size = self._stored_bytes - total_stored_bytes(entries[at:])
             self._borders.append((size, _hash_of_entry(entries[at - 1]), last))
 
+    def add_totals(self, hashes: tuple[int, int], count: int, size: int, stored: int) -> None:
+        """Count all items from one hash to another without seeing them, and so as one piece."""
+        if self._last_hash is not None:
+            self._borders.append((self._stored_bytes, self._last_hash, hashes[0]))
+        self._found = self._found.plus(RangeSize(count, size))
+        self._stored_bytes += stored
+        self._last_hash, self._last_key = hashes[1], b""
+
     def _offer_key_cuts(self, entries: Entries) -> None:
         """Offer the position before a slice, and the one in its middle."""
-        if self._last_key:
+        # A scrub's slices may be out of order where two partition keys have one hash.
+        if self._last_key and self._last_key < entries[0][0]:
             self._key_cuts.offer(self._stored_bytes, self._last_key, entries[0][0])
         if middle := len(entries) // 2:
             before = self._stored_bytes + total_stored_bytes(entries[:middle])

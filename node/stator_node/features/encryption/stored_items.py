@@ -10,13 +10,21 @@ from __future__ import annotations
 
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import PREFIX_BYTES, successor
+from stator_node.features.encryption.data_keys import TEXT_AT, VERSION
 from stator_node.features.encryption.entries import Entries, Entry
 from stator_node.features.encryption.key_layout import ENCRYPTED
+from stator_node.features.encryption.walk import with_plain_keys
 from stator_node.interfaces import SeekingCursor, SeekingStore, StorageDamaged
+
+_TAG_BYTES = 16  # of either cipher
+_TOKEN_ADDED_BYTES = 2 + len(VERSION) + _TAG_BYTES
 
 
 class StoredItems:
     """A `staging.SealedItems`."""
+
+    key_prefix = ENCRYPTED
+    added_bytes = len(ENCRYPTED) + _TOKEN_ADDED_BYTES + TEXT_AT + _TAG_BYTES
 
     def __init__(self, cursor: SeekingCursor, entries: Entries) -> None:
         self._cursor = cursor
@@ -31,6 +39,9 @@ class StoredItems:
     def take_checked(self, count: int) -> list[Entry]:
         item_format.check_all("items", map(self._opened, found := self.take(count)))
         return found
+
+    def opened(self, found: list[Entry]) -> list[Entry]:
+        return self._entries.opened("items", with_plain_keys(self._entries, "items", found), b"", 0)
 
     def _opened(self, entry: Entry) -> Entry:
         stored_key, encrypted = entry

@@ -117,6 +117,22 @@ def _bound(bound: bytes, plain: bytes, stored: bytes) -> bytes:
     return stored if bound < plain else successor(stored)
 
 
+def with_plain_keys(entries: Entries, family: Family, found: list[Entry]) -> list[Entry]:
+    """Decrypt the keys of stored entries, and leave their values encrypted."""
+    keyed: list[Entry] = []
+    plain, known = b"", b"\0"  # the last key up to its rest, plain and stored
+    for stored, encrypted in found:
+        if stored.startswith(known):
+            key = plain + stored[len(known) :]
+        elif (beginnings := entries.beginnings(family, stored)) is not None:
+            plain, known = beginnings
+            key = plain + stored[len(known) :]
+        else:
+            key = stored[_SKIP:]
+        keyed.append((key, encrypted))
+    return keyed
+
+
 def _opened(
     entries: Entries, family: Family, found: Iterable[Entry], plain: bytes, rest_at: int
 ) -> Iterator[Entry]:
@@ -190,18 +206,7 @@ class _Groups:
     def _sorted(self, found: list[Entry]) -> Iterable[Entry]:
         """Of whole groups."""
         entries, family, start, end = self._entries, self._family, self._start, self._end
-        keyed: list[Entry] = []
-        plain, known = b"", b"\0"  # the last key up to its rest, plain and stored
-        for stored, encrypted in found:
-            if stored.startswith(known):
-                key = plain + stored[len(known) :]
-            elif (beginnings := entries.beginnings(family, stored)) is not None:
-                plain, known = beginnings
-                key = plain + stored[len(known) :]
-            else:
-                key = stored[_SKIP:]
-            if start <= key < end:
-                keyed.append((key, encrypted))
+        keyed = [it for it in with_plain_keys(entries, family, found) if start <= it[0] < end]
         keyed.sort(reverse=self._reverse)
         try:
             return entries.opened(family, keyed, b"", 0)

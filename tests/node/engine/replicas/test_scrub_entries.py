@@ -11,6 +11,8 @@ from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_core.model.formats import item_format
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas.scrub_comparison import SUMMED, Digested
+from stator_node.engine.storage.worker.range_walks import Walked
 from stator_node.engine.storage_node.partition_load import FOLLOWER_SECONDS
 from stator_node.interfaces import StorageDamaged
 from support import virtual_hosts
@@ -173,3 +175,23 @@ async def test_a_scrub_counts_a_large_partition_and_no_other_scan_follows(pod):
     assert pod.host.snapshot_resources.size_of(pod.hosted) == size
     await asyncio.sleep(11)
     assert not scans
+
+
+@on_lone_pod
+async def test_a_scan_gets_the_memory_of_the_last_unless_the_digest_was_dropped(pod):
+    async def walk(job):
+        given.append(any(memory := job.on_view.args[-1]))
+        return Walked((Digested("0", False, b"\1" * len(memory)), {}), pod.hosted.log.applied)
+
+    given = []
+    for number in range(40):
+        pod.put(str(number))
+    await asyncio.sleep(6)
+    pod.node.walker.still = lambda job, _: asyncio.create_task(walk(job))
+    for is_rebuilt in (False, False, True):
+        if is_rebuilt:
+            pod.hosted.scrubbed = None
+        pod.ask(OperationCode.SCRUB, SUMMED)
+        await asyncio.sleep(0.2)
+
+    assert given == [False, True, False]

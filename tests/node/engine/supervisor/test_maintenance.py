@@ -118,11 +118,11 @@ def scrubbed_for_two_days(format_level, partitions):
     return scrubs, sent
 
 
-@pytest.mark.parametrize("format_level, whole", [(1, 48), (2, 2)])
+@pytest.mark.parametrize("format_level, whole", [(1, 48), (2, 2), (3, 2)])
 def test_only_the_minutes_are_scrubbed_daily_and_only_where_all_nodes_can(format_level, whole):
     _, sent = scrubbed_for_two_days(format_level, lambda _: (0, 2))
 
-    assert sent.count((2, b"{}")) == 48
+    assert sent.count((2, b"{}" if format_level < 3 else b'{"digest":"sum"}')) == 48
     assert sent.count((0, b"{}")) == whole
     assert sent.count((0, b'{"without":"minutes"}')) == 48 - whole
 

@@ -51,11 +51,17 @@ class TableWriter(Protocol):
 class SealedItems(Protocol):
     """Items as an encrypted directory stores them, in the order of their stored keys."""
 
+    key_prefix: bytes  # In a stored key it is followed by the plain table and hash.
+    added_bytes: int  # by which a stored entry is longer than the plain one
+
     def take(self, count: int) -> list[tuple[bytes, bytes]]:
         """Return the next ones; fewer than `count` only at the end. Raises StorageFailed."""
 
     def take_checked(self, count: int) -> list[tuple[bytes, bytes]]:
         """Like `take`, but raise item_format.Damaged unless each decrypts to a sound item."""
+
+    def opened(self, found: list[tuple[bytes, bytes]]) -> list[tuple[bytes, bytes]]:
+        """Return the plain form of entries that were taken. Raises StorageFailed."""
 
     def last_key(self) -> bytes | None:
         """Return the plain key up to which exactly all were taken, or None if there is none.

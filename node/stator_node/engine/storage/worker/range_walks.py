@@ -14,7 +14,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
 from stator_core.engine.scheduling import Clients, WorkClass
@@ -55,13 +55,18 @@ class Fold(Protocol[T_co]):
 SideFolds = dict[Family, Callable[[], Fold[Any]]]
 
 
-class SharedFold(Generic[T]):
+class FamilyFold:
+    """The base of folds that need to know the family of the range that is being read."""
+
+    family: Family = "items"
+
+
+class SharedFold(FamilyFold, Generic[T]):
     """A fold that shares its scan with side folds, each of which sees only one family."""
 
     def __init__(self, begin: Callable[[], Fold[T]], sides: SideFolds) -> None:
         self._main = begin()
         self._sides = {family: each() for family, each in sides.items()}
-        self.family: Family = "items"  # of the range that is being read
 
     def add(self, entries: Entries) -> None:
         self._main.add(entries)
@@ -74,7 +79,7 @@ class SharedFold(Generic[T]):
 
 def begin_range(fold: Fold[object], walked: KeyRange) -> None:
     """Tell a fold that needs to know which range its next entries are from."""
-    if isinstance(fold, SharedFold):
+    if isinstance(fold, FamilyFold):
         fold.family = walked[0]
 
 
@@ -86,6 +91,8 @@ class RangeJob(Generic[T]):
     ranges: Sequence[KeyRange]
     size_bytes: int
     work_class: WorkClass = WorkClass.HOUSEKEEPING
+    # What a worker runs in place of the fold, with the old values and its view.
+    on_view: Callable[..., Steps[T]] | None = field(default=None, repr=False)
 
 
 @dataclass(frozen=True)

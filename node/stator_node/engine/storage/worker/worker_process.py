@@ -109,6 +109,8 @@ def folded(
     """Run a job on a view. `applied` is a partition, and an index that it must have applied."""
     if applied is not None and applied_index(view, applied[0]) < applied[1]:
         raise StorageFailed(f"the view lacks entry {applied[1]} of the log")
+    if job.on_view is not None:
+        return (yield from job.on_view(old_values, view))
     fold = job.begin()
     for walked in job.ranges:
         begin_range(fold, walked)
