@@ -12,14 +12,14 @@ from support.virtual_hosts import in_virtual_time
 
 
 @pytest.mark.parametrize(
-    "gap, writes, patience", [(1, 10, None), (60, 200, None), (2, 200, 13), (40, 200, 100)]
+    "gap, writes, patience", [(1, 10, None), (80, 200, None), (2, 200, 13), (60, 200, 100)]
 )
 def test_only_many_short_gaps_make_the_next_write_expected(gap, writes, patience):
     gaps = WriteGaps(Settings())
     *_, expected = [gaps.note_write(-gap * left) for left in reversed(range(writes))]
 
     assert expected == patience
-    assert gaps.note_write(1_000) is None
+    assert gaps.note_write(1_500) is None
 
 
 @pytest.mark.parametrize("loses_a_zone", [False, True])
