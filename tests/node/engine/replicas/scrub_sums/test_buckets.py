@@ -4,12 +4,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from stator_node.engine.replicas.scrub_sums.buckets import RECORD, sum_of
+from stator_core.model.formats.item_format import total_stored_bytes
+from stator_node.engine.replicas.scrub_sums.buckets import HELD_BYTES_MAX, RECORD, Buckets, sum_of
 from stator_node.features.encryption.key_sources.key_source import KeyRefused
 from stator_node.interfaces import StorageDamaged, StorageLocked
 from stator_node.memory import MemoryItemStore
 from support.encrypted_stores import Encryption
-from support.storage.scrubbed_items import key_of, put, scrub, zeros
+from support.storage.scrubbed_items import BOUNDS, key_of, put, scrub, zeros
 
 
 @pytest.fixture
@@ -85,3 +86,13 @@ def test_a_scrub_fails_while_the_key_is_away_though_all_is_remembered(known):
 
     with pytest.raises(StorageLocked):
         scrub(known.store, known.memory)
+
+
+def test_a_bucket_of_large_items_is_not_held_whole():
+    store = Encryption()(MemoryItemStore())
+    store.write([put(key_of(0, order), 400_000) for order in range(16)], sync=True)
+
+    slices = [it for it, _ in Buckets(store.sealed_items(*BOUNDS), *BOUNDS, zeros(1)).slices()]
+
+    assert sum(map(len, slices)) == 16
+    assert max(map(total_stored_bytes, slices)) < HELD_BYTES_MAX + 500_000
