@@ -143,7 +143,7 @@ async def test_a_change_leaves_at_once_and_an_idle_pod_announces_its_commits(pod
 @on_lone_pod
 async def test_writes_that_waited_for_the_disk_are_proposed_as_soon_as_it_has_synced(pod):
     pod.is_answering, hosted, syncs = False, pod.hosted, []
-    pod.host.sync.append = lambda _operations, done, _wait: syncs.append(done)
+    pod.host.sync.append = lambda _operations, done: syncs.append(done)
     for name in "abc":
         pod.put(name)
         hosted.process()
