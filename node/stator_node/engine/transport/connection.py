@@ -137,6 +137,7 @@ class FrameConnection(asyncio.Protocol):
         else:
             header, head, body = self._large_frame(kind, head, body)
             size = len(head) + len(body)
+            history = NO_HISTORY  # It may be small now, but no PACKED frame holds a COMPRESSED one.
         size += _HEADER_BYTES
         waiting = self._queue_bytes + size
         if self._paused:

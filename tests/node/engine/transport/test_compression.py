@@ -26,6 +26,7 @@ from stator_node.engine.transport.compression import (
 from stator_node.engine.transport.dictionaries import DICTIONARY_BYTES
 from stator_node.engine.transport.frame_format import (
     COUNTERS,
+    FRAME_BYTES_MAX,
     NO_HISTORY,
     RAFT,
     Kind,
@@ -103,6 +104,17 @@ async def test_one_read_that_unpacks_to_megabytes_takes_several_iterations():
 async def test_unlisted_tiny_and_large_frames_go_as_they_are():
     for history, size in ((NO_HISTORY, 2_000), (7, 60), (7, PACKED_BYTES_MAX)):
         assert Pair().send(history, *[bytes(size)] * 3) == frame(RAFT, bytes(size)) * 3
+
+
+@in_virtual_time
+async def test_a_huge_message_that_has_shrunk_to_a_small_frame_is_not_packed_again():
+    pair, messages = Pair(), [*ITEMS[:3], bytes(FRAME_BYTES_MAX), ITEMS[3]]
+    pair.sender.connection.compresses = pair.receiver.connection.compresses = True
+    for each in messages:
+        pair.sender.connection.send(RAFT, b"", each, 7)
+        pair.carry()
+
+    assert [*map(crc32, pair.receiver.received)] == [*map(crc32, messages)]
 
 
 @in_virtual_time
