@@ -66,7 +66,7 @@ class Calling(Subject):
 
     def refuse(self, name):
         """Returns the text that is to wait."""
-        self.is_refusing, self.text = True, f"plain-text-of-{type(self).__name__}-{name}"
+        self.text, self.is_refusing = f"plain-text-of-{type(self).__name__}-{name}", True
         return self.text
 
     def wait_until_refused(self):
@@ -152,7 +152,10 @@ class KinesisDestination(Calling):
     def answer(self, event):
         records = [base64.b64decode(each["Data"]) for each in event.get("Records", ())]
         results = [{"SequenceNumber": "1"}] * len(records)
-        return super().answer(records)[0], {"StreamDescriptionSummary": {}, "Records": results}
+        # A new leader may repeat a record. Refusing that would keep the awaited one back for good.
+        is_repeat = self.is_refusing and records and self.text not in str(records)
+        status = 200 if is_repeat else super().answer(records)[0]
+        return status, {"StreamDescriptionSummary": {}, "Records": results}
 
     def _is_active(self):
         return "'ACTIVE'" in str(self.api("DescribeKinesisStreamingDestination", TableName="Sent"))
