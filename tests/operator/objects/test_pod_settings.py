@@ -142,6 +142,13 @@ def test_a_pool_that_says_none_of_it_has_the_pods_of_the_last_release():
     for each in today:
         assert each["metadata"].pop("annotations") == {EVICTABLE: "tmp"}
     assert today[1]["metadata"]["labels"].pop("velero.io/exclude-from-backup") == "true"
+    gateway, zones = today[1]["spec"], sorted(a_pool().zones)
+    in_zones = {"key": "topology.kubernetes.io/zone", "operator": "In", "values": zones}
+    preferred = [{"weight": 100, "preference": {"matchExpressions": [in_zones]}}]
+    nodes = {"preferredDuringSchedulingIgnoredDuringExecution": preferred}
+    assert gateway.pop("affinity") == {"nodeAffinity": nodes}
+    for each in gateway["topologySpreadConstraints"]:
+        assert each.pop("matchLabelKeys") == ["pod-template-hash"]
     assert without_pool_key(today) == templates("5cc1aab")
 
 
