@@ -21,7 +21,7 @@ class Seen:
     def __init__(self) -> None:
         self.links = ScriptedLinks()
         self.clock = ManualClock()
-        self.view = ClusterView(self.links, self.clock, "z2")  # type: ignore[arg-type]
+        self.view = ClusterView(self.links, self.clock, "z2")
         for number, node_id in enumerate(NODES, 1):
             self.view.join(node_id, f"z{number}", Address("127.0.0.1", number))
 

@@ -90,6 +90,11 @@ def identifier_of(key: bytes) -> int:
     return _big_endian(key[:IDENTIFIER_BYTES])
 
 
+def prefix_number(key: bytes) -> int:
+    """Return the table and hash of a key, or of a shorter bound, as one number in their order."""
+    return int.from_bytes(key[:PREFIX_BYTES].ljust(PREFIX_BYTES, b"\0"), "big")
+
+
 def hash_of(key: bytes) -> int:
     """Return the position in the hash space of a stored key."""
     return _big_endian(key[IDENTIFIER_BYTES:PREFIX_BYTES])

@@ -24,7 +24,7 @@ from stator_core.model.formats.item_format import size_of, total_size, total_sto
 from stator_core.model.keys import keys
 from stator_core.model.keys.bounds import Bound
 from stator_core.model.keys.key_cuts import ByteCuts
-from stator_core.model.keys.key_format import PREFIX_BYTES, hash_of, local_index_of
+from stator_core.model.keys.key_format import PREFIX_BYTES, hash_of, local_index_of, prefix_number
 from stator_core.model.tables.table import Index
 from stator_node.engine.disk_reads import misses
 from stator_node.engine.storage.worker.range_walks import Entries, LoadedSlices, RangeJob, slices
@@ -161,7 +161,9 @@ class CountedRange:
             return Sample(seen, False, None, total_stored_bytes(found))
         last = found[-1][0][:PREFIX_BYTES]  # This hash may have more entries, so leave it out.
         before = [each for each in found if each[0] < last]
-        whole, covered = (_place(key) - _place(self.start) for key in (self.end, last))
+        whole, covered = (
+            prefix_number(key) - prefix_number(self.start) for key in (self.end, last)
+        )
         entries, size, stored_bytes = (
             min(each * whole // covered, ESTIMATE_MAX)
             for each in (*self.figures(before), total_stored_bytes(before))
@@ -365,7 +367,3 @@ def _has_drifted(walk: Walk, sample: Sample, share: float = DRIFT_MAX) -> bool:
 
 def _hash_of_entry(entry: tuple[bytes, bytes]) -> int:
     return hash_of(entry[0])
-
-
-def _place(key: bytes) -> int:
-    return int.from_bytes(key[:PREFIX_BYTES].ljust(PREFIX_BYTES, b"\0"), "big")

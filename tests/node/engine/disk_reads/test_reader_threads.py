@@ -85,7 +85,7 @@ def test_old_reads_are_woken_although_a_thread_takes_one_amid_the_look_at_the_qu
     asyncio.run(main())
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="reads the kernel's counts")
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux counts context switches in /proc")
 def test_a_lone_read_wakes_only_one_of_the_idle_threads():
     def switches(threads):
         """Return each thread's counts of context switches, once all of them sleep."""

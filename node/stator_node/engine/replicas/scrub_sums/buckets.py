@@ -15,7 +15,7 @@ from typing import Final
 from xxhash import xxh3_64_intdigest
 
 from stator_core.model.formats.item_format import Damaged, check_all, total_size, total_stored_bytes
-from stator_core.model.keys.key_format import PREFIX_BYTES
+from stator_core.model.keys.key_format import PREFIX_BYTES, prefix_number
 from stator_node.engine.storage.staged_files.staging import SealedItems
 from stator_node.engine.storage.worker.range_walks import SLICE_ENTRIES, Entries
 from stator_node.interfaces import Family
@@ -51,8 +51,8 @@ class Buckets:
         """`memory` has a record for each bucket: those of an earlier scan, or zeros."""
         self._sealed = sealed
         self._prefix = sealed.key_prefix
-        self._low = _place(start)
-        self._width = (_place(end) - self._low) // (len(memory) // RECORD.size) + 1
+        self._low = prefix_number(start)
+        self._width = (prefix_number(end) - self._low) // (len(memory) // RECORD.size) + 1
         self.memory = bytearray(memory)
         self.total = 0  # of all that `add` was given
         self.is_damaged = False
@@ -104,11 +104,7 @@ class Buckets:
         return size
 
     def _number_of(self, stored_key: bytes) -> int:
-        return (_place(stored_key[len(self._prefix) :]) - self._low) // self._width
+        return (prefix_number(stored_key[len(self._prefix) :]) - self._low) // self._width
 
     def _start_of(self, number: int) -> bytes:
         return self._prefix + (self._low + number * self._width).to_bytes(PREFIX_BYTES, "big")
-
-
-def _place(key: bytes) -> int:
-    return int.from_bytes(key[:PREFIX_BYTES].ljust(PREFIX_BYTES, b"\0"), "big")

@@ -92,9 +92,8 @@ class Ticks:
         seconds = min(
             len(self.timed) * TICK_SECONDS_EACH, self._host.settings.heartbeat_interval / 1000
         )
-        if (
-            self._host.is_busy
-        ):  # On a starved pod, the heartbeats of so many would take all the time.
+        # On a starved pod, the heartbeats of so many would take all the time.
+        if self._host.is_busy:
             seconds += min(self._host.links.grace_seconds / 4, STARVED_TICK_SECONDS_MAX)
         self._host.loop.call_later(max(TICK_SECONDS, seconds), self._tick)
 
