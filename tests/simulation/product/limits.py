@@ -46,7 +46,7 @@ LIMITS = (
     {"vector_changes": (2, 9)},
     {"large_pool_replicas": (0,), "reports_per_second": (1, 4)},
     {"pod_log_bytes_max": (2_000, 50_000), "pod_tail_bytes_max": (0, 5_000)},
-    {"link_streams": (1, 3, 256), "stream_sweep_seconds": (0.3, 3.0), "lone_calls": (1, 24)},
+    {"link_streams": (1, 3, 256), "stream_sweep_seconds": (0.3, 3.0)},
     {"format_level": tuple(range(FIRST, NEWEST))},
     {"kept_seconds": (0, 0, 6, 30)},  # for which deleted tables are kept, instead of a day
 )
@@ -102,7 +102,6 @@ CONSTANTS = {
         f"{ENGINE}.feeds.index_rounds.ROUND_BYTES",
         f"{ENGINE}.replicas.snapshot_source.LOG_BYTES_MAX",
     ],
-    "lone_calls": [f"{ENGINE}.cluster_client.lone_client.CALLS_MIN"],
     "link_streams": [f"{ENGINE}.transport.compression.STREAMS_MAX"],
     "stream_sweep_seconds": [f"{ENGINE}.transport.connection.SWEEP_SECONDS"],
     "roll_stamps": ["stator_core.model.feeds.stream_shards.ROLL_STAMPS"],

@@ -22,7 +22,7 @@ from stator_core.raft.messages import (
     Quiesce,
 )
 from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode
-from stator_node.engine.transport.frame_format import COUNTERS, LONE, NO_HISTORY
+from stator_node.engine.transport.frame_format import COUNTERS, NO_HISTORY
 
 # WRITE_ONCE is left out, because it names its caller's access key.
 _ITEM_OPERATIONS: Final[frozenset[int]] = frozenset(NAMES) | {
@@ -36,23 +36,20 @@ _COUNTER_MESSAGES: Final = frozenset((AppendEntriesResponse, Heartbeat, Heartbea
 _KIND_AT: Final = 1  # in an entry's data
 
 
-def request_history(identifier: int, operation: int, flags: int = 0) -> int:
+def request_history(identifier: int, operation: int) -> int:
     """Return the history of a request to a partition of this table or index, and of its result."""
     is_listed = operation in _ITEM_OPERATIONS and identifier != SYSTEM_IDENTIFIER
-    return identifier if is_listed and not flags & LONE else NO_HISTORY
+    return identifier if is_listed else NO_HISTORY
 
 
-def raft_history(state: PartitionState | None, message: Message, lone_index: int = 0) -> int:
-    """Return the history of a replica's Raft message. An empty replica has no `state`.
-
-    `lone_index` is the entry of a lone client's latest write (`lone_client.py`).
-    """
+def raft_history(state: PartitionState | None, message: Message) -> int:
+    """Return the history of a replica's Raft message. An empty replica has no `state`."""
     if state is None or state.descriptor.table_identifier == SYSTEM_IDENTIFIER:
         return NO_HISTORY
     if type(message) is not AppendEntries:
         return COUNTERS if type(message) in _COUNTER_MESSAGES else NO_HISTORY
     for entry in message.entries:
         has_kind = entry.kind is NORMAL and len(entry.data) > _KIND_AT
-        if not has_kind or entry.data[_KIND_AT] not in _ITEM_ENTRIES or entry.index == lone_index:
+        if not has_kind or entry.data[_KIND_AT] not in _ITEM_ENTRIES:
             return NO_HISTORY
     return state.descriptor.table_identifier if message.entries else COUNTERS

@@ -36,18 +36,10 @@ from stator_core.model.keys.bounds import Bound, bounds_of
 from stator_core.services import ServiceError
 from stator_node import periodic
 from stator_node.engine.cluster_client.histories import request_history
-from stator_node.engine.cluster_client.lone_client import LoneClient
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.recent_keys import RecentKeys, Route
 from stator_node.engine.cluster_client.undeletion_flags import NAMELESS
-from stator_node.engine.transport.frame_format import (
-    CAUGHT_UP,
-    CURRENT,
-    EVENTUAL,
-    LONE,
-    RESULT,
-    Status,
-)
+from stator_node.engine.transport.frame_format import CAUGHT_UP, CURRENT, EVENTUAL, RESULT, Status
 from stator_node.engine.transport.links import Answered
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending
@@ -137,9 +129,7 @@ class PartitionCall(Pending[bytes]):
         "_hedges",
         "_identifier",
         "_is_write",
-        "_lone_flag",
         "_node_id",
-        "_number",
         "_operation",
         "_partition",
         "_places",
@@ -186,8 +176,6 @@ class PartitionCall(Pending[bytes]):
         undeleted = partition_calls.view.undeletion_flags
         self._undeletions = undeleted.get(identifier, 0) if undeleted else 0
         self._is_write = is_write
-        self._lone_flag = LONE if partition_calls.lone_client.note_call(operation, began) else 0
-        self._number = partition_calls.lone_client.calls
         self._began, self._deadline = began, began + seconds
         self._tries = 0
         self._hedged = False  # two replicas have been asked, and neither has answered yet
@@ -299,17 +287,16 @@ class PartitionCall(Pending[bytes]):
             node_id,
             self._partition.partition_id,
             self._operation,
-            self._flags | self._undeletions | self._lone_flag,
+            self._flags | self._undeletions,
             self._body,
             seconds,
             answered,
-            request_history(self._identifier, self._operation, self._lone_flag),
+            request_history(self._identifier, self._operation),
         )
 
     def _answered(self, status: Status, body: bytes, second: str | None = None) -> None:
         """Handle an answer. `second` is the answering node, if `hedge` asked it."""
         recent, now = self._calls.recent, self._calls.clock.monotonic()
-        self._calls.lone_client.note_answer(self._number, now)
         if self._eventual:
             self._hedges.forget(self)
             if self.done:
@@ -488,7 +475,6 @@ class PartitionCalls:
         self.hedges = Hedges(clock, self.loop, HEDGE_SECONDS, HEDGES_SAVED_MAX)
         self.leader_hedges = Hedges(clock, self.loop, LEADER_HEDGE_SECONDS, LEADER_HEDGES_SAVED_MAX)
         self.recent: RecentKeys | None = None  # set where the calls are those of clients
-        self.lone_client = LoneClient()
         self.make: Callable[..., PartitionCall] = PartitionCall  # or that of `traced_call.py`
 
     def send(

@@ -91,7 +91,6 @@ class HostedReplica(ReplicaParts):
         self.raft = self._new_raft()
         log.on_loaded = self._entries_loaded
         self.current_at = LONG_AGO  # when it was last known to be current: see `peer_contact.py`
-        self.lone_index = 0  # the entry that is not compressed: see `lone_client.py`
         self.scrubbed: Scrubbed | None = None  # the newest digest of what is held here
         self.stopped = False
         self.lacks_room = False  # paused, with its state intact, until its disk has room again

@@ -317,8 +317,9 @@ class ReplicaHost(Host):
             node_id, partition_id, PARTITION_HEADER.size + len(data)
         ):
             partition.raft.withhold_entries(receiver, self.now() + TOO_LARGE_RETRY_MILLISECONDS)
-        history = raft_history(partition.state, message, partition.lone_index)
-        self._outbox.add(node_id, partition_id, receiver, data, history)
+        self._outbox.add(
+            node_id, partition_id, receiver, data, raft_history(partition.state, message)
+        )
         if not self._scheduled:
             self._schedule()
 

@@ -76,8 +76,6 @@ CURRENT: Final = 2
 # With EVENTUAL: a follower that has not applied its whole log redirects to its leader, and a leader
 # first finishes the committed transactions that lock the items. Older releases ignore this.
 CAUGHT_UP: Final = 4
-# Compress neither answer nor append (`cluster_client/lone_client.py`). Older releases ignore this.
-LONE: Final = 8
 # These bits count the table's undeletions: see `cluster_client/undeletion_flags.py`.
 UNDELETIONS: Final = 0xF0
 UNDELETIONS_SHIFT: Final = 4

@@ -1,6 +1,5 @@
 """Only items are compressed, each in the history of its table."""
 
-import asyncio
 from types import SimpleNamespace
 
 import orjson
@@ -75,12 +74,10 @@ async def test_a_cluster_compresses_requests_appends_and_results():
         items = [key | orjson.loads(item(number)) for number, key in enumerate(keys)]
         for each in items:
             await cluster.execute("PutItem", TableName="Music", Item=each)
-            await asyncio.sleep(0.002)  # Otherwise this would be a lone client.
         by_appends = items_saved(leader)
         for key, each in zip(keys, items, strict=True):
             got = await cluster.execute("GetItem", TableName="Music", Key=key, ConsistentRead=True)
             assert got == {"Item": each}
-            await asyncio.sleep(0.002)
 
         assert items_saved(cluster.links.compression) > 0.65
         assert by_appends > 2 * 0.65

@@ -73,14 +73,7 @@ from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.transactions.lock_queues import LockQueues
 from stator_node.engine.transactions.lock_resolver import LockResolver
-from stator_node.engine.transport.frame_format import (
-    CAUGHT_UP,
-    CURRENT,
-    EVENTUAL,
-    LONE,
-    RESULT,
-    Status,
-)
+from stator_node.engine.transport.frame_format import CAUGHT_UP, CURRENT, EVENTUAL, RESULT, Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import StorageFailed
 from stator_node.iteration_share import IterationShare
@@ -228,7 +221,7 @@ class PartitionRequests:
             return
         table = hosted.state.table
         identifier = hosted.state.descriptor.table_identifier
-        request.history = request_history(identifier, request.operation, request.flags)
+        request.history = request_history(identifier, request.operation)
         if table.undeletion is not None and is_for_former(table, request.operation, request.flags):
             request.answer(Status.UNAVAILABLE, b"")  # The sender then refreshes its view.
             return
@@ -268,9 +261,6 @@ class PartitionRequests:
             else:
                 waiting.listen(partial(self._confirmed, hosted, request, asked))
             return
-        self._handle_write(hosted, request, asked)
-
-    def _handle_write(self, hosted: HostedReplica, request: Request, asked: bool) -> None:
         if not hosted.may_write or self._host.doubts_time():
             request.answer(Status.UNAVAILABLE, b"")
             return
@@ -284,8 +274,6 @@ class PartitionRequests:
         if late is not None and request.operation not in self._give_reasons:
             request.answer(Status.REFUSED, refusal(late))
             return
-        if request.flags & LONE:
-            hosted.lone_index = hosted.raft.state.log.last_index + 1
         self._execute(hosted, request, asked)
 
     def _lacks_key(self, keys: Keys, hosted: HostedReplica, request: Request) -> bool:
