@@ -49,7 +49,7 @@ LIKE_A_LARGE_POOL = Path(__file__).with_name("like_a_large_pool.py")
 
 
 class Turn(NamedTuple):
-    """Requests of one kind, at random moments, spread over tables and gateways."""
+    """Requests at random moments, spread over tables and gateways."""
 
     request: Callable[[Table], Request]
     tables: Sequence[Table]

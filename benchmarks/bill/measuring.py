@@ -22,7 +22,7 @@ from typing import NamedTuple
 
 from bill import full_objects
 from bill.cut_out import LOST, TRIES, CutOut, Disturbed, Meter, Turn, rises_since
-from bill.sizing import EXAMPLE, PEERS, sized
+from bill.sizing import EXAMPLE, PEERS, READS_PER_WRITE, sized
 from bill.tables import NAMES, Table
 from features import backups
 from harness.commits import RELEASE_NAME
@@ -34,7 +34,8 @@ from pages.performance_page import Figures
 SO_FAR = ROOT / ".bench" / "bill.json"
 PARTITION_WRITES = EXAMPLE.writes / EXAMPLE.partitions
 LIGHT_WRITES = 10  # of a partition: few, but enough for nearly every report to have news
-READS_STEP = 250
+READS_STEP, WRITES_STEP = 250, PEERS * PARTITION_WRITES
+MIX_STEP = (1 + READS_PER_WRITE) * WRITES_STEP
 MACHINE_SHARE_MAX = 0.85  # On a fuller machine requests queue, and look cheaper by sharing rounds.
 RANDOM_ITEMS = 240
 SETTLING_SECONDS = 25.0  # For that long after a zone is killed, the other pods are busier.
@@ -119,6 +120,8 @@ class Version:
         self._found["gateway writes"] = [*self._found["storage writes"]]
         self._measure("storage reads", Turn(Table.read, tables, near, 2 * READS_STEP), 0.2)
         self._measure("gateway reads", Turn(Table.read, tables, far, 4 * READS_STEP), 0.2)
+        mixed = Turn(Table.write_or_read, tables[: 2 * PEERS], near, 2 * MIX_STEP)
+        self._measure("storage mix", mixed, 0.5)
         yield "a light load, with a zone lost"
         scrubs = []
         for number in range(self._length.rounds):
@@ -129,6 +132,7 @@ class Version:
             _, storage, gateways = sized(self._found, EXAMPLE)
             for name, wanted, through, share in (
                 ("storage writes", storage.writes, near + far, 1.0),
+                ("storage mix", storage.writes + storage.reads, near, 1.0),
                 ("storage reads", storage.reads, near, 0.3),
                 ("gateway writes", gateways.writes, far, 0.3),
                 ("gateway reads", gateways.reads, far, 0.2),
@@ -146,13 +150,14 @@ class Version:
         last, rest = self._found[name][-1], self._found["rest"]["machine"]
         room = 1000 * MACHINE_SHARE_MAX * len(os.sched_getaffinity(0)) - rest
         most = last["rate"] * room / max(1, last["machine"] - rest)
-        step = READS_STEP if name.endswith("reads") else PEERS * PARTITION_WRITES
+        kind = name.split()[1]
+        step = {"reads": READS_STEP, "writes": WRITES_STEP, "mix": MIX_STEP}[kind]
         steps = max(1, min(math.ceil(wanted / step), round(most / step)))
-        if name.endswith("reads"):
+        if kind == "reads":
             return Turn(Table.read, self._tables, gateways, steps * step)
         busy = self._tables[: PEERS * steps]
-        rate = len(busy) * PARTITION_WRITES if name == "storage writes" else steps * step
-        return Turn(Table.write, busy, gateways, rate)
+        rate = step * (steps if name == "gateway writes" else len(busy) // PEERS)
+        return Turn(Table.write_or_read if kind == "mix" else Table.write, busy, gateways, rate)
 
     def _measure(self, name: str, turn: Turn, share: float) -> None:
         """A pod archives a write seconds later, so writes warm up and die down for that long."""
@@ -160,10 +165,10 @@ class Version:
         archived = min(seconds, BUNDLE_SECONDS_MAX)
         if name == "storage reads":
             time.sleep(max(0, self._written_at + archived - time.monotonic()))
-        warm_up = {"storage writes": archived, "gateway writes": 1.5}.get(name, 0.5)
-        rises = cut.run(turn, cut.work, warm_up, share * seconds)
+        warm_ups = {"storage writes": archived, "storage mix": archived, "gateway writes": 1.5}
+        rises = cut.run(turn, cut.work, warm_ups.get(name, 0.5), share * seconds)
         self._found.setdefault(name, []).append(rises | {"due": turn.rate})
-        if turn.request is Table.write:
+        if turn.request is not Table.read:
             self._written_at = time.monotonic()
 
     def _rest(self, name: str, meter: Meter) -> None:

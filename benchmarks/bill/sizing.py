@@ -10,6 +10,7 @@ import itertools
 import math
 import statistics
 from collections.abc import Iterable
+from functools import partial
 from typing import NamedTuple
 
 from harness.realistic import BILLED_BYTES
@@ -54,6 +55,7 @@ class Load(NamedTuple):
 
 
 EXAMPLE = Load(1_000, 5_000, 20_000)
+READS_PER_WRITE = 2  # at one of the example's storage pods with a zone lost, when two store a write
 
 
 class Tier(NamedTuple):
@@ -96,16 +98,31 @@ def _tier(measured: Figures, role: str, load: Load, pods: int, storage_pods: int
     writes, reads = copies * load.writes / left, load.reads / left
     # As if all that a pod does at rest grew with the links that it pings.
     more_links = max(0, pinged(storage_pods) / (1 + 2 * PEERS) - 1)
+    share = share_when_mixed(measured, writes) if role == "storage" else 1
     return Tier(
         pods,
         writes,
         reads,
-        for_a_request(measured, f"{role} writes", role, writes),
-        for_a_request(measured, f"{role} reads", role, reads),
+        share * for_a_request(measured, f"{role} writes", role, writes),
+        share * for_a_request(measured, f"{role} reads", role, reads),
         measured["rest"][role] + more_links * measured["rest, all zones"][role],
         _scrub_milliseconds(measured, load) / pods if role == "storage" else 0,
         _archive_milliseconds(measured, load) / left if role == "storage" else 0,
     )
+
+
+def share_when_mixed(measured: Figures, writes: float) -> float:
+    """Return a storage pod's time for writes and reads together, over the sum of each alone.
+
+    They share wake-ups, and do so less the fewer writes there are.
+    """
+    cost, shares = partial(for_a_request, measured, count="storage"), {0.0: 1.0}
+    for turn in sound_turns(measured, "storage mix"):
+        rate = turn["due"] / (1 + READS_PER_WRITE)
+        apart = cost("storage writes", rate=rate)
+        apart += READS_PER_WRITE * cost("storage reads", rate=READS_PER_WRITE * rate)
+        shares[rate] = (1 + READS_PER_WRITE) * cost("storage mix", rate=turn["due"]) / apart
+    return between(shares, writes)
 
 
 def _scrub_milliseconds(measured: Figures, load: Load) -> float:
@@ -143,7 +160,7 @@ def for_a_request(measured: Figures, turns: str, count: str, rate: float) -> flo
 
 def sound_turns(measured: Figures, turns: str) -> list[Figures]:
     """Leave out those that fell behind, because queued requests share their work."""
-    return [each for each in measured[turns] if each["rate"] >= 0.9 * each["due"]]
+    return [each for each in measured.get(turns, ()) if each["rate"] >= 0.9 * each["due"]]
 
 
 def between(points: dict[float, float], at: float) -> float:

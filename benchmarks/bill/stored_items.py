@@ -38,7 +38,7 @@ from stator_node.interfaces import ItemStore
 
 SCRUBS = 3
 CHANGED_SHARE = 0.018  # of the example's items, in an hour
-POD_ITEMS = 67_000_000  # of one of the example's pods, which share its memory of buckets
+POD_ITEMS = 42_000_000  # of one of the example's pods, which share its memory of buckets
 COUNTS_PER_SCRUB = 0.23  # in 0.4.0, whose scrub does not count
 HAS_SUMS = hasattr(scrub_comparison, "SUMMED")  # 0.4.0 has not.
 

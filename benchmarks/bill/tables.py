@@ -9,6 +9,7 @@ from collections.abc import Callable
 
 import orjson
 
+from bill.sizing import READS_PER_WRITE
 from harness import realistic
 from harness.partitions import LAYOUT
 from harness.realistic import Application, Item
@@ -36,6 +37,10 @@ class Table(Application):
         blocks = [stored[at : at + STRIDE] for at in range(0, items, STRIDE)]
         self._chance.shuffle(blocks)
         self._order = itertools.cycle(itertools.chain(*zip(*blocks, strict=True)))
+        self._in_turn = itertools.cycle([self.write, *READS_PER_WRITE * [self.read]])
+
+    def write_or_read(self) -> Request:
+        return next(self._in_turn)()
 
     def _existing(self) -> int:
         return int(next(self._order))

@@ -27,7 +27,7 @@ LOADS = {
     "mostly reads": Load(1_000, 1_000, 50_000),
 }
 DYNAMODB = {"DynamoDB, provisioned": charges.provisioned, "DynamoDB, on demand": charges.on_demand}
-TURNS = "storage writes", "storage reads", "gateway writes", "gateway reads"
+TURNS = "storage writes", "storage reads", "storage mix", "gateway writes", "gateway reads"
 
 
 def text(figures: Figures) -> str:

@@ -16,6 +16,7 @@ from harness import realistic
 
 measured = json.load(sys.stdin)
 pool = sizing.sized(measured, sizing.EXAMPLE)
+mixed = measured | {"storage mix": [{"due": 1_500, "rate": 1_500, "storage": 20 + 0.8 * 620}]}
 version = charges.Version(measured, archive.of_release)
 even = charges.break_even(version, charges.on_demand)
 application = realistic.Application()
@@ -27,6 +28,8 @@ block = zstandard.COMPRESSOBJ_FLUSH_BLOCK
 print(json.dumps({
     "storage": pool.storage._asdict(),
     "gateways": pool.gateways._asdict(),
+    "mixed": sizing.sized(mixed, sizing.EXAMPLE).storage._asdict(),
+    "shares": [sizing.share_when_mixed(mixed, writes) for writes in (0, 250, 500, 900)],
     "partitions": pool.load.partitions,
     "least": [it.pods for it in sizing.sized(measured, sizing.Load(1, 1, 1))[1:]],
     "traffic": traffic.of_pool(measured["traffic"], pool)._asdict(),
@@ -99,6 +102,11 @@ def found():
 def test_pods_are_sized_by_the_cost_at_their_own_rate_with_a_zone_lost(found):
     # 20 pods are left, and each takes 500 + 120 + 26 + 100 + 3 ms. Each of 18 would take 766.
     assert [*found["storage"].values()] == pytest.approx([30, 500, 1_000, 1.0, 0.12, 26, 100, 3])
+
+
+def test_writes_and_reads_together_cost_what_was_measured_of_both(found):
+    assert found["shares"] == pytest.approx([1, 0.9, 0.8, 0.8])
+    assert [*found["mixed"].values()][:5] == pytest.approx([24, 625, 1_250, 0.64, 0.096])
 
 
 def test_no_gain_is_assumed_beyond_the_greatest_rate_that_was_kept_up(found):
