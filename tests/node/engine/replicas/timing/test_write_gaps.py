@@ -2,13 +2,14 @@
 
 import asyncio
 from collections import Counter
+from functools import partial
 
 import pytest
 
 from stator_core.raft.settings import Settings
 from stator_node.engine.replicas.timing.write_gaps import WriteGaps
 from support.small_cluster import SmallCluster
-from support.virtual_hosts import in_virtual_time
+from support.virtual_hosts import THREAD_SECONDS, in_virtual_time
 
 
 @pytest.mark.parametrize(
@@ -48,3 +49,18 @@ async def test_steady_writes_cause_no_notice_and_no_heartbeat(loses_a_zone):
         await asyncio.sleep(0.05)
         assert hosted.log.applied == cluster.leader().partitions[1].log.applied
         assert hosted.raft.quiesced
+
+
+@in_virtual_time
+async def test_a_lone_write_waits_only_for_one_sync_even_after_a_burst():
+    now = asyncio.get_running_loop().time
+    async with SmallCluster() as cluster:
+        await cluster.create_table()
+        put = partial(cluster.execute, "PutItem", TableName="Music")
+        await asyncio.gather(*(put(Item={"pk": {"S": str(number)}}) for number in range(50)))
+
+        for gap in (0, 0.001, 0.025, 2):
+            await asyncio.sleep(gap)
+            began = now()
+            await put(Item={"pk": {"S": "a"}})
+            assert THREAD_SECONDS <= now() - began < 2 * THREAD_SECONDS
