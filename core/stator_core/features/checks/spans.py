@@ -11,6 +11,7 @@ from stator_core.model.keys.key_format import (
     HASH_SPACE,
     IDENTIFIER_BYTES,
     PREFIX_BYTES,
+    prefix_number,
     segment_bounds,
     successor,
 )
@@ -92,8 +93,4 @@ def spans_of(
 
 def passes_in(spans: Iterable[Span]) -> float:
     """Return how many whole passes the spans amount to, by their hashes."""
-
-    def position(key: bytes) -> int:
-        return int.from_bytes(key[:PREFIX_BYTES].ljust(PREFIX_BYTES, b"\0"))
-
-    return sum(position(each.end) - position(each.start) for each in spans) / HASH_SPACE
+    return sum(prefix_number(each.end) - prefix_number(each.start) for each in spans) / HASH_SPACE

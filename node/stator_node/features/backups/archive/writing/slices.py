@@ -17,7 +17,7 @@ from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.schedule import OBJECT_BYTES
 from stator_core.model.formats import item_format, object_format
-from stator_core.model.keys.key_format import PREFIX_BYTES
+from stator_core.model.keys.key_format import prefix_number
 from stator_node import machine
 from stator_node.engine.storage.worker.range_walks import Step, Steps, Walker
 from stator_node.interfaces import ItemStore
@@ -63,7 +63,8 @@ class Slices:
         made, content = await self._walker.read(portion, known.since, whole_bytes, WorkClass.JOBS)
         if made.end < end:
             # Keys are in the order of their hashes, so a slice tells how large the rest is.
-            passed, left = _place(made.end) - _place(start), _place(end) - _place(made.end)
+            reached = prefix_number(made.end)
+            passed, left = reached - prefix_number(start), prefix_number(end) - reached
             known.left_bytes = len(content) * left // passed if passed else 0
             known.read_bytes += len(content)
             self._ranges[folder, end] = known
@@ -90,8 +91,3 @@ def first_slice(
         packed.append(object_format.pack(found))
         yield Step(len(found), held - before, ("items", following, end))
     return Slice(name, start, end, items, size), objects.encode_slice(name, packed)
-
-
-def _place(key: bytes) -> int:
-    """Return the key's table and hash as one number."""
-    return int.from_bytes(key[:PREFIX_BYTES].ljust(PREFIX_BYTES, b"\0"), "big")
