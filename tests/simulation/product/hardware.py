@@ -12,6 +12,7 @@ import shutil
 import socket
 import uuid
 from collections import namedtuple
+from contextlib import ExitStack, suppress
 from dataclasses import fields
 from functools import partial
 from types import SimpleNamespace
@@ -36,7 +37,12 @@ from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.staged_files.folder_staging import FolderStaging
 from stator_node.engine.storage.staged_files.kept_files import FolderKeptFiles, MemoryKeptFiles
 from stator_node.engine.storage.staged_files.staging import MemoryStaging
-from stator_node.engine.storage.worker.range_walks import Walked, Walker, applied_index
+from stator_node.engine.storage.worker.range_walks import (
+    Walked,
+    Walker,
+    applied_index,
+    fold_in_slices,
+)
 from stator_node.engine.storage.worker.worker_walks import WorkerWalker
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.resource_use import ResourceUse
@@ -208,6 +214,8 @@ class SlowWalker(Walker):
     Two of three take a worker's path if they have one, so that replicas compare both paths.
     """
 
+    VIEW_SECONDS = 0.2
+
     def __init__(self, store, seconds):
         super().__init__(store)
         self._is_on_view = itertools.cycle((True, True, False))
@@ -225,14 +233,25 @@ class SlowWalker(Walker):
         return asyncio.create_task(slowly())
 
     def _on_view(self, job, partition_id):
-        """The store stands still like a view, because all steps are taken at once."""
-        try:
-            value = result_of(job.on_view({}, self.store))
-        except StorageFailed:
-            return super().still(job, partition_id)
-        walked = asyncio.get_running_loop().create_future()
-        walked.set_result(Walked(value, applied_index(self.store, partition_id)))
-        return walked
+        """The view opens late, as a worker's does, so the scan must undo the writes since.
+
+        The store then stands still like a view, because all steps are taken at once.
+        """
+        store, watching = self.store, ExitStack()
+        applied = applied_index(store, partition_id)
+        cursors = [store.cursor(*each) for each in job.ranges]
+        overwritten = watching.enter_context(store.watch(job.ranges))
+
+        async def walk():
+            await asyncio.sleep(self.VIEW_SECONDS)
+            if (old_values := overwritten.hand_over()) is not None:
+                with suppress(StorageFailed):
+                    return Walked(result_of(job.on_view(old_values, store)), applied)
+            return Walked(await fold_in_slices(store, job, cursors), applied)
+
+        task = asyncio.create_task(walk())
+        task.add_done_callback(lambda _: watching.close())
+        return task
 
     def close(self):
         pass
