@@ -58,6 +58,7 @@ class Applying(Generic[Hosted]):
         self._unfinished: Batch | None = None  # This stays set only if `gather` raises.
         self._durably_frozen_for: Generation | None = None
         self.sizes = LogSizes(hosted.log.applied)
+        self.data_entries = 0  # applied so far, without those that change the partition itself
         self._compacted_at = hosted.log.applied
         self._grown_bytes = 0  # since `_compacted_at`
         self._kept: dict[int, tuple[int, float]] = {}  # by peer: after which index, and until when
@@ -141,9 +142,11 @@ class Applying(Generic[Hosted]):
             self._context.stamps.observe(stamp)
             if kind is WRITES:
                 self._apply_writes(entry, batch)
+                self.data_entries += 1
             elif (applier := self._context.appliers.get(kind)) is not None:
                 if not applier(hosted, stamp, change_body(entry.data), batch):
                     break
+                self.data_entries += 1
             elif not self._apply_change(kind, stamp, change_body(entry.data), batch):
                 break
             timestamp = stamp

@@ -153,7 +153,7 @@ class ReplicaHost(Host):
     def served(self) -> float:
         """Return a growing count of clients' work. Entries stand in for a follower's writes."""
         entries = [
-            each.log.applied
+            each.applying.data_entries
             for each in self.partitions.values()
             if each.state is not None and each.state.table.is_served
         ]

@@ -118,13 +118,18 @@ class SnapshotFetch:
         raise _Over("; ".join(f"node {node}: {why}" for node, why in reasons.items()) or "no peer")
 
     def _sources(self) -> list[str]:
-        """Order the peers: this zone first, as bytes between zones cost money, then the leader."""
-        links = self._host.links
+        """Order the peers: this zone first, as bytes between zones cost money.
 
-        def rank(node_id: str) -> tuple[bool, bool]:
+        A source writes one file at a time, so next comes the one that gives this pod the fewest
+        snapshots. Among equals it is the leader.
+        """
+        links = self._host.links
+        giving = [it.arrival.sender for it in self._host.partitions.values() if it.arrival]
+
+        def rank(node_id: str) -> tuple[bool, int, bool]:
             link = links.route(node_id)
             is_near = link and link.peer and link.peer.zone == links.hello.zone
-            return not is_near, node_id != self.offer.leader
+            return not is_near, giving.count(node_id), node_id != self.offer.leader
 
         return sorted(self._peers(), key=rank)
 

@@ -21,8 +21,9 @@ SMALL_FILE_BYTES: Final = 4 << 20
 class SnapshotResources:
     def __init__(self, host: Host) -> None:
         self.host = host
-        self.walker = Walker(host.store)  # `node.py` sets these three.
+        self.walker = Walker(host.store)  # `node.py` sets these four.
         self.size_of: Callable[[HostedReplica], int] = lambda _: 0  # an estimate, in bytes
+        self.growth_of: Callable[[HostedReplica], int] = lambda _: 0  # at most, since that estimate
         self.room_bytes: Callable[[], int] = lambda: 0  # until the disk counts as full
         # A snapshot stops at a damaged item, unless its source is known to have one and does not
         # decline: then no better copy is left. See `rebuilding.py`.

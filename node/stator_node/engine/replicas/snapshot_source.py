@@ -14,7 +14,7 @@ import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import orjson
 
@@ -28,7 +28,6 @@ from stator_core.raft.messages import NORMAL
 from stator_node import periodic
 from stator_node.engine.disk_reads import background
 from stator_node.engine.replicas.file_transport import CHUNK_SECONDS_MAX, TransferFailed
-from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.snapshot_parts import (
     IS_BUSY,
     LOG_IS_GONE,
@@ -38,7 +37,6 @@ from stator_node.engine.replicas.snapshot_parts import (
     encode_entries,
     with_checksum,
 )
-from stator_node.engine.replicas.snapshot_resources import SnapshotResources
 from stator_node.engine.storage.staged_files.entry_files import KEY_BYTES, EntryFileWriter
 from stator_node.engine.storage.staged_files.staging import Place, TableFile, TableWriter
 from stator_node.engine.storage.worker.range_walks import (
@@ -48,9 +46,13 @@ from stator_node.engine.storage.worker.range_walks import (
     Steps,
     applied_index,
 )
-from stator_node.engine.transport.server import Request
 from stator_node.interfaces import ItemStore, KeyRange, StorageDamaged, StorageFailed
 from stator_node.scheduler import running_scheduler
+
+if TYPE_CHECKING:  # A repair waits while the worker imports this module.
+    from stator_node.engine.replicas.hosted_replica import HostedReplica
+    from stator_node.engine.replicas.snapshot_resources import SnapshotResources
+    from stator_node.engine.transport.server import Request
 
 READERS_MAX: Final = 4
 LOOK_SECONDS: Final = CHUNK_SECONDS_MAX / 4  # A reader that asks nothing between two looks is gone.

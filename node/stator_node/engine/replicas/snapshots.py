@@ -76,7 +76,8 @@ class Snapshots:
             partition.raft.snapshot_finished(host.now(), message.receiver, delivered=False)
             return
         size = resources.size_of(partition)
-        is_large = has_files or size >= host.settings.snapshot_files_from_bytes
+        size_max = size + resources.growth_of(partition)
+        is_large = has_files or size_max >= host.settings.snapshot_files_from_bytes
         # Sending items to an unreachable node would drop the log that is kept for its files.
         may_know_files = resources.knows_files(node_id) or not host.links.is_up(node_id)
         # Files need room here too, and this move may be what frees the disk.

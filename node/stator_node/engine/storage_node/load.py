@@ -71,6 +71,7 @@ class Load:
     all_writes: int = 0  # of items, while this replica led
     sampled_at: float = 0.0  # by `maintenance.now`
     sampled_writes: int = 0  # `all_writes` at that time
+    sampled_log_bytes: int = 0  # of all entries that were applied by then
     is_level: bool = False  # The last two samples found the same number of items, and not none.
     walk: Walk | None = None
     walked_index: int = 0

@@ -128,9 +128,8 @@ class Node:
         self.host = host = ReplicaHost(store, sync, links, clock, loop, settings, chance.randrange)
         host.on_storage_failed = self._disk_failed
         self.walker = host.snapshot_resources.walker = walker or Walker(store)
-        loads = PartitionLoads(self.walker, clock, folder)
+        loads = _loads_of(host, self.walker, folder)
         self.free_bytes = loads.free_bytes  # of its volume
-        loads.on_damage, host.snapshot_resources.size_of = host.repair, loads.size_bytes
         host.register(EntryKind.SCRUB, Scrubbing(self.walker, loads, host).apply)
 
         self.view = view = ClusterView(links, clock, hello.zone, host.problems)
@@ -325,3 +324,11 @@ def _part_of(view: ClusterView, key: bytes) -> bytes:
         return b""
     partition = known.partition_of_key(key)
     return b"" if partition is None else partition.partition_id.to_bytes(8, "big")
+
+
+def _loads_of(host: ReplicaHost, walker: Walker, folder: Path | None) -> PartitionLoads:
+    """Return loads that report damage to the host, and give sizes to its snapshots."""
+    loads, resources = PartitionLoads(walker, host.clock, folder), host.snapshot_resources
+    loads.on_damage = host.repair
+    resources.size_of, resources.growth_of = loads.size_bytes, loads.growth_bytes
+    return loads

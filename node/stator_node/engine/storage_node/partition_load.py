@@ -203,6 +203,12 @@ class PartitionLoads:
         """Return the estimated size of a partition's items."""
         return self._present(hosted).size_bytes
 
+    def growth_bytes(self, hosted: HostedReplica) -> int:
+        """Return how much `size_bytes` may lack. That of a new leader can be far behind."""
+        load = self._present(hosted)
+        unwalked = 0 if load.sample is None else load.sample.stored_bytes - load.size_bytes
+        return max(unwalked, 0) + max(hosted.applying.sizes.total - load.sampled_log_bytes, 0)
+
     def item_count(self, hosted: HostedReplica) -> int:
         """Return the estimated number of a partition's items."""
         load = self._loads.get(hosted.partition_id)
@@ -454,6 +460,7 @@ class PartitionLoads:
         load.update_local()
         load.is_level = 0 < entries == load.figures.entries
         load.sampled_at, load.sampled_writes = maintenance.now(self._clock), load.all_writes
+        load.sampled_log_bytes = hosted.applying.sizes.total
         if not sample.is_whole and not _is_being_filled(hosted):
             rest = min(load.figures.entries * RESAMPLE_SECONDS_PER_ENTRY, RESAMPLE_SECONDS_MAX)
             load.sample_at = self._clock.monotonic() + max(rest, RESAMPLE_SECONDS_MIN)

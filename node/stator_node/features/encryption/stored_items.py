@@ -37,21 +37,16 @@ class StoredItems:
         return found
 
     def take_checked(self, count: int) -> list[Entry]:
-        item_format.check_all("items", map(self._opened, found := self.take(count)))
+        found = self.take(count)
+        try:
+            item_format.check_all("items", self.opened(found))
+        except StorageDamaged as damage:
+            # Unlike a damaged block it can still be copied, should no better replica be left.
+            raise item_format.Damaged(found[0][0], f"at or after it, {damage}") from None
         return found
 
     def opened(self, found: list[Entry]) -> list[Entry]:
         return self._entries.opened("items", with_plain_keys(self._entries, "items", found), b"", 0)
-
-    def _opened(self, entry: Entry) -> Entry:
-        stored_key, encrypted = entry
-        try:
-            plain, stored = self._entries.beginnings("items", stored_key) or (b"", ENCRYPTED)
-            key = plain + stored_key[len(stored) :]
-            return key, self._entries.value("items", key, encrypted)
-        except StorageDamaged:
-            # Unlike a damaged block it can still be copied, should no better replica be left.
-            raise item_format.Damaged(stored_key, "it does not decrypt") from None
 
     def last_key(self) -> bytes | None:
         beginnings = self._entries.beginnings("items", self._last)

@@ -10,6 +10,7 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.messages import RequestVote
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas import snapshot_source
+from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.transport.frame_format import Status
 from support.engine.rebuilding import CHUNK, FILE, ITEMS, LOG, content, run
 
@@ -294,3 +295,18 @@ def test_a_peer_in_its_own_zone_is_asked_before_the_leader():
         assert {node for node, _ in story.asked} == {story.third.node_id}
 
     run(told)
+
+
+def test_two_snapshots_at_a_time_come_from_two_sources():
+    async def told(story):
+        await story.cluster.create_table("Other")
+        await story.cluster.until(lambda: 2 in story.receiver.partitions)
+        story.cluster.supervising.cancel()
+        leader = story.cluster.leader()
+        story.receiver, follower = (pod for pod in story.cluster.pods if pod is not leader)
+        story.receiver.partitions[2].arrival = Arrival(0, leader.node_id, 0)
+        await story.begin()
+        await story.end()
+        assert {node_id for node_id, _ in story.asked} == {follower.node_id}
+
+    run(told, supervised=True)

@@ -57,3 +57,31 @@ def test_the_log_stays_under_a_long_snapshot_by_items_and_is_shortened_afterward
         assert log.applied - log.first_index() < 15
 
     run(told, snapshot_files_from_bytes=WAYS["items"])
+
+
+def test_a_partition_that_has_outgrown_its_estimate_goes_by_files():
+    async def told(story):
+        await story.put(*range(3), value="large" * 4_000)
+        hosted, resources = story.leader.partitions[1], story.leader.node.host.snapshot_resources
+        assert resources.size_of(hosted) < 50_000
+        await story.begin()
+        await story.end()
+        assert story.count(FILE) and not story.count(BY_ITEMS)
+
+    run(told, snapshot_files_from_bytes=50_000, snapshot_chunk_bytes=50_000)
+
+
+def test_writes_count_as_clients_at_a_follower_and_a_snapshot_does_not():
+    async def told(story):
+        served = story.receiver.node.host.served
+        await story.begin(FILE)
+        before = served()
+        await story.put(*range(10))
+        story.go_on()
+        await story.end()
+        assert served() == before
+        await story.put(*range(3))
+        await story.end()
+        assert served() == before + 3
+
+    run(told)

@@ -22,6 +22,7 @@ import sys
 from collections.abc import Awaitable, Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
@@ -198,8 +199,8 @@ class WorkerWalker(Walker):
         work_class: WorkClass,
         clients: Clients | None = None,
     ) -> T:
-        call = Call(portion, core_share=_share_of(work_class, clients))
-        if (done := await self._portion(call, since, job_bytes)) is None:
+        call: Call[T] = Call(portion)
+        if (done := await self._portion(call, since, job_bytes, work_class, clients)) is None:
             return await super().read(portion, since, job_bytes, work_class)
         return done.value
 
@@ -210,8 +211,8 @@ class WorkerWalker(Walker):
         work_class: WorkClass,
         clients: Clients,
     ) -> T:
-        call = Call(portion, takes_store=False, core_share=_share_of(work_class, clients))
-        if (done := await self._portion(call, None, job_bytes)) is None:
+        call: Call[T] = Call(portion, takes_store=False)
+        if (done := await self._portion(call, None, job_bytes, work_class, clients)) is None:
             return await super().compute(portion, job_bytes, work_class, clients)
         return done.value
 
@@ -252,15 +253,25 @@ class WorkerWalker(Walker):
         finally:
             self._walks -= 1
 
-    async def _portion(self, call: Call[T], since: int | None, job_bytes: int) -> Done[T] | None:
+    async def _portion(
+        self,
+        call: Call[T],
+        since: int | None,
+        job_bytes: int,
+        work_class: WorkClass,
+        clients: Clients | None,
+    ) -> Done[T] | None:
         """Have a worker do a portion. Return None if the event loop must do it.
 
         That is also so while a scan has the worker, because a scan may take long.
         """
+        if clients is not None:  # Clients that have left before the wait must not slow the portion.
+            clients.look(asyncio.get_running_loop().time())
 
         async def attempt() -> Done[T] | None:
             worker = await self._worker_for(since, job_bytes, self.read_ahead_bytes)
-            return None if worker is None else await self._in_thread(worker.ask, call)
+            paced = replace(call, core_share=_share_of(work_class, clients))
+            return None if worker is None else await self._in_thread(worker.ask, paced)
 
         return None if self._walks else await self._in_turn(attempt, job_bytes, stays=True)
 

@@ -12,7 +12,7 @@ import pytest
 import uvloop
 
 from stator_core.engine.partitions.state import place_key
-from stator_core.engine.scheduling import Clients, WorkClass
+from stator_core.engine.scheduling import CLIENTS_LOOK_SECONDS, Clients, WorkClass
 from stator_core.model.formats import item_format
 from stator_core.model.tables.table import Index, IndexProjection
 from stator_node.engine.replicas.scrub_comparison import Digest
@@ -267,6 +267,23 @@ def test_the_loop_does_the_portions_of_small_jobs_and_those_that_would_wait_for_
     with_walker(tmp_path, story)
 
 
+def calls_to(walker, start_seconds=0.0):
+    """Give the walker a worker that only notes its calls."""
+    calls = []
+    worker = SimpleNamespace(ask=lambda call: Done(calls.append(call)))
+    walker._worker_for = lambda *_: asyncio.sleep(start_seconds, worker)
+    return calls
+
+
+def test_clients_that_left_before_a_worker_started_do_not_slow_it(tmp_path):
+    async def story(walker):
+        calls = calls_to(walker, start_seconds=1.1 * CLIENTS_LOOK_SECONDS)
+        await walker.compute(computing, BYTES_MIN, WorkClass.REPAIR, Clients(lambda: 1e15))
+        assert [each.core_share for each in calls] == [None]
+
+    with_walker(tmp_path, story)
+
+
 @pytest.mark.parametrize(
     "work_class, has_clients, waits_were_long, share",
     [
@@ -280,13 +297,7 @@ def test_a_worker_leaves_scarce_processors_to_clients(
     tmp_path, work_class, has_clients, waits_were_long, share
 ):
     async def story(walker):
-        calls, loop = [], asyncio.get_running_loop()
-
-        async def noted(call, since, job_bytes):
-            calls.append(call)
-            return Done(None)
-
-        walker._portion = noted
+        calls, loop = calls_to(walker), asyncio.get_running_loop()
         running_scheduler().waits = SimpleNamespace(were_long=lambda now: waits_were_long)
         clients = Clients(lambda: 1_000 * loop.time() * has_clients)
         await walker.compute(computing, BYTES_MIN, work_class, clients)
