@@ -76,6 +76,10 @@ def _steps(tree: Path, length: Length, found: Figures) -> Generator[str, None, N
         yield from version.with_a_zone_lost()
 
 
+def _machine_milliseconds_max() -> float:
+    return 1000 * MACHINE_SHARE_MAX * len(os.sched_getaffinity(0))
+
+
 class Version:
     def __init__(self, cut_out: CutOut, length: Length, found: Figures) -> None:
         self.cut_out, self._length, self._found = cut_out, length, found
@@ -148,7 +152,7 @@ class Version:
         they get more writes than the example's.
         """
         last, rest = self._found[name][-1], self._found["rest"]["machine"]
-        room = 1000 * MACHINE_SHARE_MAX * len(os.sched_getaffinity(0)) - rest
+        room = _machine_milliseconds_max() - rest
         most = last["rate"] * room / max(1, last["machine"] - rest)
         kind = name.split()[1]
         step = {"reads": READS_STEP, "writes": WRITES_STEP, "mix": MIX_STEP}[kind]
@@ -167,6 +171,7 @@ class Version:
             time.sleep(max(0, self._written_at + archived - time.monotonic()))
         warm_ups = {"storage writes": archived, "storage mix": archived, "gateway writes": 1.5}
         rises = cut.run(turn, cut.work, warm_ups.get(name, 0.5), share * seconds)
+        rises["is crowded"] = rises["machine"] > _machine_milliseconds_max()
         self._found.setdefault(name, []).append(rises | {"due": turn.rate})
         if turn.request is not Table.read:
             self._written_at = time.monotonic()

@@ -116,13 +116,14 @@ def share_when_mixed(measured: Figures, writes: float) -> float:
 
     They share wake-ups, and do so less the fewer writes there are.
     """
-    cost, shares = partial(for_a_request, measured, count="storage"), {0.0: 1.0}
-    for turn in sound_turns(measured, "storage mix"):
-        rate = turn["due"] / (1 + READS_PER_WRITE)
-        apart = cost("storage writes", rate=rate)
-        apart += READS_PER_WRITE * cost("storage reads", rate=READS_PER_WRITE * rate)
-        shares[rate] = (1 + READS_PER_WRITE) * cost("storage mix", rate=turn["due"]) / apart
-    return between(shares, writes)
+    if not (turns := sound_turns(measured, "storage mix")):
+        return 1.0
+    cost, requests = partial(for_a_request, measured, count="storage"), 1 + READS_PER_WRITE
+    rate = max(writes, min(each["due"] for each in turns) / requests)
+    apart = cost("storage writes", rate=rate)
+    apart += READS_PER_WRITE * cost("storage reads", rate=READS_PER_WRITE * rate)
+    together = requests * cost("storage mix", rate=requests * rate)
+    return between({0: 1, rate: together / apart}, writes)
 
 
 def _scrub_milliseconds(measured: Figures, load: Load) -> float:
@@ -159,8 +160,9 @@ def for_a_request(measured: Figures, turns: str, count: str, rate: float) -> flo
 
 
 def sound_turns(measured: Figures, turns: str) -> list[Figures]:
-    """Leave out those that fell behind, because queued requests share their work."""
-    return [each for each in measured.get(turns, ()) if each["rate"] >= 0.9 * each["due"]]
+    """Leave out those that fell behind or lacked a CPU, because queued requests share work."""
+    kept_up = (each for each in measured.get(turns, ()) if each["rate"] >= 0.9 * each["due"])
+    return [each for each in kept_up if not each.get("is crowded")]
 
 
 def between(points: dict[float, float], at: float) -> float:

@@ -16,7 +16,8 @@ from harness import realistic
 
 measured = json.load(sys.stdin)
 pool = sizing.sized(measured, sizing.EXAMPLE)
-mixed = measured | {"storage mix": [{"due": 1_500, "rate": 1_500, "storage": 20 + 0.8 * 620}]}
+mix = {"due": 1_500, "rate": 1_500, "storage": 20 + 0.8 * 620}
+mixed = measured | {"storage mix": [mix, mix | {"storage": 100, "is crowded": True}]}
 version = charges.Version(measured, archive.of_release)
 even = charges.break_even(version, charges.on_demand)
 application = realistic.Application()
@@ -105,8 +106,8 @@ def test_pods_are_sized_by_the_cost_at_their_own_rate_with_a_zone_lost(found):
 
 
 def test_writes_and_reads_together_cost_what_was_measured_of_both(found):
-    assert found["shares"] == pytest.approx([1, 0.9, 0.8, 0.8])
-    assert [*found["mixed"].values()][:5] == pytest.approx([24, 625, 1_250, 0.64, 0.096])
+    assert found["shares"] == pytest.approx([1, 0.9, 0.8, 0.992 / 1.04])
+    assert [*found["mixed"].values()][:3] == pytest.approx([27, 5_000 / 9, 10_000 / 9])
 
 
 def test_no_gain_is_assumed_beyond_the_greatest_rate_that_was_kept_up(found):
