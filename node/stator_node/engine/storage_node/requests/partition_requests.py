@@ -261,6 +261,9 @@ class PartitionRequests:
             else:
                 waiting.listen(partial(self._confirmed, hosted, request, asked))
             return
+        self._handle_write(hosted, request, asked)
+
+    def _handle_write(self, hosted: HostedReplica, request: Request, asked: bool) -> None:
         if not hosted.may_write or self._host.doubts_time():
             request.answer(Status.UNAVAILABLE, b"")
             return
