@@ -54,6 +54,7 @@ class Held:
         self.range_since: int | None = 0
         self.state: PartitionState | None = PartitionState(partition(table, 1, start, end), table)
         self.log = SimpleNamespace(applied=1, newest_timestamp=0)
+        self.applying = SimpleNamespace(sizes=SimpleNamespace(total=0))
         self.raft = SimpleNamespace(leads=True)
         self.on_stored: dict[str, Any] = {}
 
