@@ -176,8 +176,6 @@ def _costs(version: Version) -> dict[str, float]:
 
 
 def turns(figures: Figures) -> str:
-    names = [name for name in TURNS if name in figures[THIS]]
-
     def cell(measured: Figures, name: str) -> str:
         counted = sound_turns(measured, name) or measured[name]
         role, rates = name.split(maxsplit=1)[0], sorted({each["due"] for each in counted})
@@ -185,12 +183,12 @@ def turns(figures: Figures) -> str:
         return "; ".join(map("{:,.0f} µs at {:,.0f}".format, used, rates))
 
     def unsound(measured: Figures) -> str:
-        return str(sum(len(measured[it]) - len(sound_turns(measured, it)) for it in names))
+        return str(sum(len(measured[it]) - len(sound_turns(measured, it)) for it in TURNS))
 
     def fullest(measured: Figures) -> str:
-        return f"{max(it['machine'] for name in names for it in measured[name]) / 1000:.1f}"
+        return f"{max(it['machine'] for name in TURNS for it in measured[name]) / 1000:.1f}"
 
-    rows = [[name, *(cell(each, name) for each in figures.values())] for name in names]
+    rows = [[name, *(cell(each, name) for each in figures.values())] for name in TURNS]
     rows.append(["cores in use, in the fullest turn", *map(fullest, figures.values())])
     rows.append(["turns that were left out", *map(unsound, figures.values())])
     return text_table(("", *figures), rows)
