@@ -72,16 +72,20 @@ class ArchivedAccess:
     async def _stored(self, name: str, table_id: str) -> list[Table]:
         """Return descriptions from the store. Of one table's, the newest is the last.
 
-        A window that has ended misses later policies, but its pool's record has them.
+        A window that has ended misses later policies, but its pool's record has them. A pool that
+        was lost as a window began may have left only an older record.
         """
         timelines, _ = await self._context.reader.timelines()
         points, _ = await self._context.reader.retained_points()
         its = [each for each in timelines if each.days and _is_meant(each.table, name, table_id)]
-        tables = [each.table for each in sorted(its, key=lambda each: each.earliest)]
-        restorable = {each.table_id for each in tables}
+        its.sort(key=lambda each: each.earliest)
+        tables = [each.table for each in its]
+        began = {each.table.table_id: each.earliest for each in its}
         owners = {each.name.partition("/")[0] for each in its} - {self._manager.known_owner}
         for owner in sorted(owners):
-            tables += (it for it in await self._pools.tables_of(owner) if it.table_id in restorable)
+            if record := await self._pools.latest_record(owner):
+                described = {table_id for table_id, stamp in began.items() if stamp < record.stamp}
+                tables += (each for each in record.tables if each.table_id in described)
         return tables + [each.pin.table for each in backup.among(points) if each.is_system]
 
 

@@ -171,6 +171,21 @@ async def test_another_pools_ended_window_has_the_policy_of_that_pools_record():
 
 
 @in_virtual_time
+async def test_a_record_from_before_a_window_does_not_hide_its_policy():
+    old = await ArchivedPool().make("Music", recovery=False)
+    await asyncio.sleep(8)
+    stored = old.names(f"records/{old.owner}")
+    guarded = await guard(old)
+    on = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
+    await old.call("UpdateContinuousBackups", TableName="Music", **on)
+    pool = await old.lose()
+    for name in set(pool.names(f"records/{old.owner}")) - set(stored):
+        del pool.archive.objects[name]
+
+    assert stored and await judged(pool) == guarded
+
+
+@in_virtual_time
 async def test_a_table_that_another_pool_has_deleted_keeps_its_policy():
     old = await ArchivedPool().make("Music")
     await asyncio.sleep(8)
