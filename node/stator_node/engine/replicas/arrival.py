@@ -14,6 +14,11 @@ class Arrival:
         self.sender, self.expected_bytes, self.bytes = sender, expected_bytes, bytes_before
         self._older = self._newer = now, bytes_before
 
+    @property
+    def bytes_left(self) -> int:
+        """At least one, because the expected size is an estimate."""
+        return max(self.expected_bytes - self.bytes, 1)
+
     def add(self, now: int, size: int) -> None:
         if now - self._newer[0] >= WINDOW_MILLISECONDS:
             self._older, self._newer = self._newer, (now, self.bytes)

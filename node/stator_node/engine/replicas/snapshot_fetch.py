@@ -120,16 +120,17 @@ class SnapshotFetch:
     def _sources(self) -> list[str]:
         """Order the peers: this zone first, as bytes between zones cost money.
 
-        A source writes one file at a time, so next comes the one that gives this pod the fewest
-        snapshots. Among equals it is the leader.
+        A source writes one file at a time, so next comes the one that has the fewest bytes left
+        to send to this pod. Among equals it is the leader.
         """
         links = self._host.links
-        giving = [it.arrival.sender for it in self._host.partitions.values() if it.arrival]
+        arrivals = [it.arrival for it in self._host.partitions.values() if it.arrival]
 
         def rank(node_id: str) -> tuple[bool, int, bool]:
             link = links.route(node_id)
             is_near = link and link.peer and link.peer.zone == links.hello.zone
-            return not is_near, giving.count(node_id), node_id != self.offer.leader
+            left = sum(each.bytes_left for each in arrivals if each.sender == node_id)
+            return not is_near, left, node_id != self.offer.leader
 
         return sorted(self._peers(), key=rank)
 

@@ -297,14 +297,16 @@ def test_a_peer_in_its_own_zone_is_asked_before_the_leader():
     run(told)
 
 
-def test_two_snapshots_at_a_time_come_from_two_sources():
+def test_a_snapshot_comes_from_the_source_with_the_fewest_bytes_to_send():
     async def told(story):
-        await story.cluster.create_table("Other")
-        await story.cluster.until(lambda: 2 in story.receiver.partitions)
+        await story.cluster.create_table("Large")
+        await story.cluster.create_table("Small")
+        await story.cluster.until(lambda: {2, 3} <= story.receiver.partitions.keys())
         story.cluster.supervising.cancel()
         leader = story.cluster.leader()
         story.receiver, follower = (pod for pod in story.cluster.pods if pod is not leader)
-        story.receiver.partitions[2].arrival = Arrival(0, leader.node_id, 0)
+        story.receiver.partitions[2].arrival = Arrival(0, leader.node_id, 1 << 30)
+        story.receiver.partitions[3].arrival = Arrival(0, follower.node_id, 100)
         await story.begin()
         await story.end()
         assert {node_id for node_id, _ in story.asked} == {follower.node_id}
