@@ -32,7 +32,7 @@ from large_data.disk_table import ITEM_BYTES
 PARTITIONS = 12  # about as many as a pod of the sizing page has
 REQUESTS = {"put": "PutItem", "strong-get": "strong GetItem"}
 OPEN_CONNECTIONS = 256
-LOOK_SECONDS = 0.05
+LOOK_SECONDS = 0.15  # More looks would take CPU time from the repair.
 # A machine's speed drifts within seconds, so a difference of 5 % shows only in many short turns.
 TURNS_OF_A_ROUND = 8
 
@@ -95,9 +95,10 @@ def _failures(run: Run, trees: Sequence[Path]) -> Iterator[Line]:
         split_evenly(zones, moves.PARTITIONS)
         records = map(partial(ycsb.record, chance=random.Random(SEED)), range(items))
         fill(zones.server.port, SIGNER, TABLE, records)
-    moves.rest(other)
 
     def repair(zones: Zones, zone: int) -> float:
+        for each in both:  # A node that was just filled or repaired still counts its items.
+            moves.rest(each)
         return moves.rebuild(zones, f"zone-{zone + 1}", partial(time.sleep, LOOK_SECONDS)).seconds
 
     repairs = [(repair(own, it), repair(other, it)) for it in range(min(run.rounds, ZONES))]
