@@ -243,7 +243,9 @@ class ArchiveManager:
         """Give a table's last policies and tags to its windows, because they may outlive it."""
         for each in list(self._record.timelines.values()):
             if each.days and each.table.table_id == table.table_id:
-                last = each.table.changed(policies=table.policies, tags=table.tags)
+                last = each.table.changed(
+                    policies=table.policies, tags=table.tags, access_revision=table.access_revision
+                )
                 self._record.change_timeline(each.name, table=last)
 
     async def before_deletion(self, table: Table) -> None:

@@ -52,6 +52,7 @@ class ArchivedAccess:
         if own and (table_id == own.table_id if table_id else await self._covers(own, seconds)):
             return []
         known = [*await self._lookups.result(self._stored, name, table_id), *self._recorded()]
+        known.sort(key=lambda each: each.access_revision)  # A record may lag behind a window.
         last = {each.table_id: each for each in known if _is_meant(each, name, table_id)}
         return [each for each in last.values() if own is None or each.table_id != own.table_id]
 
@@ -70,22 +71,18 @@ class ArchivedAccess:
         ]
 
     async def _stored(self, name: str, table_id: str) -> list[Table]:
-        """Return descriptions from the store. Of one table's, the newest is the last.
+        """Return descriptions from the store. Among equal revisions, the newest is the last.
 
-        A window that has ended misses later policies, but its pool's record has them. A pool that
-        was lost as a window began may have left only an older record.
+        A window that has ended misses later policies, but its pool's record has them.
         """
         timelines, _ = await self._context.reader.timelines()
         points, _ = await self._context.reader.retained_points()
         its = [each for each in timelines if each.days and _is_meant(each.table, name, table_id)]
-        its.sort(key=lambda each: each.earliest)
-        tables = [each.table for each in its]
-        began = {each.table.table_id: each.earliest for each in its}
+        tables = [each.table for each in sorted(its, key=lambda each: each.earliest)]
+        restorable = {each.table_id for each in tables}
         owners = {each.name.partition("/")[0] for each in its} - {self._manager.known_owner}
         for owner in sorted(owners):
-            if record := await self._pools.latest_record(owner):
-                described = {table_id for table_id, stamp in began.items() if stamp < record.stamp}
-                tables += (each for each in record.tables if each.table_id in described)
+            tables += (it for it in await self._pools.tables_of(owner) if it.table_id in restorable)
         return tables + [each.pin.table for each in backup.among(points) if each.is_system]
 
 

@@ -20,6 +20,7 @@ from stator_core.features.backups.requests import backup
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import shown_time
 from stator_core.model.formats.object_format import NotRestorable
+from stator_core.model.tables.table import Table
 from stator_node.features.backups.archive.reading.walk import get_object
 from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.pending import side_by_side
@@ -72,10 +73,10 @@ class PoolSources:
         record = record or pool_plan.without_record(owner, timelines, backups, asked)
         return StoredPool(record, timelines, backups)
 
-    async def latest_record(self, owner: str) -> PoolRecord | None:
-        """Raises NotRestorable."""
+    async def tables_of(self, owner: str) -> tuple[Table, ...]:
+        """Return the tables of a pool's latest record. Raises NotRestorable."""
         stamp = await self._at(owner, None)
-        return await self._record(owner, stamp) if stamp else None
+        return (await self._record(owner, stamp)).tables if stamp else ()
 
     async def _record(self, owner: str, stamp: int) -> PoolRecord:
         stored = await get_object(self._archive, pool_objects.record_name(owner, stamp))

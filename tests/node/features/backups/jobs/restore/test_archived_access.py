@@ -171,14 +171,13 @@ async def test_another_pools_ended_window_has_the_policy_of_that_pools_record():
 
 
 @in_virtual_time
-async def test_a_record_from_before_a_window_does_not_hide_its_policy():
-    old = await ArchivedPool().make("Music", recovery=False)
+async def test_an_older_record_does_not_hide_a_windows_policy():
+    old = await ArchivedPool().make("Music")
+    await asyncio.sleep(8)
+    await old.make("Other", recovery=False)  # So one record is newer than the window's beginning.
     await asyncio.sleep(8)
     stored = old.names(f"records/{old.owner}")
-    guarded = await guard(old)
-    on = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
-    await old.call("UpdateContinuousBackups", TableName="Music", **on)
-    pool = await old.lose()
+    guarded, pool = await guard(old), await old.lose()
     for name in set(pool.names(f"records/{old.owner}")) - set(stored):
         del pool.archive.objects[name]
 
