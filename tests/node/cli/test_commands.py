@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import re
 import tomllib
 
 import pytest
 import yaml
 
-from stator_node.cli.commands import parse
+from stator_node.cli.commands import COMMANDS, TASKS, parse
 from support.blackbox import ROOT
 
 SUPERVISOR = "supervisor --folder f --cluster-id c --seeds a:1"
@@ -77,3 +78,13 @@ def test_the_help_of_a_server_has_every_flag_under_a_topic(command, capsys):
     without_topic = capsys.readouterr().out.split("\noptions:\n")[1].split("\n\n")[0]
     assert without_topic.split()[:2] == ["-h,", "--help"]
     assert without_topic.count("--") == 1
+
+
+def test_the_help_lists_every_command_once_under_its_task(capsys):
+    with pytest.raises(SystemExit, match="0"):
+        parse(["--help"])
+
+    sections = dict(part.partition(":\n")[::2] for part in capsys.readouterr().out.split("\n\n"))
+    listed = {task: re.findall(r"^  (\S+)", sections[task], re.MULTILINE) for task in TASKS}
+    assert listed == {task: list(names) for task, names in TASKS.items()}
+    assert sum(map(len, listed.values())) == len(COMMANDS)
