@@ -7,8 +7,8 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from stator_node.cli.backups.arguments import ENDPOINT, default_endpoint
 from stator_node.cli.command import Command, run_of
+from stator_node.cli.server_flags import ENDPOINT_HELP, default_endpoint
 from stator_node.roles.flag_values import endpoint_of, port_of
 
 if TYPE_CHECKING:
@@ -24,8 +24,7 @@ def add(parser: argparse.ArgumentParser) -> None:
         type=endpoint_of,
         default=default_endpoint(),
         metavar="URL",
-        help="the URL of Stator's HTTP port (AWS_ENDPOINT_URL_DYNAMODB, AWS_ENDPOINT_URL or "
-        f"{ENDPOINT})",
+        help=ENDPOINT_HELP,
     )
     parser.add_argument(
         "--endpoint-certificate",

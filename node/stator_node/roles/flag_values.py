@@ -32,7 +32,7 @@ def endpoint_of(text: str) -> str:
     """A wrong one is not shown: it may have a password."""
     found = re.fullmatch(r"https?://(?:[\w.-]+|\[[\da-fA-F:.]+\])(?::(\d{1,5}))?/?", text, re.ASCII)
     if found is None or not 0 < int(found[1] or 1) <= 65535:
-        raise argparse.ArgumentTypeError("write https://HOST[:PORT], or the same with http")
+        raise argparse.ArgumentTypeError("this is no endpoint: write https://HOST[:PORT], or http")
     return text
 
 

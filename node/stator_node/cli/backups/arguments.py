@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import argparse
-import os
 import re
 from dataclasses import dataclass
 from datetime import datetime
 
 from stator_node.cli.command import Command, run_of, settings_from
+from stator_node.cli.server_flags import add_endpoint
 
-ENDPOINT = "http://127.0.0.1:8000"
 UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
 
 
@@ -109,39 +108,6 @@ def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Arc
         if made.owner is not None:
             parser.error("--owner goes with --all: choose a table by --table-id")
     return made
-
-
-def default_endpoint() -> str:
-    given = os.environ.get("AWS_ENDPOINT_URL_DYNAMODB") or os.environ.get("AWS_ENDPOINT_URL")
-    return given or ENDPOINT
-
-
-def add_endpoint(parser: argparse.ArgumentParser, *, is_repeated: bool = False) -> None:
-    """`is_repeated`: the parser above has them too, and gives the defaults."""
-    add_endpoint_url(parser, is_repeated=is_repeated)
-    parser.add_argument(
-        "--output",
-        choices=("table", "json"),
-        default=argparse.SUPPRESS if is_repeated else "table",
-        help="the output format (table)",
-    )
-
-
-def add_endpoint_url(parser: argparse.ArgumentParser, *, is_repeated: bool = False) -> None:
-    parser.add_argument(
-        "--endpoint-url",
-        type=_url,
-        default=argparse.SUPPRESS if is_repeated else default_endpoint(),
-        metavar="URL",
-        help=f"Stator's endpoint (AWS_ENDPOINT_URL_DYNAMODB, AWS_ENDPOINT_URL or {ENDPOINT})",
-    )
-
-
-def _url(text: str) -> str:
-    found = re.fullmatch(r"https?://(?:[\w.-]+|\[[\da-fA-F:]+\])(?::(\d{1,5}))?/?", text, re.ASCII)
-    if found is None or int(found[1] or 0) > 65535:
-        raise argparse.ArgumentTypeError(f"{text} is no endpoint: write it like {ENDPOINT}")
-    return text
 
 
 def _time(text: str) -> float:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import argparse
 from dataclasses import dataclass
 
-from stator_node.cli.backups.arguments import add_endpoint
 from stator_node.cli.command import Command, run_of, settings_from
+from stator_node.cli.server_flags import add_endpoint
 
 CHECK_PURPOSE = "check a table's indexes now and repair them, and compare its Regions"
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import argparse
 from dataclasses import dataclass
 
-from stator_node.cli.backups.arguments import add_endpoint
 from stator_node.cli.command import Command, run_of, settings_from
+from stator_node.cli.server_flags import add_endpoint
 
 UNDELETE_PURPOSE = "list the deleted tables that are still kept, or bring one back"
 PURGE_PURPOSE = "erase the items of a deleted table now; this cannot be undone"

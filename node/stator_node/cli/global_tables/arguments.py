@@ -5,8 +5,8 @@ from __future__ import annotations
 import argparse
 from dataclasses import dataclass
 
-from stator_node.cli.backups.arguments import add_endpoint
 from stator_node.cli.command import Command, run_of, unchecked
+from stator_node.cli.server_flags import add_endpoint
 
 OF_A_REGION = {
     "pause": "stop replication with a Region, both ways",

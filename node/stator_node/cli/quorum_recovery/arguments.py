@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stator_node.cli import options
-from stator_node.cli.backups.arguments import add_endpoint
 from stator_node.cli.command import Command, run_of, settings_from
+from stator_node.cli.server_flags import add_endpoint
 
 if TYPE_CHECKING:
     from stator_node.engine.transport.tls_files import TlsFiles

@@ -6,8 +6,8 @@ import argparse
 from dataclasses import dataclass
 from pathlib import Path
 
-from stator_node.cli.backups.arguments import add_endpoint_url
 from stator_node.cli.command import Command, run_of, settings_from
+from stator_node.cli.server_flags import add_endpoint_url
 
 TIMEOUT_SECONDS = 180  # With the cleanup, a run ends within the five minutes that Helm waits.
 

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Final
 
 from stator_node.cli import options
-from stator_node.cli.backups.arguments import ENDPOINT, default_endpoint
 from stator_node.cli.command import Command, run_of
+from stator_node.cli.server_flags import ENDPOINT_HELP, default_endpoint
 from stator_node.features.global_tables.flags import endpoints_of
 from stator_node.features.templates.settings import TemplateSettings
 from stator_node.roles import topics
@@ -75,7 +75,7 @@ def add(parser: argparse.ArgumentParser) -> None:
         "--endpoint-url",
         type=endpoint_of,
         metavar="URL",
-        help=f"the server (AWS_ENDPOINT_URL_DYNAMODB, AWS_ENDPOINT_URL or {ENDPOINT})",
+        help=ENDPOINT_HELP,
     )
     _add_parameter(parser)
     parser.add_argument(

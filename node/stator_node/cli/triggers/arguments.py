@@ -5,8 +5,8 @@ from __future__ import annotations
 import argparse
 from dataclasses import dataclass
 
-from stator_node.cli.backups.arguments import add_endpoint
 from stator_node.cli.command import Command, run_of
+from stator_node.cli.server_flags import add_endpoint
 
 _ON_DEAD_LETTERS = {
     "dead-letters": "list the records that a trigger has given up on, oldest first",

@@ -9,8 +9,9 @@ import argparse
 from dataclasses import dataclass
 from pathlib import Path
 
-from stator_node.cli.backups.arguments import add_endpoint, period
+from stator_node.cli.backups.arguments import period
 from stator_node.cli.command import Command, run_of, unchecked
+from stator_node.cli.server_flags import add_endpoint
 from stator_node.features.capacity import flags as capacity_flags
 
 HOT_PURPOSE = "show the most accessed and throttled keys of tables with Contributor Insights"

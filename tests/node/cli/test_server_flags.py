@@ -1,0 +1,37 @@
+"""Every command that asks a server finds it by the same flag, variables and default."""
+
+import pytest
+
+from stator_node.cli.commands import parse
+
+ASKING = (
+    *("hot", "cost", "check --status", "undelete", "purge Music", "recover", "smoke-test"),
+    *("archive status", "rehearse Music", "regions status", "triggers", "upgrade status"),
+    *("access explain dynamodb:Scan --user ada", "console"),
+)
+
+
+def endpoint_of(words: str) -> str:
+    settings = parse(words.split())
+    return getattr(settings, "endpoint_url", None) or settings.endpoint
+
+
+@pytest.mark.parametrize("command", ASKING)
+def test_the_flag_comes_before_the_variables_and_those_before_the_default(command, monkeypatch):
+    monkeypatch.delenv("AWS_ENDPOINT_URL_DYNAMODB", raising=False)
+    monkeypatch.delenv("AWS_ENDPOINT_URL", raising=False)
+    assert endpoint_of(command) == "http://127.0.0.1:8000"
+    monkeypatch.setenv("AWS_ENDPOINT_URL", "http://general")
+    assert endpoint_of(command) == "http://general"
+    monkeypatch.setenv("AWS_ENDPOINT_URL_DYNAMODB", "http://specific")
+    assert endpoint_of(command) == "http://specific"
+    assert endpoint_of(f"{command} --endpoint-url http://given") == "http://given"
+    assert endpoint_of(f"{command} --endpoint-u=http://given") == "http://given"
+
+
+def test_a_wrong_url_is_not_repeated_because_it_may_have_a_password(capsys):
+    with pytest.raises(SystemExit, match="2"):
+        parse(["hot", "--endpoint-url", "http://ada:hunter2@host"])
+
+    said = capsys.readouterr().err
+    assert "this is no endpoint" in said and "hunter2" not in said
