@@ -11,7 +11,8 @@ from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.timelines import RetainedPoint
 from stator_core.features.backups.requests.backup import Backup, among
 
-HIDDEN_SECONDS: Final = 86_400  # before an expired backup is removed: the clock may have jumped
+# An expired backup stays hidden this long before it is removed, because the clock may have jumped.
+HIDDEN_SECONDS: Final = 86_400
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +32,10 @@ class BackupDeletionRequested(PointEvidence):
 
 
 def backup_deletion_requested(backup: Backup, operator_reason: str) -> BackupDeletionRequested:
-    """Raises ValidationException for a SYSTEM backup."""
+    """Return the evidence of a requested deletion.
+
+    Raises ValidationException for a SYSTEM backup.
+    """
     backup.check_deletable()
     return BackupDeletionRequested(backup.pin.name, operator_reason)
 
@@ -44,7 +48,10 @@ class BackupExpired(PointEvidence):
 
 
 def backup_expired(backup: Backup, now: float, hidden_seconds: float) -> BackupExpired | None:
-    """`hidden_seconds`: for how long it has been expired, by a clock that never jumps."""
+    """Return the evidence that a backup has been expired for long enough to be removed, or None.
+
+    `hidden_seconds` is how long it has been expired, by a clock that never jumps.
+    """
     is_over = backup.has_expired(now) and hidden_seconds >= HIDDEN_SECONDS
     return BackupExpired(backup.pin.name) if is_over else None
 
@@ -71,7 +78,10 @@ class PointOfJob(PointEvidence):
 
 
 def point_of_job(point: RetainedPoint) -> PointOfJob | None:
-    """Nobody else was promised such a point. If its job still runs, that fails and says so."""
+    """Return the evidence that a point belongs to a job, or None if it is a backup.
+
+    Nobody but the job was promised such a point. If the job still runs, it fails and says why.
+    """
     return None if among([point]) else PointOfJob(point.name)
 
 
@@ -87,7 +97,10 @@ class ManagerRecord(Protocol):
 
 
 def _is_current(record: ManagerRecord) -> bool:
-    """A record that was rewound, or that a copy's manager has passed, may lack some need."""
+    """Return whether the record can be trusted to know everything that is still needed.
+
+    That is not so if it was rewound, or if the manager of a copy of the data has got ahead of it.
+    """
     return not record.is_lost and not record.wary_seconds
 
 
@@ -136,5 +149,8 @@ class ObjectSuperseded(ObjectEvidence):
 
 
 def object_superseded(record: ManagerRecord, *prefixes: str) -> ObjectSuperseded | None:
-    """Call it once the store has confirmed the later objects."""
+    """Return the evidence that later objects replace these, or None if the record is in doubt.
+
+    Call it only once the store has confirmed the later objects.
+    """
     return ObjectSuperseded(prefixes) if _is_current(record) else None

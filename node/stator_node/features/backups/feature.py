@@ -22,14 +22,15 @@ if TYPE_CHECKING:
 
 class Backups(Feature):
     operations = OPERATIONS
-    service: BackupService  # of the present control role, as is the next
+    service: BackupService  # This and the archive belong to the present control role.
     archive: ArchiveManager | None  # None: there is no object store
 
     def node_flags(self, settings: LocalSettings) -> list[str]:
         if (store := settings.store) is None:
             return []
         try:
-            if store.makes_keys:  # They are told of a file, and make none.
+            # The storage processes are given the key's file, and do not make it.
+            if store.makes_keys:
                 make_keys(store.keys)
         except OSError as error:
             raise CannotStart(f"the archive's key cannot be made: {error}") from error

@@ -78,7 +78,10 @@ def _settings(
     parsed: argparse.Namespace,
     default: StoreSettings | None = None,
 ) -> StoreSettings | None:
-    """An archive that is named needs keys that are named: made ones would be lost with the disk."""
+    """Return the object store's settings from the flags.
+
+    A named archive needs named keys, because generated keys would be lost with the disk.
+    """
     keys, reach = (
         parsed.archive_keys,
         (parsed.store_endpoint, parsed.store_region, parsed.store_credentials),

@@ -58,7 +58,7 @@ def bundle_name(owner: str, writer: int, number: int) -> str:
 
 
 def encode_bundle(name: str, bundle: Bundle, packed: Sequence[bytes] = ()) -> bytes:
-    """`packed` has the records of all its parts, if the caller has packed them already."""
+    """Encode a bundle. `packed` has the records of all its parts, if they are packed already."""
     index = [
         (timeline, *(f"{number:x}" for number in (*cover, partition_id, cursor, len(records))))
         for timeline, cover, partition_id, cursor, records in bundle.parts
@@ -69,7 +69,7 @@ def encode_bundle(name: str, bundle: Bundle, packed: Sequence[bytes] = ()) -> by
 
 
 def read_bundle(name: str, stored: bytes) -> Bundle:
-    """Raises NotRestorable."""
+    """Decode a stored bundle. Raises NotRestorable."""
     head, records = object_format.read(name, stored)
     parts = []
     for timeline, *numbers in head["parts"]:

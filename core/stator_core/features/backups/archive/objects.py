@@ -135,7 +135,7 @@ def encode_timeline(timeline: Timeline) -> bytes:
         "earliest": timeline.earliest,
         "days": timeline.days,
     }
-    if timeline.unsure:  # Older releases ignore this member.
+    if timeline.unsure:  # Older versions ignore this member.
         head["unsure"] = [list(each) for each in timeline.unsure]
     return encode(TIMELINES + timeline.name, head)
 

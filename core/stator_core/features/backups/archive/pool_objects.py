@@ -68,7 +68,7 @@ def outdated(stamps: Sequence[int], horizon: int) -> list[int]:
 def encode_record(record: PoolRecord) -> bytes:
     tables = [table.to_json(each) for each in record.tables]
     head: dict[str, object] = {"account": record.account, "label": record.label, "tables": tables}
-    if record.interval_seconds != INTERVAL_SECONDS:  # Older releases ignore this member.
+    if record.interval_seconds != INTERVAL_SECONDS:  # Older versions ignore this member.
         head["interval"] = record.interval_seconds
     parts = [(kind.encode(), content) for kind, content in sorted(record.parts.items())]
     return object_format.encode(record_name(record.owner, record.stamp), head, parts)

@@ -20,7 +20,8 @@ from stator_core.features.backups.requests.recovery import why_unsure
 from stator_core.model.tables.status import is_of_rehearsal
 from stator_core.model.tables.table import Table
 
-# Older releases stored no watermark. There, a window that ends this much early is an idle table's.
+# Older versions stored no watermark. In their archives, a window that ends this much before the
+# others belongs to an idle table.
 IDLE: Final = stamp_at(10_000)
 LATE: Final = stamp_at(60_000)
 EMPTY: Final = "it has neither point-in-time recovery nor a backup: it is made empty"
@@ -41,7 +42,7 @@ Windows = Mapping[str, Sequence[Window]]  # by TableId
 
 
 class TablePlan(NamedTuple):
-    """A table is restored from `timeline` as of `stamp`, or made empty without one."""
+    """The plan for one table: restore it from `timeline` as of `stamp`, or else make it empty."""
 
     name: str
     timeline: str = ""

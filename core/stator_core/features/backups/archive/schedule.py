@@ -69,7 +69,7 @@ class ArchivedLoad(NamedTuple):
 
 
 class Kept(NamedTuple):
-    """Bytes before compression. Those of `bases` are counted as DynamoDB bills them."""
+    """The bytes that the store keeps, before compression. `bases` counts them as DynamoDB bills."""
 
     bases: float
     changes: float

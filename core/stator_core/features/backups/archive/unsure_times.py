@@ -21,7 +21,7 @@ SMALL_STEP_UNDONE_SECONDS: Final = 300.0  # Only so soon does another step count
 
 
 class Unsure(NamedTuple):
-    """Moments after `since` and before `until` cannot be restored. All three times are timestamps.
+    """A span of time that cannot be restored, from `since` to `until`. All times are timestamps.
 
     `noticed` is when timestamps were first seen ahead of the clock. `since` is 0 until it is found
     from the changes before that. A span `is_open`, and has no end, until the clock has caught up.
@@ -101,11 +101,11 @@ class ClockWatch:
         )
 
     def _after_step(self, spans: Spans, step: _Step, newest: int, now: int) -> Spans:
-        """A step that undoes the last one shows that the clock was wrong between the two.
+        """Return the spans, with the times that this step of the clock has made unsure.
 
-        A step forwards alone is taken as true: a machine that was paused makes one. A small step
-        back misdates only the seconds that the clock shows twice, unless timestamps are further
-        ahead.
+        A step that undoes the last one shows that the clock was wrong between the two. A step
+        forwards alone is taken as true: a machine that was paused makes one. A small step back
+        misdates only the seconds that the clock shows twice, unless timestamps are further ahead.
         """
         earlier, self._last_step = self._last_step, step
         if earlier.is_undone_by(step):

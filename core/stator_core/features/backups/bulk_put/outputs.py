@@ -1,4 +1,4 @@
-"""What a bulk put tells: its rows of errors and failed conditions, its manifest and its usage.
+"""The outputs of a bulk put: its rows of errors and failed conditions, its manifest and usage.
 
 The names and members are DynamoDB's (captured 2026-10).
 """
@@ -33,13 +33,13 @@ _WITH_IMAGE: Final = (
 
 
 def folder_of(output: Members) -> str:
-    """Where all bulk operations with this OutputS3Configuration write."""
+    """Return the folder into which all bulk operations with this OutputS3Configuration write."""
     prefix = output.get("S3KeyPrefix", "").removesuffix("/")
     return f"{prefix}/" * bool(prefix) + "AWSDynamoDB/BulkOperation/"
 
 
 class Names(NamedTuple):
-    """Of one operation's objects."""
+    """The names of one bulk operation's output objects."""
 
     beginning: str
 
@@ -61,7 +61,7 @@ def source_arn(bucket: str, name: str) -> str:
 
 
 def image_of(item: Any, fault: str) -> bytes:
-    """A record's item as JSON, if the row of this fault shows it. Else empty."""
+    """Return a record's item as JSON if the row of this fault shows it, and else no bytes."""
     if any(words in fault for words in _WITH_IMAGE):
         with suppress(orjson.JSONEncodeError):  # It is nested more than a hundred levels deep.
             return orjson.dumps({"Item": item})
@@ -69,7 +69,7 @@ def image_of(item: Any, fault: str) -> bytes:
 
 
 def row(source: str, index: int | None, image: bytes, outcome: Outcome) -> str:
-    """`index` None: the record has stopped its object."""
+    """Return the output row for a record. `index` is None if the record has stopped its object."""
     location = {"inputSourceArn": source} | ({} if index is None else {"itemIndex": index})
     told: Members = {"itemLocation": location, "errorMessages": [outcome.fault]}
     if image:
@@ -80,14 +80,14 @@ def row(source: str, index: int | None, image: bytes, outcome: Outcome) -> str:
 
 
 def manifest_line(source: str, etag: str, status: str, records: int) -> bytes:
-    """The first so many records were processed."""
+    """Return the manifest's line for an object, whose first `records` records were processed."""
     ranges = [[0, records - 1]] if records else []
     entry = {"inputSourceArn": source, "fileProcessingStatus": status, "processedRanges": ranges}
     return orjson.dumps(entry | {"etag": etag}) + b"\n"
 
 
 def usage_shown(table_name: str, usage: Mapping[str, int]) -> list[Members]:
-    """BulkOperationUsage."""
+    """Return the member BulkOperationUsage of a bulk put's description."""
     total = sum(size for part, size in usage.items() if not part.startswith(VECTORS))
     shown: Members = {"TableName": table_name, "BulkPutBytes": total}
     shown[TABLE] = {"BulkPutBytes": usage.get(TABLE, 0)}

@@ -30,11 +30,14 @@ _MEMBERS: Final = frozenset(("Item", CONDITION, NAMES, VALUES))
 
 
 class StopsObject(Exception):
-    """Nothing after this record is read."""
+    """A record is so malformed that nothing after it in its object is read."""
 
 
 def request_of(record: Record, table_name: str) -> PutItem:
-    """It is not checked against the table yet. Raises StopsObject, and PutItem's DynamoDBError."""
+    """Parse a record into a PutItem, which is not checked against the table yet.
+
+    Raises StopsObject, and PutItem's DynamoDBError.
+    """
     if len(record) != 1 or type(record.get("Item")) is not dict:
         _check_form(record)
     item = record["Item"]
@@ -55,7 +58,7 @@ def request_of(record: Record, table_name: str) -> PutItem:
 
 
 def fault_of(error: DynamoDBError) -> str:
-    """PutItem's text, as it is told of a record or of an import's row."""
+    """Return the text of a PutItem's error, as it is shown for a record or an import's row."""
     fault = (error.message or "A value has the wrong JSON type").removeprefix(ENVELOPE)
     return fault[:FAULT_CHARACTERS_MAX]
 
@@ -72,7 +75,10 @@ def _check_form(record: Record) -> None:
 
 
 def _check_readable(values: Iterable[Any]) -> None:
-    """With a stack of its own: the values may be nested deeper than Python's."""
+    """Raise StopsObject if a value has an unknown type, or a malformed number or binary.
+
+    It does not recurse, because the values may be nested deeper than Python's stack allows.
+    """
     unread = list(values)
     while unread:
         value = unread.pop()
@@ -93,7 +99,7 @@ def _check_readable(values: Iterable[Any]) -> None:
 
 
 def _is_number(content: Any) -> bool:
-    """Also one that is too large or too precise."""
+    """Return whether this is the text of a number, even of one that is too large or precise."""
     if type(content) is not str:
         return False
     try:

@@ -62,7 +62,7 @@ _IN_USE: Final = "Attempt to change a resource which is still in use: "
 
 
 def parse_start(body: Members) -> Members:
-    """What is asked, with the table's bare name and the tier filled in."""
+    """Check StartBulkPutItems, and return its members with the table's bare name and the tier."""
     check(body, START)
     asked: Members = known(body, START)
     asked["TableName"] = read_table_name(body)
@@ -101,7 +101,7 @@ def _collect_place(violations: Violations, path: str, place: Members | None) -> 
 
 
 def with_defaults(asked: Members, account: str) -> Members:
-    """As two requests with one token are compared."""
+    """Fill in a request's defaults, so that two requests with one token can be compared."""
     place = {"S3BucketOwner": account, "S3KeyPrefix": ""}
     kinds = {"OutputType": sorted(set(asked[OUTPUT]["OutputType"]))}
     source = {**place, "InputCompressionType": "NONE", **asked[INPUT]}
@@ -109,7 +109,10 @@ def with_defaults(asked: Members, account: str) -> Members:
 
 
 def checked_table(asked: Members, table: Table | None, busy: Iterable[str]) -> Table:
-    """The table, if it takes this bulk put. `busy` has the TableIds of those under way."""
+    """Return the table, or raise if it cannot take this bulk put.
+
+    `busy` has the TableIds of the tables that have a bulk put under way.
+    """
     if table is None or not table.is_served:
         raise status.not_found(asked["TableName"])
     if table.replication is not None:
@@ -126,7 +129,7 @@ def checked_table(asked: Members, table: Table | None, busy: Iterable[str]) -> T
 
 
 def description(asked: Members, table: Table, now: float) -> Members:
-    """The BulkOperationDescription without ARN, status and counts."""
+    """Return the BulkOperationDescription without its ARN, status and counts."""
     shown = {name: member for name, member in asked.items() if name != "TableName"}
     details = [{"TableName": table.name, "TableId": table.table_id}]
     return {"TableDetails": details, **shown, "StartTime": now}

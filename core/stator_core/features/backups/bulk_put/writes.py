@@ -8,7 +8,7 @@ Invariant: a record is judged once. Its outcome is stored with its write, in a m
 (`transactions/series.py`). A repeat is told that outcome and writes nothing, so it neither replaces
 a client's later write nor fails on the item that it wrote itself.
 
-The first release with bulk puts sends no positions or marks, ignores those that it gets, and names
+The first version with bulk puts sends no positions or marks, ignores those that it gets, and names
 only records with a condition.
 """
 
@@ -48,10 +48,11 @@ from stator_core.requests.items.put_item import PutItem
 from stator_core.requests.members.return_values import CONDITION_FAILED
 
 VERSION: Final = 1
-ANSWER_BYTES_MAX: Final = 1 << 20  # of old items. The one that passes it is the last.
+ANSWER_BYTES_MAX: Final = 1 << 20  # An answer ends with the old item that takes it past this size.
 TABLE: Final = "Table"
 VECTORS: Final = "VectorIndexes"
-INDEX_BITS: Final = 48  # of a position's number. The bits above count the objects.
+# These low bits of a position count an object's records, and the bits above count the objects.
+INDEX_BITS: Final = 48
 _COUNTED_BEFORE: Final = b"[0,{}]"
 
 # Bytes by `TABLE`, or by BulkOperationUsage's member for a kind of index, a space and its name.
@@ -76,7 +77,10 @@ class Request(NamedTuple):
 
 
 class Outcome(NamedTuple):
-    """`units` count against MaxWriteRequestUnits. `old` is the item that a condition failed on."""
+    """The outcome of one record.
+
+    `units` count against MaxWriteRequestUnits, and `old` is the item on which a condition failed.
+    """
 
     units: int
     usage: Usage
@@ -89,12 +93,15 @@ class Outcome(NamedTuple):
 
 
 def name_of(operation: str, object_name: str, index: int) -> bytes:
-    """The same in every try."""
+    """Return the name of a record's memo, which is the same in every try."""
     return blake2b(orjson.dumps((operation, object_name, index)), digest_size=DIGEST_BYTES).digest()
 
 
 def series_of(plan: str, share: int | None = None) -> bytes:
-    """The series of one share's records. Without a share: of tasks that were told no series."""
+    """Return the series of one share's records.
+
+    Without `share`, return the series of the tasks that were not given one.
+    """
     return blake2b(orjson.dumps((plan, share)), digest_size=series.SERIES_BYTES).digest()
 
 
@@ -110,7 +117,7 @@ def encode(request: Request) -> bytes:
 
 
 def decode(table: Table, body: bytes) -> Request:
-    """Raises ValueError."""
+    """Decode a request of a bulk put. Raises ValueError."""
     asked = orjson.loads(body)
     if asked["version"] != VERSION:
         raise ValueError(f"a bulk put has version {asked['version']}, this code reads {VERSION}")
@@ -133,9 +140,10 @@ def write(
     stage: Callable[[Sequence[StoredWrite]], None],
     write_view: WriteView,
 ) -> bytes:
-    """Stages each write before it evaluates the next, and returns the answer. No meter is asked.
+    """Write a request's records, and return the answer.
 
-    The partition's range begins at `anchor`.
+    Each write is staged before the next is evaluated, and no meter is charged. The partition's
+    range begins at `anchor`.
     """
     for mark in request.marks:
         if marking := series.marking(anchor, mark, write_view):
@@ -162,7 +170,7 @@ def write(
 
 
 def reads_of(table: Table, request: Request, anchor: bytes) -> Iterator[tuple[StoredFamily, bytes]]:
-    """What `write` may read, so that it can be brought into memory before."""
+    """Yield the keys that `write` may read, so that they can be brought into memory first."""
     positions = (*request.marks, *(put.position for put in request.puts))
     for named in dict.fromkeys(each[: series.SERIES_BYTES] for each in positions):
         yield "transactions", series.mark_key(anchor, named)
@@ -185,7 +193,7 @@ def _memo(key: bytes, position: bytes, answer: bytes, write_view: WriteView) -> 
 def _evaluated(
     table: Table, request: PutItem, write_view: WriteView
 ) -> tuple[list[StoredWrite], bytes]:
-    """The writes of one record, and its outcome as JSON."""
+    """Evaluate one record, and return its writes and its outcome as JSON."""
     try:
         request.check(table)
         evaluation = evaluate_write(table, request, write_view.view, write_view.stamp())
@@ -200,7 +208,10 @@ def _evaluated(
 
 
 def _used(size: int, changes: Sequence[IndexChange]) -> tuple[int, Usage]:
-    """Bytes are not rounded to a KB, but each write counts at least one."""
+    """Return the units and bytes that a write has used.
+
+    Bytes are not rounded up to whole KB, but each write counts as at least one KB.
+    """
     units, usage = capacity.write_units(0, size), {TABLE: max(size, WRITE_UNIT_BYTES)}
     for change in changes:
         if change.index.vector is not None:  # It takes no units.

@@ -42,7 +42,7 @@ class Backup:
     pin: RetainedPoint
 
     def __getitem__(self, member: str) -> Any:
-        """A member of its BackupDetails that never changes."""
+        """Return a member of the BackupDetails that never changes."""
         return self.pin.note["backup"]["BackupDetails"][member]
 
     @property
@@ -81,12 +81,15 @@ def among(retained_points: Iterable[RetainedPoint]) -> list[Backup]:
 
 
 def pin_name(arn: str) -> str:
-    """Names of objects are not encrypted, so this does not tell the table."""
+    """Return the name of a backup's retained point.
+
+    It is a hash, because the names of objects are not encrypted and must not reveal the table.
+    """
     return f"backup-{xxh3_128_hexdigest(arn.encode())}"
 
 
 def parse_create(body: Members) -> tuple[str, str]:
-    """The names of the table and of the backup."""
+    """Check CreateBackup, and return the names of the table and of the backup."""
     check(body, CREATE_SHAPE)
     table_name, violations = read_table_name(body), Violations()
     violations.require("backupName", body.get("BackupName"))
@@ -106,7 +109,10 @@ def parse_arn(body: Members) -> str:
 def find(
     retained_points: Mapping[str, RetainedPoint], text: str, account: str, region: str, now: float
 ) -> Backup:
-    """The backup of a parsed ARN. One that exists is found whatever Region and account it names."""
+    """Return the backup of a parsed ARN, or raise DynamoDB's error.
+
+    A backup that exists is found whatever Region and account its ARN names.
+    """
     pin = retained_points.get(pin_name(text))
     if pin is not None and not Backup(pin).has_expired(now):
         return Backup(pin)
@@ -122,7 +128,7 @@ def find(
 def described(
     table: Table, statistics: TableStatistics, name: str, now: float, digits: str
 ) -> Members:
-    """The BackupDescription of a new backup, without its status. `digits` end its ARN."""
+    """Return the BackupDescription of a new backup, without its status. `digits` end its ARN."""
     shown, now = description(table, statistics), milliseconds(now)
     copied = "TableName", "TableId", "TableArn", "TableSizeBytes", "ItemCount", "KeySchema"
     return {
@@ -151,7 +157,7 @@ def described_at_deletion(table: Table, statistics: TableStatistics, now: float)
 
 
 def features_of(table: Table) -> Members:
-    """SourceTableFeatureDetails."""
+    """Return the SourceTableFeatureDetails of a backup of this table."""
     shown = description(table.changed(change_under_way=None))
     features = only(shown, "SSEDescription")
     for kind in ("LocalSecondaryIndexes", "GlobalSecondaryIndexes"):
@@ -170,7 +176,7 @@ def features_of(table: Table) -> Members:
 
 
 def throughput_of(shown: Members) -> Members:
-    """Units and maxima of a described table or index, as a request has them."""
+    """Return the units and maxima of a described table or index, as a request would have them."""
     told = only(shown, "OnDemandThroughput")
     if units := shown.get("ProvisionedThroughput"):
         told["ProvisionedThroughput"] = only(units, "ReadCapacityUnits", "WriteCapacityUnits")

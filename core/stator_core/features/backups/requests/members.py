@@ -32,7 +32,7 @@ def source_table(tables: Mapping[str, Table], name: str) -> Table:
 
 
 def required_arn(body: Members, member: str) -> str:
-    """The ARN of a backup or a job, checked for its length alone. Raises ValidationException."""
+    """Return the ARN of a backup or job, checking only its length. Raises ValidationException."""
     path, arn, violations = path_name(member), body.get(member), Violations()
     violations.require(path, arn)
     violations.length(path, arn, BACKUP_ARN_CHARACTERS_MIN, BACKUP_ARN_CHARACTERS_MAX)
@@ -45,10 +45,10 @@ def only(members: Members, *names: str) -> Members:
 
 
 def in_milliseconds(seconds: float) -> int:
-    """Of any number that a client may send as a time."""
+    """Convert any number that a client may send as a time to milliseconds in the valid range."""
     return round(min(max(seconds, 0), LAST_SECOND) * 1000)
 
 
 def shown_time(seconds: float) -> str:
-    """As in the text of an error (UNCONFIRMED)."""
+    """Format a time for the text of an error. The form is UNCONFIRMED."""
     return time_text(_EPOCH + timedelta(milliseconds=in_milliseconds(seconds)), "milliseconds")

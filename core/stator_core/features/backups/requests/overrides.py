@@ -79,7 +79,7 @@ def definition(source: Table, body: Members) -> Members:
             used.update(each["AttributeName"] for each in _elements(index))
     attributes = shown["AttributeDefinitions"]
     table["AttributeDefinitions"] = [each for each in attributes if each["AttributeName"] in used]
-    # A key that it named before anything was encrypted is not the one that it has.
+    # If the source named a KMS key before anything was encrypted, it does not use that key.
     own = {"Enabled": True} if source.sse and source.key_name == "" else source.sse
     if encryption := asked.get("SSESpecification", own):
         table["SSESpecification"] = dict(encryption)
@@ -100,7 +100,7 @@ def _elements(index: Members) -> list[Members]:
 
 
 def _match(wanted: Members, present: list[Members]) -> Members:
-    """The source's index with these keys and this projection; of several, that of the same name."""
+    """Return the source's index with the wanted keys and projection, preferring the same name."""
     name = wanted["IndexName"]
     alike = [each for each in present if _form(each) == _form(wanted)]
     if not alike:

@@ -36,7 +36,7 @@ def parse_describe(body: Members) -> str:
 
 
 def parse_update(body: Members) -> tuple[str, int]:
-    """The table's name, and the days; 0 switches recovery off."""
+    """Check UpdateContinuousBackups, and return the table's name and the days (0 means off)."""
     check(body, UPDATE_SHAPE)
     name, violations = read_table_name(body), Violations()
     path = "pointInTimeRecoverySpecification"
@@ -53,7 +53,10 @@ def parse_update(body: Members) -> tuple[str, int]:
 
 
 def answer(window: Window | None, days: int = 0) -> Members:
-    """With `days` but no window, recovery is on, and no time is known to be restorable yet."""
+    """Return the answer that describes a table's recovery.
+
+    With `days` but no window, recovery is on, and no time is known to be restorable yet.
+    """
     recovery: Members = {"PointInTimeRecoveryStatus": "DISABLED"}
     if window is not None:
         recovery = {"PointInTimeRecoveryStatus": "ENABLED", **shown(window)}
@@ -79,12 +82,12 @@ def times_of(window: Window) -> tuple[int, float]:
 
 
 def _latest_time(window: Window) -> int:
-    """In milliseconds."""
+    """Return the latest restorable time in milliseconds, which is never in the future."""
     return milliseconds_of(min(window.latest, window.present or window.latest))
 
 
 def why_unsure(window: Window, stamp: int, table_name: str) -> str | None:
-    """Why this moment of a window cannot be restored, if a wrong clock has made it unsure."""
+    """Explain why a moment cannot be restored if a wrong clock made it unsure, or return None."""
     if (span := span_around(window.unsure, stamp)) is None:
         return None
     since, until = (shown_time(milliseconds_of(each) / 1000) for each in span[:2])
@@ -96,7 +99,7 @@ def why_unsure(window: Window, stamp: int, table_name: str) -> str | None:
 
 
 def seconds_of(window: Window | None, moment: Moment) -> float:
-    """The time that a restore of the latest state shows."""
+    """Return the time that a restore of the latest state shows."""
     return (milliseconds_of(moment.stamp) if window is None else _latest_time(window)) / 1000
 
 

@@ -72,7 +72,7 @@ def parse_to_point(body: Members, account: str, region: str) -> tuple[str, float
 
 
 def summary(source: Table, backup_arn: str | None, seconds: float) -> Members:
-    """The RestoreSummary of the new table."""
+    """Return the RestoreSummary of the new table."""
     shown = {"SourceTableArn": source.arn, "RestoreDateTime": seconds, "RestoreInProgress": True}
     return shown if backup_arn is None else {"SourceBackupArn": backup_arn, **shown}
 

@@ -25,7 +25,11 @@ OWNER_PATTERN = "^[0-9a-f]{32}$"
 
 @dataclass(frozen=True, slots=True)
 class RestoreAll:
-    """`owner` None: the only other pool of the archive. `seconds` None: the latest instant."""
+    """A parsed StatorRestoreAll.
+
+    An `owner` of None means the archive's only other pool. `seconds` of None means the latest
+    instant.
+    """
 
     owner: str | None
     seconds: float | None
@@ -87,7 +91,7 @@ def with_access_of(source: Table, served: Table) -> Table:
 
 
 def _policies(source: Table, arn: str, label: str | None) -> tuple[ResourcePolicy, ...]:
-    """The stream is a new one, and its policy names it."""
+    """Return the source's policies, with that of its stream rewritten to name the new stream."""
     own = [each for each in source.policies if each.stream_label is None]
     old = source.latest_stream_label
     if label is None or old is None or (policy := source.policy_of(old)) is None:

@@ -70,7 +70,7 @@ SHAPE = Structure(
 
 
 class Selection:
-    """What a FilterSpecification keeps: what a Query or Scan with its members would."""
+    """Selects what a FilterSpecification keeps, as a Query or Scan with its members would."""
 
     def __init__(self, asked: Members, table: Table) -> None:
         body = {"TableName": table.name, **asked.get("FilterSpecification", {})}
@@ -91,7 +91,7 @@ class Selection:
 
 
 def parse(body: Members) -> Members:
-    """What is asked, checked as far as that needs no table."""
+    """Return the request's members, checked as far as that is possible without the table."""
     check(body, SHAPE)
     asked: Members = known(body, SHAPE)
     violations = Violations()
@@ -121,7 +121,10 @@ def parse(body: Members) -> Members:
 
 
 def description(asked: Members, table: Table, now: float) -> Members:
-    """The ExportDescription without ARN, token and status."""
+    """Check the request against the table, and return the ExportDescription.
+
+    That lacks the ARN, the token and the status.
+    """
     _check_type(asked)
     if len(asked.get("S3Prefix", "").encode()) > PREFIX_BYTES_MAX:
         raise invalid("S3 Prefix is too long")
@@ -139,7 +142,10 @@ def description(asked: Members, table: Table, now: float) -> Members:
 
 
 def needed(shown: Members, table: Table, window: Window | None) -> tuple[Moment, int]:
-    """A description's moment, and the timestamp after which its changes count; 0: a full export."""
+    """Return an export's moment, and the timestamp after which its changes count.
+
+    That timestamp is 0 for a full export.
+    """
     window = required_window(window, table.name)
     period = shown.get(PERIOD)
     first = _milliseconds(period["ExportFromTime"] if period else shown["ExportTime"])

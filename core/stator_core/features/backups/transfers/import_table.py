@@ -43,7 +43,7 @@ SHAPE = Structure(
 
 
 def parse(body: Members) -> Members:
-    """What is asked. Its member `TABLE` is a valid body of CreateTable."""
+    """Check ImportTable, and return its members. The member `TABLE` is a valid CreateTable."""
     check(body, SHAPE)
     asked: Members = known(body, SHAPE)
     violations = Violations()
@@ -71,7 +71,7 @@ def parse(body: Members) -> Members:
 
 
 def description(asked: Members, table_arn: str, table_id: str, now: float) -> Members:
-    """The ImportTableDescription without ARN, token, status and counts."""
+    """Return the ImportTableDescription without its ARN, token, status and counts."""
     _, partition, _, region, account, _ = table_arn.split(":")
     logs = f"arn:{partition}:logs:{region}:{account}:log-group:/aws-dynamodb/imports:*"
     return {

@@ -38,7 +38,10 @@ _OF_IMPORT: Final = (
 
 
 def described_arn(body: Members, kind: str, account: str) -> str:
-    """`kind` is export or import."""
+    """Check DescribeExport or DescribeImport, and return its ARN.
+
+    `kind` is "export" or "import".
+    """
     check(body, DESCRIBE_EXPORT if kind == "export" else DESCRIBE_IMPORT)
     arn = parse_dated_arn(required_arn(body, f"{kind.title()}Arn"), kind)
     if arn is None or not arn.is_valid:
@@ -78,7 +81,10 @@ def list_imports(body: Members, imports: Iterable[Members], account: str) -> Mem
 def check_page(
     size_member: str, size: int | None, token: str | None, *, token_characters_min: int
 ) -> None:
-    """The token's pattern is judged only when the size and the token's length are right."""
+    """Check a page's size and token.
+
+    The token's pattern is checked only if the size and the token's length are right.
+    """
     violations = Violations()
     violations.range(size_member, size, 1, PAGE_ENTRIES_MAX)
     violations.length("nextToken", token, token_characters_min, 1024)

@@ -19,7 +19,7 @@ _FASTER: Final = {_BUCKET: r"[a-z0-9A-Z][.\-\w]*[a-z0-9A-Z]"}
 
 
 def known(value: Any, shape: Shape) -> Any:
-    """A checked value without the members that its shape does not have."""
+    """Return a checked value without the members that its shape does not have."""
     if value and isinstance(shape, Structure):
         return {name: known(value[name], of) for name, of in shape.members.items() if name in value}
     if value and isinstance(shape, List):
@@ -45,7 +45,7 @@ def collect_bucket(violations: Violations, path: str, members: Members) -> None:
 
 
 def table_name_in(arn: str, account: str) -> str:
-    """Of the member TableArn, which takes no bare name."""
+    """Return the table's name in the member TableArn, which does not accept a bare name."""
     violations = Violations()
     violations.length("tableArn", arn, 1, TABLE_ARN_CHARACTERS_MAX)
     violations.raise_any()

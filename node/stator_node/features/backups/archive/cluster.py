@@ -38,7 +38,10 @@ NOT_ALL_ABLE = "Some storage nodes are of an older version, or have no archive y
 
 
 class ClusterPartitions:
-    """`describe` sends a table's descriptor to its partitions, and says whether all have it."""
+    """The partitions of a cluster, as the archive manager reaches them.
+
+    `describe` sends a table's descriptor to its partitions, and says whether all have it.
+    """
 
     def __init__(
         self, view: ClusterView, describe: Callable[[Table], Awaitable[bool]], clock: Clock
@@ -145,7 +148,7 @@ class ClusterPartitions:
         return [Progress(*each) for reports, _ in answers for each in reports]
 
     def stop(self) -> None:
-        """The nodes go on by themselves."""
+        """Do nothing, because the nodes go on archiving by themselves."""
 
     def _lacks_store(self, node_id: str) -> bool:
         node = self._view.nodes.get(node_id)

@@ -51,7 +51,7 @@ class LocalPartitions:
         return ""  # The record is in the tables' own store.
 
     def check_able(self) -> None:
-        """There is no other process."""
+        """Do nothing, because there is no other process that could be unable."""
 
     async def close(self, table: Table) -> None:
         self.catalog.withdraw(table.name)

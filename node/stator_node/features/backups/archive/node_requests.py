@@ -54,7 +54,7 @@ SLICING = "writing a slice of a base"
 
 
 class ArchiveRequests:
-    """Make it before the node starts."""
+    """A storage node's archivers and their requests. Make it before the node starts."""
 
     def __init__(self, node: Node, archive: WatchedObjects | None) -> None:
         self._host = host = node.host
@@ -106,7 +106,7 @@ class ArchiveRequests:
         return orjson.dumps(
             {
                 "stamp": cut.stamp,
-                "vouched": cut.watermark,  # the name that releases read
+                "vouched": cut.watermark,  # Older versions read this name.
                 "first": start,
                 "last": end - 1,
                 "epoch": epoch,

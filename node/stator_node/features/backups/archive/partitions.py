@@ -74,7 +74,7 @@ class Partitions(Protocol):
         """
 
     def all_bundle(self) -> bool:
-        """Return whether all nodes write bundles. Those of older releases write only segments."""
+        """Return whether all nodes write bundles. Those of older versions write only segments."""
 
     async def store_idle_covers(self, timelines: Sequence[str], above: int) -> list[str]:
         """Checkpoint these timelines' partitions, and queue their idle covers for one bundle.
@@ -86,7 +86,7 @@ class Partitions(Protocol):
         """Have segments take all changes, and return the idle covers of those that answer."""
 
     def all_confirm(self) -> bool:
-        """Return whether all nodes answer `stored_covers`. Those of older releases do not."""
+        """Return whether all nodes answer `stored_covers`. Those of older versions do not."""
 
     async def stored_covers(self, timelines: Sequence[str], above: int) -> CoversByTimeline:
         """Return new idle covers once the store has them and all changes before them.

@@ -64,7 +64,7 @@ class JsonRecords:
             raise Unreadable(CUT_OFF)
 
     def _scan(self, text: str, position: int) -> int:
-        """To the end of the record, or of the text."""
+        """Return the position at which the record ends, or the end of the text."""
         while True:
             position = _end_of(_IN_STRING if self._is_in_string else _OUTSIDE, text, position)
             if position == len(text):
@@ -93,7 +93,7 @@ def _end_of(pattern: re.Pattern[str], text: str, position: int) -> int:
 
 
 def _usual(line: str) -> dict[str, Any] | None:
-    """The record, if the line is one and nothing is odd about it."""
+    """Return the record if the line is exactly one usual record, and else None."""
     try:
         return orjson.loads(line) if line.count('"Item"') == 1 else None
     except orjson.JSONDecodeError:

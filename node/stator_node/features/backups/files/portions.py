@@ -38,7 +38,10 @@ class Parsed(NamedTuple):
 def parsed(
     described: dict[str, Any], reader: Format, texts: Sequence[Text], rows: int, passed_rows: int
 ) -> Steps[Parsed]:
-    """`rows` have come before these texts. The object's first `passed_rows` are only counted."""
+    """Parse and check the rows of these texts.
+
+    `rows` counts the rows before them. The object's first `passed_rows` rows are only counted.
+    """
     table, count, is_ended = from_json(described), 0, False
     key_of, has_vectors = keys.layouts(table).table.key, bool(table.vector_indexes)
     items: list[SizedItem] = []

@@ -34,7 +34,10 @@ class Text(NamedTuple):
 def rows_of(
     chunks: AsyncIterable[bytes], asked: Mapping[str, Any], table: Table
 ) -> AsyncIterator[Row]:
-    """`asked` has ImportTable's members. Items are canonical, and fit the table."""
+    """Yield an object's rows, whose items are canonical and fit the table.
+
+    `asked` has ImportTable's members.
+    """
     return checked_rows(chunks, asked, format_of(asked, table), partial(_checked, table))
 
 
@@ -44,7 +47,10 @@ async def checked_rows(
     reader: Format,
     check: Callable[[Row], T],
 ) -> AsyncIterator[T]:
-    """What `check` makes of each row, in order, maybe in a thread. `asked` has the compression."""
+    """Yield what `check` makes of each row, in order.
+
+    `check` may run in a thread. `asked` names the compression.
+    """
     held = 0  # characters since the last row
     async for text in texts_of(chunks, asked):
         held += len(text.content)
@@ -70,7 +76,7 @@ async def texts_of(chunks: AsyncIterable[bytes], asked: Mapping[str, Any]) -> As
 
 
 def rows_in(reader: Format, text: Text) -> Iterator[Row]:
-    """Those that this piece ends."""
+    """Yield the rows that end in this piece of text."""
     try:
         if text.fault:
             raise Unreadable(text.fault)
@@ -88,7 +94,7 @@ def format_of(asked: Mapping[str, Any], table: Table) -> Format:
 
 
 def checked_put(table: Table, row: Row) -> PutItem | Row:
-    """What writes a valid row, whose item is made canonical; else the row with its fault."""
+    """Return the PutItem of a valid row, with a canonical item, or else the row with its fault."""
     if row.ends_file:
         return row._replace(fault=f"{row.fault}. The rest of the file was not read")
     if row.item is None:

@@ -80,13 +80,16 @@ class Packer:
         self._items, self._size = self._items + 1, self._size + len(line)
 
     def packed(self) -> Packed:
-        """Once, after the last line."""
+        """Return the compressed lines. Call it once, after the last line."""
         ending = self._deflate.flush(zlib.Z_SYNC_FLUSH) if self._items else b""
         return Packed(b"".join([*self._blocks, ending]), self._checksum, self._items, self._size)
 
 
 class DataFile:
-    """One member of gzip, since some readers stop after one. `size` is that of its lines."""
+    """A data file of an export.
+
+    It is a single member of gzip, since some readers stop after one. `size` is that of its lines.
+    """
 
     def __init__(self) -> None:
         self._digest = hashlib.md5(usedforsecurity=False)
@@ -99,7 +102,7 @@ class DataFile:
         self.items, self.size = self.items + packed.items, self.size + packed.size
 
     def content(self) -> bytes:
-        """Once, after the last line. It lets other threads run."""
+        """Return the file's bytes. Call it once, after the last line. It lets other threads run."""
         parts, self._parts = self._parts, []
         ending = struct.pack("<II", self.checksum, self.size % 2**32)
         content = b"".join([*parts, _LAST_BLOCK, ending])
@@ -107,7 +110,10 @@ class DataFile:
         return content
 
     def entry(self, name: str, etag: str) -> dict[str, Any]:
-        """For the manifest. `etag` is the store's answer: with a KMS key it is no MD5."""
+        """Return the file's entry in the manifest.
+
+        `etag` is the store's answer, which is not an MD5 if a KMS key is used.
+        """
         return {
             "itemCount": self.items,
             "md5Checksum": b64encode(self._digest.digest()).decode(),

@@ -15,7 +15,7 @@ from stator_node.features.backups.jobs.transfer.import_run import processed_byte
 def billed_amounts(
     backups: Iterable[Backup], jobs: Jobs, since: float
 ) -> Mapping[str, Mapping[str, int]]:
-    """By a table's name and by kind: the backups that are kept, and the jobs that ended `since`.
+    """Return the billed amounts by table name and kind, of kept backups and jobs ended `since`.
 
     All are bytes, except that restores are items: their jobs know only the stored bytes.
     """

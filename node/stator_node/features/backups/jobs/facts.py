@@ -1,8 +1,9 @@
 """The facts of each kind of job, and of each kind of task.
 
-They are plain JSON: a job's are stored, and a task's are sent to storage nodes. Releases read and
-write them too, so a member keeps its name, and a new one is `NotRequired`. A `table` is written by
-`to_json`, a `moment` is a `Moment` as a list, and a `share` is its number and the count of shares.
+They are plain JSON: a job's are stored, and a task's are sent to storage nodes. Older versions read
+and write them too, so a member keeps its name, and a new one is `NotRequired`. A `table` is written
+by `to_json`, a `moment` is a `Moment` as a list, and a `share` is its number and the count of
+shares.
 """
 
 from __future__ import annotations
@@ -18,7 +19,10 @@ _Try = TypedDict("_Try", {"try": int}, total=False)
 
 
 class FillFacts(TypedDict):
-    """Of a job that fills a new table. A rehearsal has no table while it waits for its turn."""
+    """The facts of a job that fills a new table.
+
+    A rehearsal has no table while it waits for its turn.
+    """
 
     table_id: str | None
     recovery: NotRequired[int]  # the epoch of the quorum recovery after which it began again
@@ -26,13 +30,16 @@ class FillFacts(TypedDict):
 
 
 class CopyFacts(FillFacts, total=False):
-    """Of a job that copies a moment from the archive. A rehearsal gets them when it begins to."""
+    """The facts of a job that copies a moment from the archive.
+
+    A rehearsal gets them when it begins to copy.
+    """
 
     moment: list[Any]
     pin: str | None  # the name of the retained point
     remote_arn: str | None  # of a source in another Region
     shares: list[Any]  # of each: items, bytes, whether it is done, its position
-    items_at_most: int  # only a supervisor of a release reads it
+    items_at_most: int  # Only a supervisor of an older version reads it.
     is_at_full_speed: bool
 
 
@@ -54,7 +61,7 @@ class RehearsalFacts(CopyFacts):
 
 
 class PoolRestoreFacts(_Try):
-    """The first four are those of its `PoolPlan`."""
+    """The facts of a pool's restore. The first four are those of its `PoolPlan`."""
 
     record: int
     instant: int
@@ -68,7 +75,7 @@ class PoolRestoreFacts(_Try):
 
 
 class TransferFacts(TypedDict):
-    """Of an export, an import or a bulk put."""
+    """The facts of an export, an import or a bulk put."""
 
     shown: Json  # its description as it began
     requester: NotRequired[Json | None]  # who asked, with their policies; none: an administrator
@@ -78,13 +85,15 @@ class TransferFacts(TypedDict):
 class ExportFacts(TransferFacts):
     asked: Json  # the request
     shares: NotRequired[list[Json]]  # the progress of each
-    items: NotRequired[int]  # only releases write it
+    items: NotRequired[int]  # Only older versions write it.
 
 
 class ImportFacts(TransferFacts, FillFacts, total=False):
     shares: list[Json]  # a `Progress` each
-    etags: dict[str, str]  # of the shares' current objects; apart, so that releases ignore them
-    progress: Json  # the only share of a release
+    # The ETags of the shares' current objects. They are kept apart, so that older versions ignore
+    # them.
+    etags: dict[str, str]
+    progress: Json  # the only share, as older versions store it
 
 
 class BulkPutFacts(TransferFacts, total=False):

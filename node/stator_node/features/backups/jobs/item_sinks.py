@@ -1,7 +1,7 @@
 """Writes the items of a restore, import or bulk put: locally, or at a cluster's leaders.
 
     LOAD         a batch of `ingestion/item_batches.py`
-    FILL         a JSON list of items: for nodes of releases, and from their supervisors
+    FILL         a JSON list of items: for nodes of older versions, and from their supervisors
     IS_INDEXED   a hash, in hexadecimal. Answer: where its partition ends, if the global indexes
                  have all of it; else nothing
     BULK_PUT     a request of `bulk_put/writes.py`
@@ -48,7 +48,7 @@ from stator_node.engine.transactions.step_runner import run_step
 from stator_node.pending import Pending, side_by_side, then
 
 TASKS = "tasks"  # in the report of every node that answers TASK and LOAD
-BULK_PUTS = "bulk_puts"  # likewise, BULK_PUT
+BULK_PUTS = "bulk_puts"  # in the report of every node that answers BULK_PUT
 NAMES_ALL_RECORDS = "bulk_put_series"  # of every node whose tasks have each record remembered
 PASSES_KMS_KEYS = "export_kms_keys"  # of every node whose tasks give the store an export's key
 LOCKED = "a transaction holds one of the items"
@@ -64,7 +64,7 @@ class ItemSink(Protocol):
         """Write to a new table, durably. The keys are in order, and may be of another table."""
 
     async def is_indexed(self, table: Table) -> bool:
-        """Whether the global indexes have all that was written."""
+        """Return whether the global indexes have all that was written."""
 
     async def put(self, table: Table, request: Request, retried: Retried) -> list[Outcome]:
         """Write to a table in use, durably. Only a part that has failed is `retried`."""
@@ -220,9 +220,9 @@ def put_all(executor: ItemExecutor, table: Table, items: list[Item]) -> Pending[
 def put_in_use(
     executor: ItemExecutor, table: Table, request: Request, start: int
 ) -> Pending[bytes]:
-    """The answer of `bulk_put/writes.py`, from a replica whose hashes begin at `start`.
+    """Write a bulk put's records at a replica whose hashes begin at `start`.
 
-    Raises, or fails with, DynamoDBError.
+    The result is the answer of `bulk_put/writes.py`. Raises, or fails with, DynamoDBError.
     """
     anchor = place_key(table.identifier, start)
     step = partial(bulk_writes.write, table, request, anchor, executor.stage)

@@ -37,17 +37,17 @@ T = TypeVar("T")
 F = TypeVar("F")
 F_co = TypeVar("F_co", covariant=True)
 VERSION = 1
-PARTS_AT_ONCE = 1_000  # are deleted
+PARTS_AT_ONCE = 1_000  # So many parts are deleted in one write.
 PARTS = b"job-part/"
 KEPT_SECONDS = 90 * 86_400  # as far back as DynamoDB lists exports and imports
 PAUSE_SECONDS_MIN = 0.1
 PAUSE_SECONDS_MAX = 5.0
 WAIT_SECONDS_MAX = 3_600
 ARCHIVE_WAIT_SECONDS_MAX = 86_400  # The first copy of a large table takes hours.
-# Of `waits_for`: waiting that is no fault.
+# These values of `waits_for` mean that the job waits without any fault.
 FOR_TURN = "other jobs come first"
 FOR_ARCHIVE = "the archive does not have all of that moment yet"
-# Of `failure`.
+# These are values of `failure`.
 CANCELLED = "it was cancelled"
 OVERDUE = "it has waited too long"
 REWOUND = "a quorum recovery has lost its progress"
@@ -126,10 +126,11 @@ class Jobs:
         self._jobs: dict[tuple[str, str], AnyJob] = {}
         self._interrupted: list[AnyJob] = []
         self._may_have_old_parts = True
-        # Of running jobs, by key: the facts last saved, and the share of its time waited since.
+        # These hold, by the key of a running job, a hash of the facts that it last saved, and the
+        # share of its allowed time that it has waited since.
         self._saved: dict[bytes, int] = {}
         self._waited: dict[bytes, float] = {}
-        self._seen_waiting: dict[bytes, float] = {}  # when, at the last look
+        self._seen_waiting: dict[bytes, float] = {}  # when each job was last seen waiting
         for key, stored in store.cursor("meta", b"job/", b"job0"):
             try:
                 job = _read(key, stored)
@@ -157,7 +158,10 @@ class Jobs:
         self._reconcilers[kind.name] = reconcile
 
     def reconcile(self, rewind: Rewind) -> None:
-        """One of `ControlRole.reconcilers`. A job that cannot run here ends."""
+        """Correct the interrupted jobs after a quorum recovery, and end those that cannot run here.
+
+        This is one of `ControlRole.reconcilers`.
+        """
         for job in self._interrupted:
             if reconcile := self._reconcilers.get(job.kind):
                 reconcile(job, rewind)
@@ -199,7 +203,7 @@ class Jobs:
         return job
 
     def save(self, job: AnyJob) -> None:
-        """Raises StorageFailed."""
+        """Store a job durably. Raises StorageFailed."""
         payload = orjson.dumps({"version": VERSION, "job": job})
         stored = item_format.encode_record(_key(job), payload)
         self._write([(_key(job), stored)], sync=True)
@@ -215,7 +219,7 @@ class Jobs:
         self._write([(key, item_format.encode_record(key, payload))], sync=False)
 
     def part(self, job: AnyJob, name: str) -> Any:
-        """Raises StorageFailed, Damaged."""
+        """Return a part that `save_part` has stored. Raises StorageFailed and Damaged."""
         key = _parts_of(job) + name.encode()
         return orjson.loads(item_format.payload_of(key, self._store.get_from("meta", key) or b""))
 
@@ -237,7 +241,7 @@ class Jobs:
                 self.fail(job, f"{OVERDUE}: {job.waits_for}")
 
     def forget_old(self) -> None:
-        """Raises StorageFailed."""
+        """Delete the records of old jobs, and the parts of ended ones. Raises StorageFailed."""
         for job in list(self._jobs.values()):
             if job.ended is not None and self._clock.now() - job.ended > KEPT_SECONDS:
                 self._write([(_key(job), None)], sync=False)
@@ -267,7 +271,7 @@ class Jobs:
             self._begin(job)
 
     def cancel(self, job: AnyJob) -> None:
-        """Raises StorageFailed."""
+        """Fail a job as cancelled, unless it has failed already. Raises StorageFailed."""
         if job.failure is None:
             self.fail(job, CANCELLED)
 

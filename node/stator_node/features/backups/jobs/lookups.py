@@ -17,13 +17,16 @@ NOT_YET = "The archive is still being read: ask again."
 
 class Lookups:
     def __init__(self, *, keeps_slow: bool = False) -> None:
-        """With `keeps_slow`, a result that needed a retry also answers the following retries."""
+        """With `keeps_slow`, keep a result that needed a retry, to answer later retries too."""
         self._keeps_slow = keeps_slow
         self._kept: set[asyncio.Task[Any]] = set()
         self._tasks: dict[Hashable, asyncio.Task[Any]] = {}
 
     async def result(self, look: Callable[..., Coroutine[Any, Any, T]], *arguments: Hashable) -> T:
-        """Raises what `look` raises, and ServiceUnavailable."""
+        """Start or join a lookup, and return its result.
+
+        Raises what `look` raises, and ServiceUnavailable if the result is not ready in time.
+        """
         key, loop = (look, arguments), asyncio.get_running_loop()
         if key not in self._tasks:
             if sum(not each.done() for each in self._tasks.values()) >= LOOKUPS_MAX:

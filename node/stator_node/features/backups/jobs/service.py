@@ -84,10 +84,10 @@ class BackupService:
         walker: Walker | None = None,
         file_sink: FileSink | None = None,
     ) -> None:
-        """Call this before `TableLifecycle.resume`. Without `store` there is no archive.
+        """Set up the operations. Call this before `TableLifecycle.resume`.
 
-        `records` holds the catalog. Tasks that run here give way to the clients whose units
-        `consumed` counts.
+        Without `store` there is no archive. `records` holds the catalog. Tasks that run here give
+        way to the clients whose units `consumed` counts.
         """
         self._lifecycle = lifecycle
         self._scan = scan

@@ -95,7 +95,8 @@ def _of_new_table(
         guard.check_held(place_key(held.table.identifier, int(body, 16)))
         is_filled = all(each.filled is None for each in held.cursors)
         is_so = is_filled and not held.table.defers_indexes and has_delivered(executor.store, held)
-        # A release's supervisor would take a new replica for a restore's leftover, and delete it.
+        # An older version's supervisor would take a new replica for a restore's leftover, and
+        # delete it.
         is_so = is_so and held.table.replication is None
         return b"%x" % held.descriptor.range.end if is_so else b""
 

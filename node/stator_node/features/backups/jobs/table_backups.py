@@ -40,11 +40,14 @@ class TableBackups:
         self._context = context
         self._archive_manager = context.archive_manager
         self._tables = context.catalog.tables
-        # TableIds of the tables that are past keeping, and of those that requests are keeping.
+        # These hold the TableIds of the tables that can no longer be backed up, and of those that
+        # requests are backing up now.
         self._leaving = {t.table_id for t in self._tables.values() if t.status == "DELETING"}
         self._held: list[str] = []
-        self._expired_at: dict[str, float] = {}  # by ARN: loop time
-        self._waiting_since: dict[str, float] = {}  # likewise
+        # by ARN, the loop's time at which it was first seen expired
+        self._expired_at: dict[str, float] = {}
+        # by ARN, the loop's time at which it was first seen waiting
+        self._waiting_since: dict[str, float] = {}
 
     def operations(self) -> dict[str, Operation]:
         return {

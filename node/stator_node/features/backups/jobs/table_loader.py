@@ -55,7 +55,10 @@ def shares_for(items: int, size: int, workers: int) -> int:
 
 
 class TableLoader:
-    """Methods that change the catalog raise StorageFailed, and are safe to call again."""
+    """Creates and finishes jobs' tables.
+
+    Methods that change the catalog raise StorageFailed, and are safe to call again.
+    """
 
     def __init__(
         self, catalog: Catalog, lifecycle: TableLifecycle, sink: ItemSink, workers: Workers
@@ -153,7 +156,10 @@ class TableLoader:
             await asyncio.sleep(LOOK_SECONDS)
 
     def _drop(self, table: Table, evidence: DropEvidence) -> None:
-        """A table that never got a partition is recorded so, since there is nothing to keep."""
+        """Drop a table.
+
+        If it never got a partition, record that first, since there is nothing to keep.
+        """
         if table.fill is not None and table.fill.partitions and self._workers.is_gone(table):
             self._lifecycle.save(table := table.changed(fill=replace(table.fill, partitions=0)))
         self._lifecycle.drop(table, evidence)

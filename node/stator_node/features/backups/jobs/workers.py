@@ -1,8 +1,8 @@
 """Gives the tasks of jobs to storage nodes, asks them for each step, and moves one that is stuck.
 
-The control role runs a task itself in one process, while a node is of a release without tasks, and
-where the source is in another Region. It also does once a node has failed at it: a node may lack a
-key or a permission, so only the control role's own failure ends a job.
+The control role runs a task itself in one process, while a node runs an older version without
+tasks, and where the source is in another Region. It also does once a node has failed at it: a node
+may lack a key or a permission, so only the control role's own failure ends a job.
 """
 
 from __future__ import annotations
@@ -81,7 +81,7 @@ class Workers:
         return True
 
     def suit_files(self, table: Table, size: int) -> bool:
-        """Whether about so many bytes should fill a new table as table files (`file_sinks.py`)."""
+        """Return whether so many bytes should fill a new table as table files (`file_sinks.py`)."""
         is_known = self.all_know(file_sinks.RUNS)
         return is_known and table.is_plain and file_sinks.is_large(size)
 
@@ -254,7 +254,10 @@ class _Assignment(_OwnAssignment):
         return found
 
     def _full_disk(self) -> Json | None:
-        """Hold the task while any replica's disk is full, since a leader knows only its own."""
+        """Return why the task must wait if any replica's disk is full.
+
+        A leader knows only its own.
+        """
         view, table = self._view, self._task.fills
         for node in view.fresh() if table is not None else ():
             room = node.report["free_bytes"] - node.report.get("reserve_bytes", 0)
@@ -264,7 +267,10 @@ class _Assignment(_OwnAssignment):
         return None
 
     def _lost_partition(self) -> Json | None:
-        """Replicas that lack a table file are rebuilt, and too many of them elect no leader."""
+        """Return why the task must wait if most replicas of a partition have lost their data.
+
+        Replicas that lack a table file are rebuilt, and too many of them elect no leader.
+        """
         view, table = self._view, self._task.fills
         rebuilding = Counter[int]()
         for each in view.replicas_of(table) if table is not None else ():

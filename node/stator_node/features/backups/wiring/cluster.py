@@ -23,7 +23,7 @@ from stator_node.features.backups.jobs.task_requests import SCRATCH
 from stator_node.features.backups.jobs.workers import NodeWorkers
 from stator_node.roles.control import ClusterData, ControlRole
 
-NEW_POOL_LEVEL = 3  # A pool that begins below this format level has processes of older releases.
+NEW_POOL_LEVEL = 3  # A pool that begins below this format level has processes of older versions.
 
 
 def archive_and_service(
@@ -50,7 +50,10 @@ def archive_and_service(
 
 
 def _interval(role: ControlRole) -> Interval:
-    """Only a new pool has no supervisor's record yet, because a lost one is rebuilt by now."""
+    """Return the pool's interval between bundles, and record the default of a new pool.
+
+    Only a new pool has no supervisor's record yet, because a lost one is rebuilt by now.
+    """
     chosen = role.settings.store.interval_seconds if role.settings.store else None
     interval = Interval(chosen, Records(role.store, KIND, role.life.storage_failed))
     if not old_record.is_there(role.store) and role.format_level.number >= NEW_POOL_LEVEL:

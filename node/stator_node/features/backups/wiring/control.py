@@ -46,7 +46,10 @@ def attach(
 
 
 def _reconcile_archive(role: ControlRole, archive: ArchiveManager, rewind: Rewind) -> None:
-    """A timeline goes on only if the table has all its writes, and has never stopped feeding it."""
+    """Correct the archive after a quorum recovery.
+
+    A timeline goes on only if the table has all its writes, and has never stopped feeding it.
+    """
     if rewind.includes_records:
         archive.distrust_record()
     for table in list(role.catalog.tables.values()):

@@ -1,4 +1,4 @@
-"""A storage node writes the archive, and does the tasks of jobs."""
+"""What backups add to a storage node: it writes the archive, and does the tasks of jobs."""
 
 from __future__ import annotations
 

@@ -83,7 +83,7 @@ class ArchiveManager:
         *,
         probes: bool = False,
     ) -> None:
-        """With `probes` it tests the store even if no table needs it.
+        """Load the record. With `probes`, the manager tests the store even if no table needs it.
 
         Raises ValueError or Damaged if its record cannot be trusted.
         """
@@ -269,7 +269,7 @@ class ArchiveManager:
             self._tidy(timeline)
 
     def status(self) -> dict[str, Any]:
-        """JSON: {"trouble": null or {"reason", "message"}, "tables": {NAME: {"lag_seconds"}}}.
+        """Return {"trouble": null or {"reason", "message"}, "tables": {NAME: {"lag_seconds"}}}.
 
         "awaited" says what has not answered yet. The archive is known to work only if both it and
         "trouble" are null.
@@ -516,7 +516,7 @@ class ArchiveManager:
                 self._open(table)  # The record was lost before the store had the timeline.
         timelines = (each.archive_timeline for each in self._catalog.tables.values())
         works = [self._work(timeline) for timeline in timelines if timeline is not None]
-        # Only segments reveal a copy's changes, and nodes of older releases write no bundles.
+        # Only segments reveal a copy's changes, and nodes of older versions write no bundles.
         by_segments = bool(self._record.wary_seconds) or not self._partitions.all_bundle()
         requests = {each.name: each.checkpoint(by_segments=by_segments) for each in works}
         interval = self.shared.interval.seconds

@@ -38,7 +38,10 @@ class Begun(NamedTuple):
 
 
 class Compaction:
-    """Runs hourly even without changes, so that the store shows idle windows moving on."""
+    """Compacts the bundles.
+
+    It runs hourly even without changes, so that the store shows idle windows moving on.
+    """
 
     def __init__(self, shared: TimelineContext, works: Mapping[str, TimelineMaintenance]) -> None:
         self.has_changes = True  # since the last compaction

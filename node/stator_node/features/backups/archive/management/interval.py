@@ -1,7 +1,7 @@
 """Decides the interval between a pool's bundles, which is what the loss of the whole pool may cost.
 
 A pool keeps the default with which it was created, so that no upgrade lengthens it. Only a new pool
-records one. Whatever loses that record therefore leaves the shorter default of the older releases.
+records one. Whatever loses that record therefore leaves the shorter default of older versions.
 
     archive-interval/default   {"seconds"}, as one of the control store's `Records`
 """
@@ -16,7 +16,7 @@ NAME = "default"
 
 
 class Interval:
-    """`chosen` is the user's setting. Changes raise StorageFailed."""
+    """The interval between bundles. `chosen` is the user's setting. Changes raise StorageFailed."""
 
     def __init__(self, chosen: float | None = None, records: Records | None = None) -> None:
         self._chosen = chosen

@@ -4,7 +4,7 @@
     archive/claims       the last claim of each recent run, and how long removal still waits
     archive/lines/TIMELINE   a `TimelineRecord`
     archive/pins/NAME    a `RetainedPoint`, or the name of a released one's copy to delete
-    archive-unsure/TIMELINE  a timeline's unsure spans, apart so that older releases ignore them
+    archive-unsure/TIMELINE  a timeline's unsure spans, apart so that older versions ignore them
 
 Each is JSON in the item format. Invariant: what is in memory is on disk. Every change raises
 StorageFailed where the disk refuses.

@@ -31,7 +31,10 @@ async def find_all(record: ArchiveRecord, archive: Objects, now: int) -> None:
 
 
 async def _compare_retained_points(record: ArchiveRecord, archive: Objects) -> None:
-    """A point's copy is stored before it is whole, and deleted only after its release."""
+    """Correct the record's retained points by their copies in the store.
+
+    A point's copy is stored before the point is whole, and deleted only after its release.
+    """
     folder = f"{objects.RETAINED_POINTS}{record.owner}/"
     stored = {name for name, _ in await archive.listed(folder)}
     for point in list(record.retained_points.values()):
@@ -49,7 +52,11 @@ async def _compare_retained_points(record: ArchiveRecord, archive: Objects) -> N
 
 
 async def _keep_backup(record: ArchiveRecord, archive: Objects, point: RetainedPoint) -> None:
-    """A missing copy proves no deletion. The backup stays, but is whole only with all its data."""
+    """Keep a backup whose copy is missing, because that does not prove a deletion.
+
+    The copy is written again if the store has all the data. Otherwise the backup is no longer
+    whole.
+    """
     try:
         await Reader(archive, by_watermarks=False).check(point.moment)
     except NotRestorable as error:

@@ -22,7 +22,10 @@ from stator_node.features.backups.archive.reading.segment_cache import SegmentCa
 
 
 class RetainedPoints:
-    """Failures are kept only in memory, so a failed point is tried again after a restart."""
+    """The retained points, and which of them still wait for the store.
+
+    Failures are kept only in memory, so a failed point is tried again after a restart.
+    """
 
     def __init__(self, record: ArchiveRecord, archive: Objects, claims: Claims) -> None:
         self._claims = claims

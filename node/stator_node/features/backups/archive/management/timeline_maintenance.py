@@ -55,7 +55,7 @@ REQUESTS_AT_ONCE = 4
 
 @dataclass
 class TimelineContext:
-    """Shared by all timelines. Setting `news` has the archive manager poll partitions at once."""
+    """What all timelines share. Setting `news` has the archive manager poll partitions at once."""
 
     record: ArchiveRecord
     catalog: Catalog

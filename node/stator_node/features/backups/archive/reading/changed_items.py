@@ -74,7 +74,10 @@ class ChangedItems:
             self._database.executescript(_BEGIN)
 
     def note(self, changes: Iterable[Change], *, only_old: bool = False) -> None:
-        """With `only_old`, a change can be an item's first, and has timestamp 0 as its last."""
+        """Note these changes.
+
+        With `only_old`, a change may be an item's first, but counts with timestamp 0 as its last.
+        """
         rows = (
             (c.item_key, c.stamp, c.before, 0 if only_old else c.stamp, c.after)
             for c in self._fit(changes)

@@ -31,7 +31,7 @@ class CachedSegments:
 
 
 class SegmentCache:
-    """The readers of one process share it."""
+    """The cached segments of a few moments, which the readers of one process share."""
 
     def __init__(self) -> None:
         self._moments: dict[Moment, CachedSegments] = {}

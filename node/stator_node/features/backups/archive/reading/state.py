@@ -32,7 +32,7 @@ Retried = Callable[[Callable[[], Awaitable[bytes]]], Awaitable[bytes]]
 
 
 def share_bounds(identifier: int, share: int, shares: int) -> tuple[bytes, bytes]:
-    """The stored keys [start, end) of one of a table's equal shares of the hashes."""
+    """Return the stored keys [start, end) of one of a table's equal shares of the hashes."""
     start, end = segment_bounds(share, shares)
     return place_key(identifier, start), place_key(identifier, end)
 

@@ -174,7 +174,7 @@ class Archiver:
             self._owe(self._last_change(2**64 - 2))
 
     def lag_seconds(self) -> float:
-        """The age of the oldest change that the store lacks. Raises StorageFailed."""
+        """Return the age of the oldest change that the store lacks. Raises StorageFailed."""
         return self._age_seconds(self._oldest())
 
     def _owe(self, stamp: int) -> None:

@@ -237,7 +237,10 @@ class Archivers:
                 await rest(self._hurry, ALONE_SECONDS)
 
     async def _until_next_round(self, began: float, *, has_skipped: bool) -> None:
-        """`has_skipped` says that an archiver has got no turn, because its last had not ended."""
+        """Wait until the next round is due.
+
+        `has_skipped` says that an archiver got no turn, because its last turn had not ended.
+        """
         now = asyncio.get_running_loop().time
         await wait_until_set(self._hurry, began + min(RETRY_SECONDS, self.interval_seconds) - now())
         has_work_left = self._writer.is_awaited or any(

@@ -61,9 +61,10 @@ class Waiting(NamedTuple):
 
 
 class BundleWriter:
-    """`timelines` returns the timelines that the process knows to be fed.
+    """Writes the bundles of one process.
 
-    Raises StoreFailed and StorageFailed.
+    `timelines` returns the timelines that the process knows to be fed. Raises StoreFailed and
+    StorageFailed.
     """
 
     def __init__(

@@ -20,7 +20,10 @@ TURN_ENTRIES = 1_024  # Only their checksums are computed.
 
 
 class TimelineFeed:
-    """Methods that need the partition's state raise NotLeading once its leadership has ended."""
+    """A partition's feed for one timeline.
+
+    Methods that need the partition's state raise NotLeading once its leadership has ended.
+    """
 
     def __init__(self, source: Source, timeline: str, clock: Clock) -> None:
         self.source = source
@@ -46,7 +49,7 @@ class TimelineFeed:
         return saved.delivered
 
     def now(self) -> int:
-        """The timestamp of the present."""
+        """Return the timestamp of the present."""
         return max(self.source.stamps.last, stamp_at(int(self._clock.now() * 1000)))
 
     async def checkpoint(self, above: int) -> Checkpoint:

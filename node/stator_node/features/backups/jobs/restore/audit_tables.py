@@ -29,7 +29,10 @@ def leave_out(facts: PoolRestoreFacts, source: Table) -> None:
 
 
 def hand_on_policy(context: BackupContext, source: Table) -> None:
-    """The restored users must not reach records that they were denied. Raises StorageFailed."""
+    """Give the archived audit table's policy to this pool's own, if that has none.
+
+    The restored users must not reach records that they were denied. Raises StorageFailed.
+    """
     own, policy = context.catalog.tables[source.name], source.policy_of(None)
     if policy and not own.policy_of(None):
         context.life.save(own.changed(policies=(*own.policies, policy)).succeeding(own))

@@ -29,7 +29,7 @@ END = b"\xff" * 5  # above every stored key
 
 @dataclass(slots=True)
 class ComparisonCounts:
-    """A table's digest is the exclusive or of its items' digests."""
+    """The counts and digests of a comparison. A table's digest is the XOR of its items' digests."""
 
     items: int = 0  # of the restored table
     source: int = ABSENT
@@ -45,7 +45,7 @@ class ComparisonCounts:
 
 
 class Comparison:
-    """`aside` is an empty file. Its OSError is passed on."""
+    """One comparison. `aside` is an empty file for the differences, whose OSError is passed on."""
 
     def __init__(
         self, table: Table, aside: IO[bytes], scratch_cipher: ScratchCipher | None = None
@@ -73,7 +73,10 @@ class Comparison:
             await running_scheduler().give_way(WorkClass.JOBS)
 
     async def judge(self, changes: Iterator[Changed]) -> ComparisonCounts:
-        """`changes`: the source's, from the restored moment to after the scan."""
+        """Judge the differences that the scan has set aside, and return the final counts.
+
+        `changes` are those of the source, from the restored moment until after the scan.
+        """
         self._aside.seek(0)
         counts, change = replace(self._counts), next(changes, None)
         for line in self._aside:

@@ -76,7 +76,10 @@ class RemoteSources:
             await self._call(region_of(arn), call="release", pin=point)
 
     async def read(self, arn: str, **asked: Any) -> Members:
-        """Raises NotRestorable, StoreFailed."""
+        """Send a call to the ARN's Region, and return its reply.
+
+        Raises NotRestorable, StoreFailed.
+        """
         region = region_of(arn)
         try:
             reply = await self._call(region, arn=arn, **asked)
@@ -129,7 +132,7 @@ class SharedArchive:
         self._objects: dict[str, bytes] = {}
 
     async def receive(self, sender: str, asked: Members) -> Members:
-        """Raises DynamoDBError, StorageFailed, StoreFailed."""
+        """Answer a call from another Region. Raises DynamoDBError, StorageFailed, StoreFailed."""
         if asked["call"] == "find":
             return {MESSAGE: await self._find(asked["arn"], asked["seconds"])}
         try:

@@ -90,7 +90,10 @@ class PoolRestores:
         return {"Restore": self._progress(job)}
 
     def _begun(self, request: RestoreAll, token: str) -> PoolRestoreJob | None:
-        """The job that a request repeats. Raises ValidationException where one is in its way."""
+        """Return the job that a request repeats, or None.
+
+        Raises ValidationException if an earlier restore is in the request's way.
+        """
         jobs = self._jobs.of(POOL_RESTORE)
         if own := next((each for each in jobs if token in each.facts["tokens"]), None):
             return own
@@ -234,7 +237,10 @@ class PoolRestores:
     # The job.
 
     def _reconcile(self, job: PoolRestoreJob, rewind: Rewind) -> None:
-        """Going on could bring back tables and access keys that were deleted after its end."""
+        """End a job that a quorum recovery has rewound to before it restored the records.
+
+        Going on could bring back tables and access keys that were deleted after its end.
+        """
         if rewind.includes_records and not job.facts["has_records"]:
             self._jobs.end_rewound(job, "ask for it again if it had not ended")
 
@@ -294,7 +300,7 @@ class PoolRestores:
             self._jobs.save(job)
 
     def _has_left_its_table(self, failed: RestoreJob) -> bool:
-        """A table that was filled stays if its job then fails, and may still lack its recovery."""
+        """Return whether a failed job has left its filled table, which may still lack recovery."""
         table = self._context.loader.table_of(failed)
         return table is not None and not table.is_being_filled and table.status != "DELETING"
 
@@ -302,7 +308,7 @@ class PoolRestores:
         while self._activating() >= ACTIVATING_MAX:  # noqa: ASYNC110  # Other jobs do it.
             await asyncio.sleep(LOOK_SECONDS)
         seconds = seconds_of(plan.stamp or job.facts["instant"])
-        region = self._records.region  # Another one may count on a replica of this name here.
+        region = self._records.region  # Another Region may count on a replica of this name here.
         table = as_unconfirmed(table, region, seconds)
         source = Source(table, Moment(plan.timeline, plan.stamp), seconds, plan.backup_arn)
         name, maker = _child_name(job, plan), self._maker_of(table)

@@ -129,7 +129,7 @@ class Restores:
         }
 
     def cancel(self, table_name: str) -> RestoreJob:
-        """Raises DynamoDBError, StorageFailed."""
+        """Cancel and return the restore that fills a table. Raises DynamoDBError, StorageFailed."""
         table = self._context.catalog.visible(table_name)
         for job in self._context.jobs.of(RESTORE):
             if table and table.is_being_filled and job.facts["table_id"] == table.table_id:
@@ -222,7 +222,10 @@ class Restores:
                     self._reconcile_settings(job, rewind)
 
     def _reconcile_settings(self, job: RestoreJob, rewind: Rewind) -> None:
-        """The table of a pool's restore may have served, and its settings may have been changed."""
+        """Correct the settings that a pool's restore will give a table, after a quorum recovery.
+
+        The table may have served already, and its settings may have been changed since.
+        """
         table, source = self._loader.table_of(job), from_json(job.facts["settings"])
         assert table is not None
         if table.access_revision:
@@ -235,7 +238,10 @@ class Restores:
         job.facts["settings"] = to_json(source)
 
     def _give_access(self, table: Table, source: Table) -> None:
-        """A table needs its policies and tags even if its job fails, because it is kept then."""
+        """Give a table its source's policies and tags.
+
+        It needs them even if its job fails, because it is kept then.
+        """
         self._context.catalog.save(table.changed(policies=source.policies, tags=source.tags))
 
     async def _work(self, job: RestoreJob) -> None:
@@ -261,7 +267,10 @@ class Restores:
             await self._loader.finish(job)
 
     async def _abandon(self, job: RestoreJob) -> None:
-        """The policies come only now, because a Deny of DeleteTable would refuse a cancellation."""
+        """Abandon a failed restore's table, after giving it its source's policies and tags.
+
+        It gets them only now, because a Deny of DeleteTable would refuse a cancellation.
+        """
         table = self._loader.table_of(job)
         if table and table.is_being_filled and "settings" in job.facts:
             if not table.access_revision:
@@ -287,7 +296,7 @@ class Restores:
             count = self._loader.divide(job, size=size, items=items)
             facts["items_at_most"] = items
             if not facts["shares"] or any(len(each) == 3 for each in facts["shares"]):
-                facts["shares"] = [(0, 0, False, "")] * count  # Releases keep no positions.
+                facts["shares"] = [(0, 0, False, "")] * count  # Older versions keep no positions.
             shares = range(len(facts["shares"]))
             by_files = self._context.workers.suit_files(self._loader.table_of(job) or table, size)
             await side_by_side(self._copy(job, table, reader, each, by_files) for each in shares)

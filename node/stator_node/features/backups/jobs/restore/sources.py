@@ -52,7 +52,10 @@ def in_window(table: Table, window: Window | None, seconds: float | None) -> Sou
 
 
 class Sources:
-    """Raises DynamoDBError where a restore is not feasible, and StoreFailed."""
+    """Finds the sources of restores.
+
+    Methods raise DynamoDBError where a restore is not feasible, and StoreFailed.
+    """
 
     def __init__(self, context: BackupContext) -> None:
         self._context = context
@@ -149,7 +152,8 @@ class Sources:
             return await self.own(find_own)
         _refuse_unreadable(unreadable)
         if found:
-            return in_window(*max(found, key=lambda each: each[1].latest), seconds)  # Refuses it.
+            # This refuses the time.
+            return in_window(*max(found, key=lambda each: each[1].latest), seconds)
         if own is not None and table_id is None:
             return await self.own(find_own)
         return await self._deleted(name, table_id, seconds)
@@ -231,7 +235,7 @@ class Sources:
         return backup.among(it for it in points if _is_meant(it.table, name, table_id)), unreadable
 
     async def _deleted(self, name: str, table_id: str | None, seconds: float | None) -> Source:
-        """The latest state of a deleted table is its SYSTEM backup."""
+        """Return the latest state of a deleted table, which is its SYSTEM backup."""
         backups, unreadable = await self._backups(name, table_id)
         last = [of_backup(each) for each in backups if each.is_system and seconds is None]
         _refuse_several(name, {each.table.table_id: each.seconds for each in last})

@@ -64,7 +64,10 @@ class BulkPuts:
         }
 
     async def release_ended(self) -> None:
-        """Have the partitions delete the memos of the jobs that have ended. A chore."""
+        """Have the partitions delete the memos of the jobs that have ended.
+
+        It runs periodically.
+        """
         now = self._context.clock.now()
         for job in self._context.jobs.of(BULK_PUT):
             if (
@@ -129,7 +132,10 @@ class BulkPuts:
         return job
 
     def _reconcile(self, job: BulkPutJob, rewind: Rewind) -> None:
-        """Going on would overwrite what clients have written since, or skip lost records."""
+        """End a bulk put whose writes or progress a quorum recovery may have lost.
+
+        Going on would overwrite what clients have written since, or skip lost records.
+        """
         name = _details(job)["TableName"]
         if name in rewind.lost_writes or (rewind.includes_records and "outcome" not in job.facts):
             self._context.jobs.end_rewound(job, "check the table, and put what it lacks")
@@ -156,7 +162,10 @@ class BulkPuts:
             await asyncio.sleep(CANCELLING_SECONDS_MIN)
 
     async def _put_while_wanted(self, job: BulkPutJob) -> None:
-        """A task may wait long, also for a table that is gone. So it is watched from here."""
+        """Run the bulk put, and stop it if it is cancelled or its table is gone.
+
+        That is checked from here, because a task may wait for long, even for a table that is gone.
+        """
         putting, patience = asyncio.create_task(self._put(job)), CANCELLING_SECONDS_MAX
         try:
             while not (await asyncio.wait([putting], timeout=LOOK_SECONDS))[0]:

@@ -46,7 +46,8 @@ from stator_node.scheduler import running_scheduler
 OBJECT_BYTES_MAX = 5 << 30
 SHARE_BYTES_MIN = 256 << 10
 OBJECTS_IN_A_PART: Final = 1_000
-EVEN_PART: Final = 0.1  # of a rate is divided evenly among shares, the rest by their bytes
+# This part of a rate is divided evenly among the shares, and the rest by their bytes.
+EVEN_PART: Final = 0.1
 OLDER_NODE: Final = "a storage node is of a release without bulk puts: finish the upgrade"
 MODIFIED: Final = "ObjectModifiedInS3DuringImport"
 STANDSTILL_DAYS_MAX: Final = series.KEPT_SECONDS // 86_400 - 1  # A day is left for wrong clocks.
@@ -54,9 +55,10 @@ STANDSTILL_DAYS_MAX: Final = series.KEPT_SECONDS // 86_400 - 1  # A day is left 
 
 @dataclass(slots=True)
 class Share:
-    """It has come to the object `at`, and ends before `end`. `files` counts those of its output.
+    """A range of the listed objects, which has come to the object `at` and ends before `end`.
 
-    `progress` is that of the task of `at`. `before` sums up the objects before it.
+    `progress` is that of the task of `at`, and `before` sums up the earlier objects. `files` counts
+    the share's output files.
     """
 
     at: int
@@ -66,7 +68,7 @@ class Share:
     before: Json = field(default_factory=lambda: bulk_task.BEGINNING)
     files: dict[str, int] = field(default_factory=dict)
     unread: str = ""  # the first object that was stopped before all its bytes were read
-    is_modified: bool = False  # the object `at`
+    is_modified: bool = False  # whether the object `at` was changed or deleted since it was listed
 
 
 def shares_of(job: BulkPutJob) -> list[Share]:
@@ -74,7 +76,7 @@ def shares_of(job: BulkPutJob) -> list[Share]:
 
 
 def check_repeatable(job: BulkPutJob, now: float) -> None:
-    """Raises TransferFailed if the memos of a share's unsaved step may be gone soon."""
+    """Raise TransferFailed if the memos of a share's unsaved step may be gone soon."""
     for share, stepped_at in zip(shares_of(job), job.facts.get("stepped_at", ()), strict=False):
         if share.at < share.end and now - stepped_at > STANDSTILL_DAYS_MAX * 86_400:
             raise TransferFailed(
@@ -85,7 +87,7 @@ def check_repeatable(job: BulkPutJob, now: float) -> None:
 
 
 def final_marks(job: BulkPutJob) -> list[bytes]:
-    """The marks that release all memos of a job that has ended, and stop its late writes."""
+    """Return the marks that release all memos of an ended job, and stop its late writes."""
     named = [writes.series_of(job.name)]
     if plan := job.facts.get("plan"):
         named += (writes.series_of(plan, share) for share in range(len(job.facts["shares"])))
@@ -118,7 +120,10 @@ class _Cancelled(Exception):
 
 
 class BulkRun:
-    """Raises TransferFailed, StoreFailed, StorageFailed and DynamoDBError."""
+    """One attempt of a bulk put.
+
+    Raises TransferFailed, StoreFailed, StorageFailed, DynamoDBError.
+    """
 
     def __init__(self, context: BackupContext, job: BulkPutJob) -> None:
         self._context = context
@@ -138,7 +143,8 @@ class BulkRun:
             # marks of the lost one must not count for those, so the series have a random part.
             began = [self._context.clock.now()] * len(self._shares)
             self._job.facts |= {"plan": machine.new_uuid().hex, "stepped_at": began}
-        self._save()  # The last attempt may have failed to, and marks must rest on what is saved.
+        # The last attempt may have failed to save, and marks must rest on what is saved.
+        self._save()
         check_repeatable(self._job, self._context.clock.now())
         objects = await self._objects()
         await side_by_side(self._read(table, objects, n) for n in range(len(self._shares)))
@@ -172,7 +178,10 @@ class BulkRun:
         return outputs.PARTIALLY_PROCESSED if rows else outputs.NOT_PROCESSED, rows
 
     async def _plan(self) -> None:
-        """Whatever can be known to fail does so here, before an item is written."""
+        """List the input and divide it into shares.
+
+        Whatever can be known to fail does so here, before an item is written.
+        """
         job, jobs = self._job, self._context.jobs
         for place in (self._input, self._output):
             if place.get("S3BucketOwner") not in (None, job.name.split(":")[4]):

@@ -1,4 +1,4 @@
-"""The task of a bulk put: writes the records of one object, and tells of those that it could not.
+"""The task of a bulk put: writes the records of one object, and reports those that fail.
 
     progress   rows, errors, usage, bytes_read: so far, of this object; is_stopped, is_done
     found      by OutputType: the rows of the output
@@ -97,7 +97,11 @@ async def steps(context: TaskContext, task: BulkPutTask, progress: Json) -> Asyn
 
 
 class _Source:
-    """Checks records against the table without its indexes: a partition knows those of today."""
+    """Reads and checks the records of one object.
+
+    It checks them against the table without its indexes, because only a partition knows the current
+    ones.
+    """
 
     def __init__(self, context: TaskContext, task: BulkPutTask, passed_over: int) -> None:
         table = from_json(task.facts["table"])
@@ -109,13 +113,13 @@ class _Source:
         self.input = InputObject(context.store, self._asked["S3Bucket"], name, etag)
         self._passed_over = passed_over
         self._index = -1
-        # A supervisor of the first release with bulk puts names no series.
+        # A supervisor of the first version with bulk puts names no series.
         self._has_own_series = "series" in task.facts
         named, number = task.facts.get("series") or (writes.series_of(task.name).hex(), 0)
         self._series, self._first_number = bytes.fromhex(named), number << writes.INDEX_BITS
 
     def marks(self, saved_rows: int) -> list[bytes]:
-        """What tells the partitions that so many records of this object will not come again."""
+        """Return the marks that tell partitions that the first `saved_rows` will not come again."""
         return [self._position(saved_rows)] if self._has_own_series else []
 
     def _position(self, index: int) -> bytes:
@@ -150,7 +154,7 @@ class _Source:
             yield batch
 
     def _read(self, row: Row) -> _Read | None:
-        """None: an earlier attempt has told of it."""
+        """Check a row, and return its write or fault, or None if an earlier attempt counted it."""
         self._index += 1
         record, table = row.item, self.table
         if self._index < self._passed_over:

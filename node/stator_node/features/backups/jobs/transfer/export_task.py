@@ -36,7 +36,7 @@ async def steps(context: TaskContext, task: ExportTask, progress: Json) -> Async
     names, file, read = ExportFiles(task.facts["shown"]), DataFile(), 0
 
     async def end_file(position: bytes, *, is_done: bool) -> Step:
-        """A share has at least one file."""
+        """Upload the current file, and return the step. Each share has at least one file."""
         nonlocal progress
         number, entry = progress["files"], None
         if file.items or (is_done and not number):
@@ -73,7 +73,7 @@ async def steps(context: TaskContext, task: ExportTask, progress: Json) -> Async
 
 
 async def put(store: Store, job: TransferJob, name: str, content: bytes) -> str:
-    """Of a job or its task. Returns the ETag. Raises TransferFailed, StoreFailed."""
+    """Upload a file of an export, and return its ETag. Raises TransferFailed, StoreFailed."""
     bucket, kms_key = job.facts["shown"]["S3Bucket"], job.facts["shown"].get("S3SseKmsKeyId", "")
     transfers.check_allowed(transfers.requester_of(job).refusal("PutObject", bucket, name))
     with transfers.asking_a_clients_bucket():
@@ -90,7 +90,10 @@ class _Source:
         self._moment = Moment(*task.facts["moment"])
 
     async def portions(self, start: bytes) -> AsyncGenerator[list[Any]]:
-        """They depend only on the start, so a step that is repeated writes the same file."""
+        """Yield the rows from `start` on, in portions.
+
+        The portions depend only on the start, so a step that is repeated writes the same file.
+        """
         of_kind = self._changes if PERIOD in self._task.facts["shown"] else self._items
         rows, held = list[Any](), 0
         async with aclosing(of_kind(start)) as found:

@@ -107,7 +107,10 @@ class Exports:
         return lookups.list_exports(body, exports, self._context.catalog.tables, caller.account)
 
     def _reconcile(self, job: ExportJob, rewind: Rewind) -> None:
-        """Going on could overwrite the files of an export that has ended, and then fail."""
+        """End an export whose outcome a quorum recovery may have lost.
+
+        Going on could overwrite the files of an export that has ended, and then fail.
+        """
         if rewind.includes_records and "outcome" not in job.facts:
             advice = "export again, unless its manifest-summary.json is in the bucket"
             self._context.jobs.end_rewound(job, advice)
@@ -146,7 +149,10 @@ class Exports:
         return {"EndTime": ended, "ExportManifest": files.summary, **counts}
 
     async def _shares(self, job: ExportJob, point: RetainedPoint) -> list[Members]:
-        """Return each share's progress. A job that a release began (`items`) keeps one share."""
+        """Return each share's progress.
+
+        A job that an older version began, which has `items`, keeps one share.
+        """
         facts, context = job.facts, self._context
         if facts.pop("items", None) or (PERIOD in facts["shown"] and "shares" not in facts):
             facts["shares"] = [export_task.BEGINNING]
@@ -174,7 +180,7 @@ class Exports:
             shares[share] = step.progress
             jobs.save(job)
 
-        # The node of a release would write the files without the key.
+        # A node of an older version would write the files without the key.
         needs = PASSES_KMS_KEYS if "S3SseKmsKeyId" in job.facts["shown"] else TASKS
         await self._context.workers.run(job, Task(share, facts, needs=needs), shares[share], note)
 

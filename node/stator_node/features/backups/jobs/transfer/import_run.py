@@ -50,7 +50,10 @@ SHARE_BYTES = 4 << 30  # of objects: about what a task can sort at once, if they
 
 @dataclass(slots=True)
 class Progress:
-    """Of the share whose names begin at `first`. `name` to `is_read` are of its current object."""
+    """The progress of the share whose names begin at `first`.
+
+    The fields from `name` to `is_read` describe its current object.
+    """
 
     first: str = ""
     name: str = ""
@@ -63,7 +66,7 @@ class Progress:
     errors: int = 0
 
     def turn_to(self, listed: Listed) -> None:
-        """Make it the current object, unless it is."""
+        """Make this the current object, unless it is already."""
         if listed.name != self.name:
             self.bytes_before += self.size
             self.name, self.size = listed
@@ -71,7 +74,7 @@ class Progress:
 
     @classmethod
     def of(cls, job: ImportJob) -> list[Progress]:
-        """Releases keep one share, as `progress`."""
+        """Return the progress of each share. Older versions store one share, as `progress`."""
         facts = job.facts
         shares = [facts["progress"]] if "progress" in facts else facts.get("shares", ())
         return [cls(**each) for each in shares]
@@ -92,7 +95,7 @@ def first_names(objects: list[Listed], shares: int) -> list[str]:
 
 
 async def authorize_reading(requester: Requester, bucket: str, names: Iterable[str]) -> None:
-    """Raises TransferFailed."""
+    """Raise TransferFailed unless the requester may read all these objects."""
     for number, name in enumerate(names, 1):
         check_allowed(requester.refusal("GetObject", bucket, name))
         if number % AUTHORIZED_IN_A_TURN == 0:
@@ -100,7 +103,7 @@ async def authorize_reading(requester: Requester, bucket: str, names: Iterable[s
 
 
 class ImportRun:
-    """Raises TransferFailed, StoreFailed and StorageFailed."""
+    """One attempt of an import. Raises TransferFailed, StoreFailed and StorageFailed."""
 
     def __init__(self, context: BackupContext, job: ImportJob, table: Table) -> None:
         self._context = context
@@ -113,7 +116,10 @@ class ImportRun:
         self._etags: dict[str, str] = {}  # by name, as this attempt has listed them
 
     async def run(self) -> None:
-        """Each attempt lists again, and authorizes all that it will read before it reads any."""
+        """Import the objects that remain.
+
+        Each attempt lists them again, and authorizes all that it will read before it reads any.
+        """
         found = await self._listed()
         count = self._context.loader.divide(self._job, size=sum(each.size for each in found))
         if sorts := self._sorts_needed(found):
@@ -195,7 +201,7 @@ class ImportRun:
     async def _note(
         self, share: int, rows: int, bytes_read: int, is_read: bool, wrong: list[Any]
     ) -> None:
-        """How far the share's current object is written."""
+        """Note how far the share's current object is written, and log its wrong rows."""
         done = self._shares[share]
         await self._log(share, wrong)
         done.errors += len(wrong)
@@ -212,7 +218,7 @@ class ImportRun:
         done, arn, bucket = self._shares[share], self._job.name, self._source["S3Bucket"]
         before, events = sum(each.errors for each in self._shares), []
         for _, line, _, ends_file in wrong[: max(0, ERRORS_IN_OWN_LOG_MAX - before)]:
-            # Not the fault: it quotes the row.
+            # The fault is not logged, because it quotes the row.
             what = "cannot be read, nor the rest of the file" if ends_file else "is a wrong row"
             logger.warning("import %s: %r, line %d %s", arn, done.name, line, what)
         for index, line, fault, _ in wrong[: max(0, ERRORS_IN_BUCKET_MAX - before)]:

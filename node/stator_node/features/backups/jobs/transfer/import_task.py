@@ -1,4 +1,4 @@
-"""The task of an import: writes the valid rows of one object to the table, and tells the others.
+"""The task of an import: writes one object's valid rows to the table, and reports the others.
 
     progress   rows, bytes_read, is_done
     found      of each wrong row: [its index, its line, the fault, whether it ends the file]

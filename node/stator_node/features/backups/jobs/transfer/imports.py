@@ -110,7 +110,7 @@ class Imports:
         job.facts.pop("shares", None)
         try:
             return self._context.loader.begin(job, job.facts["shown"][TABLE], caller)
-        except ResourceInUseException as error:  # Taken since a crash just after the job's start.
+        except ResourceInUseException as error:  # The name was taken after a crash.
             raise TransferFailed("TableAlreadyExists", str(error)) from None
 
     def _reconcile(self, job: ImportJob, rewind: Rewind) -> None:
@@ -145,7 +145,10 @@ class Imports:
 
 
 def _compared(asked: Members) -> list[object]:
-    """What a repeat may not change. DynamoDB overlooks another prefix (captured 2026-10)."""
+    """Return the members that a repeated request may not change.
+
+    DynamoDB overlooks another prefix (captured 2026-10).
+    """
     members = (TABLE, "InputFormat", "InputFormatOptions", "InputCompressionType")
     return [asked["S3BucketSource"]["S3Bucket"], *map(asked.get, members)]
 

@@ -36,7 +36,7 @@ from stator_node.scheduler import Batches
 
 WORK: Final = "large-import"
 PORTION_CHARACTERS = 1 << 20
-# In one step. A bucket then has 8 MB, and the blocks' offsets take 4 MB.
+# One step sorts at most this much. A bucket then has 8 MB, and the blocks' offsets take 4 MB.
 SORTED_BYTES_MAX = 8 << 30
 
 
@@ -87,7 +87,7 @@ async def _is_full(context: TaskContext, spilled: SpilledItems) -> bool:
 
 
 def _in_answers(found: list[Read]) -> Iterator[list[Read]]:
-    """One portion may have more wrong rows than an answer can hold."""
+    """Divide the reads into answers, because a portion may have more wrong rows than one holds."""
     *before, last = found
     most = portions.WRONG_ROWS_MAX
     while len(last.wrong) > most:
@@ -125,7 +125,10 @@ class _Object:
         self.rows, self.is_read = rows, False
 
     async def next_portion(self) -> Parsed:
-        """After a failure it begins the object again, so the step keeps all that it gathered."""
+        """Return the next parsed portion.
+
+        After a failure it begins the object again, so the step keeps all that it has gathered.
+        """
         found, self._portions = self._portions or self._parsed(), None
         parsed = await anext(found)
         while parsed.rows <= self.rows and not parsed.is_ended:

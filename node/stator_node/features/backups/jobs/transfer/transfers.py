@@ -100,7 +100,7 @@ def check_allowed(refusal: str | None) -> None:
 def requester_of(job: TransferJob) -> Requester:
     try:
         return Requester(job.facts.get("requester"))
-    except ValidationException as error:  # A later release has stored it.
+    except ValidationException as error:  # A later version has stored it.
         raise TransferFailed("S3AccessDenied", str(error)) from None
 
 
@@ -112,7 +112,11 @@ def cancel(jobs: Jobs, job: TransferJob, *, is_too_late: bool) -> None:
 
 
 def shown_now(job: TransferJob) -> Members:
-    """DynamoDB has no member for why one waits, and SDKs drop others: FailureMessage says it."""
+    """Return a job's description as of now, without its ARN and status.
+
+    FailureMessage says why a job waits, because DynamoDB has no member for that and SDKs drop
+    unknown ones.
+    """
     shown = dict(job.facts["shown"])
     if job.ended is not None:
         shown |= {"EndTime": job.ended, **job.facts.get("outcome", {})}
