@@ -301,6 +301,47 @@ def test_no_pattern_repeats_a_group_possessively() -> None:
     assert [path for path in python_files(*PRODUCT) if possessive.search(text_of(path))] == []
 
 
+def test_no_conditional_expression_is_a_statement() -> None:
+    found = [
+        f"{path}:{node.lineno}: write an if statement"
+        for path in python_files(*PRODUCT)
+        for node in statements(tree_of(path))
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.IfExp | ast.BoolOp)
+    ]
+
+    assert found == []
+
+
+def test_no_name_is_compared_with_its_own_assignment() -> None:
+    """`old != (old := new)` works only because of the order in which Python evaluates it."""
+    comparison = re.compile(r"[!=]= \((\w+) := ")
+    found = [
+        f"{path}: {match[1]}"
+        for path in python_files(*PRODUCT)
+        for match in comparison.finditer(text_of(path))
+        if text_of(path).endswith(f" {match[1]} ", 0, match.start())
+    ]
+
+    assert found == []
+
+
+def test_a_chain_of_comparisons_runs_in_one_direction() -> None:
+    """`low <= x < high` reads as in mathematics. `a < b > c` and `a != b == c` need an `and`."""
+    directions = {ast.Lt, ast.LtE}, {ast.Gt, ast.GtE}, {ast.Eq}, {ast.Is}
+    # Walking all trees would take seconds, so this finds the files that may have a chain.
+    chain = re.compile(r" (?:[<>]=?|[!=]=) (?:(?!and |or |if |else )\S+ )+?(?:[<>]=?|[!=]=|in) ")
+    found = [
+        f"{path}:{node.lineno}"
+        for path in python_files(*PRODUCT)
+        if chain.search(text_of(path))
+        for node in ast.walk(tree_of(path))
+        if isinstance(node, ast.Compare) and len(node.ops) > 1
+        if not any(set(map(type, node.ops)) <= each for each in directions)
+    ]
+
+    assert found == []
+
+
 def test_only_processes_and_the_command_line_ask_which_command_runs() -> None:
     """Others get a method of `Feature` for each case, or a setting that names the difference."""
     asking = {

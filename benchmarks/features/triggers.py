@@ -176,7 +176,8 @@ def arrivals(calls: Path) -> list[float]:
 def seconds_until_calm(calls: Path) -> float:
     """From now to the handler's last call."""
     began, size = time.time(), -1
-    while size != (size := calls.stat().st_size):
+    while (latest := calls.stat().st_size) != size:
+        size = latest
         time.sleep(CALM_SECONDS)
     return max(0.0, arrivals(calls)[-1] - began)
 

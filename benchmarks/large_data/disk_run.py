@@ -181,7 +181,8 @@ class DiskRun:
     def wait_for_rest(self, seconds: float = REST_LOOK_SECONDS) -> bool:
         """Wait until no table file is read for so long, and return whether that came in time."""
         deadline, before = time.monotonic() + self.lengths.patience, -1
-        while before != (before := self.volume.bytes_read):
+        while (latest := self.volume.bytes_read) != before:
+            before = latest
             if time.monotonic() > deadline:
                 return False
             time.sleep(seconds)

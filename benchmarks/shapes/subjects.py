@@ -134,7 +134,7 @@ class Subject:
         The two alternate, because a machine's speed drifts.
         """
         counts = [self.client.call(operation, **body)["Count"] for body in (measured, baseline)]
-        assert counts[0] == counts[1] > 0, f"the two reads return {counts} items"
+        assert counts[0] > 0 and counts[0] == counts[1], f"the two reads return {counts} items"
         processes = self.processes()
 
         def cost(body: Json) -> float:

@@ -104,7 +104,10 @@ def begun(work: Callable[[], T | Pending[T]]) -> Pending[T]:
 
 def pass_on(to: Pending[T], done: Pending[T]) -> None:
     """Give `to` the value or the error of `done`."""
-    to.fail(done.error) if done.error else to.resolve(done.result())
+    if done.error:
+        to.fail(done.error)
+    else:
+        to.resolve(done.result())
 
 
 def then(pending: Pending[T], make: Callable[[T], U]) -> Pending[U]:
@@ -130,7 +133,10 @@ def after(pending: Pending[T], go_on: Callable[[], U | Pending[U]]) -> Pending[U
     end = partial(pass_on, made)
 
     def begin(done: Pending[U | Pending[U]]) -> None:
-        made.fail(done.error) if done.error else as_pending(done.result()).listen(end)
+        if done.error:
+            made.fail(done.error)
+        else:
+            as_pending(done.result()).listen(end)
 
     then(pending, lambda _: go_on()).listen(begin)
     return made

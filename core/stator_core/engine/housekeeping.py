@@ -217,7 +217,8 @@ def _slices(files: Sequence[TableFile]) -> list[Slice]:
     if not files:
         return []
     last_level = files[-1].level
-    edges = sorted({it.last_key + b"\0" for it in files if it.level == last_level > 0})[:-1]
+    deepest = [it for it in files if it.level == last_level] if last_level > 0 else []
+    edges = sorted({it.last_key + b"\0" for it in deepest})[:-1]
     starts = [min(each.first_key for each in files), *edges]
     ends = [*edges, max(each.last_key for each in files) + b"\0"]
     slices = list(map(Slice, starts, ends))

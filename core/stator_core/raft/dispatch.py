@@ -71,7 +71,7 @@ def handle(state: ReplicaState, message: Message) -> None:
             if kind in TO_LEADER and not state.quiesced and message.sender != state.replica:
                 TO_LEADER[kind](state, message)
                 return
-        elif kind in FROM_LEADER and message.sender == state.leader != NO_REPLICA:
+        elif kind in FROM_LEADER and message.sender == state.leader and state.leader != NO_REPLICA:
             state.quiesced = False
             FROM_LEADER[kind](state, message)
             return

@@ -356,7 +356,7 @@ class Log:
         tail = self.tail
         wanted = wanted_from - self.tail_first
         count = dropped_bytes = 0
-        if wanted >= droppable == len(tail):
+        if wanted >= droppable and droppable == len(tail):
             count, dropped_bytes = droppable, self.tail_bytes
         while count < droppable:
             if count >= wanted and self.tail_bytes - dropped_bytes <= bytes_max:

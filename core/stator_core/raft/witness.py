@@ -61,7 +61,7 @@ class Witness:
         if (raft := self.raft) is None or isinstance(message, TimeoutNow):
             return
         if type(message) in FROM_LEADER and message.term >= raft.term:
-            is_new_term = message.term == raft.term > self._first_term
+            is_new_term = message.term == raft.term and raft.term > self._first_term
             if not (is_new_term and raft.state.vote == message.sender):
                 self.raft = None  # This leader was elected without the witness.
                 return

@@ -61,7 +61,8 @@ def find_header(head: str, keys: Sequence[str], given: str | None) -> Header:
                 "the header. Remove the title or the second header, or give a HeaderList"
             )
     text = re.split(r"\r\n?|\n", head, maxsplit=line)[line - 1]
-    return Header(line, delimiter, 0 < text.count(delimiter) == text.count(f"{delimiter} "))
+    is_spaced = delimiter in text and text.count(delimiter) == text.count(f"{delimiter} ")
+    return Header(line, delimiter, is_spaced)
 
 
 def first_rows(head: str, given: str | None = None) -> Iterator[tuple[str, _Rows]]:

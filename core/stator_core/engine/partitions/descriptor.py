@@ -81,7 +81,7 @@ class HashRange:
     def __contains__(self, place: int) -> bool:
         """Return whether it has all keys of this hash."""
         return self.start < place < self.end or (
-            self.start == place < self.end and not self.start_rest
+            self.start == place and place < self.end and not self.start_rest
         )
 
     def overlaps(self, other: HashRange) -> bool:

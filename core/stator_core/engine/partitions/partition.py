@@ -49,7 +49,12 @@ GIGABYTE: Final = 1024**3
 PROJECTED_IMAGES_FROM_BYTES: Final = 4_096  # Projecting a smaller item costs more than storing it.
 
 NOTHING: Final = b"{}"
-_EXISTED, _EXISTS, _BY_SERVICE, _ARRIVED, _SILENT = map(int, ChangeFlag)  # An enum's | is slow.
+# These are plain numbers, because `|` of an enumeration's members is slow.
+_EXISTED: Final = ChangeFlag.EXISTED.value
+_EXISTS: Final = ChangeFlag.EXISTS.value
+_BY_SERVICE: Final = ChangeFlag.BY_SERVICE.value
+_ARRIVED: Final = ChangeFlag.ARRIVED.value
+_SILENT: Final = ChangeFlag.SILENT.value
 
 
 @dataclass(slots=True)

@@ -91,7 +91,7 @@ def try_actions(
         lock = write_view.lock(action.key)
         try:
             if lock is not None and lock.attempt.id != attempt.id:
-                if lock.attempt.token == attempt.token != NO_DIGEST:
+                if attempt.token != NO_DIGEST and lock.attempt.token == attempt.token:
                     trial.twins.append(lock.attempt)
                 raise TransactionConflictException(ONGOING)
             if write_view.throttled is not None:

@@ -188,4 +188,5 @@ def has_plugin(service: Value, name: str) -> bool:
 def _unquoted(value: str) -> str:
     if value.startswith('"'):
         value = value.replace("\\n", "\n").replace("\\r", "\r")
-    return value[1:-1] if len(value) > 1 and value[0] == value[-1] in "\"'`" else value
+    is_quoted = len(value) > 1 and value[0] in "\"'`" and value[-1] == value[0]
+    return value[1:-1] if is_quoted else value

@@ -27,10 +27,13 @@ NEEDS_NEW_IMAGES: Final = (
 HAS_NO_WINDOWS: Final = "A search index takes no tumbling window: set TumblingWindowInSeconds to 0"
 # The names in a directory of credentials, in a Secret, and in the `headers` of a target with a
 # scheme.
-CREDENTIALS: Final = (
-    *("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"),
-    *("username", "password", "api_key"),
-)
+KEY_ID: Final = "AWS_ACCESS_KEY_ID"
+SECRET: Final = "AWS_SECRET_ACCESS_KEY"
+TOKEN: Final = "AWS_SESSION_TOKEN"
+USER: Final = "username"
+PASSWORD: Final = "password"
+API_KEY: Final = "api_key"
+CREDENTIALS: Final = KEY_ID, SECRET, TOKEN, USER, PASSWORD, API_KEY
 AUTHORITY: Final = "ca.crt"  # the text of the certificates that are trusted for this target
 
 Protocol = Literal["invoke", "cloudevents", "kinesis", "opensearch", "s3", "sns", "sqs"]

@@ -66,7 +66,7 @@ _FIELDS_OF_FIXED_LENGTH: Final[dict[type, str]] = {
     TimeoutNow: "",
     Quiesce: "Q",
 }
-_ENTRY_KINDS: Final = tuple(EntryKind)  # by their numbers
+_ENTRY_KINDS: Final = tuple(map(EntryKind, range(len(EntryKind))))  # by their numbers
 
 # DO NOT REORDER: the position of a type is its number on the wire.
 _TYPES: Final[tuple[type, ...]] = (

@@ -34,6 +34,7 @@ from stator_core.requests.ranges.read import RangeRead
 UNCOPIED_ITEMS: Final = 100
 # A part of a global index's page that has room left begins so, and tells the gateway its bytes.
 BYTES_READ: Final = "StatorBytesRead"
+# A gateway passes pages on unparsed, so it looks for this member at their very beginning.
 UNFINISHED: Final = b'{"StatorBytesRead":'
 _ITEMS: Final = b'"Items":['
 

@@ -101,7 +101,7 @@ class GetShardIterator:
         assert self.sequence_number is not None
         stamp = stamp_of_sequence_number(self.sequence_number)
         first = stream.first_stamp(shard)
-        if stamp == first != shard.start and first >= horizon:
+        if stamp == first and first != shard.start and first >= horizon:
             return Position(oldest, skips=True)
         least = max(shard.start, min(first, horizon))
         if stamp is None or stamp < least or (shard.end is not None and stamp >= shard.end):

@@ -511,7 +511,10 @@ class HttpConnection(asyncio.Protocol):
     def give_way(self) -> None:
         """Called on the connection that holds most, when all hold too much together."""
         self._queue.clear()
-        self.abort() if self._unread_bytes else self._refuse(NO_ROOM)
+        if self._unread_bytes:
+            self.abort()
+        else:
+            self._refuse(NO_ROOM)
         self._let_go()
 
     def _let_go(self) -> None:

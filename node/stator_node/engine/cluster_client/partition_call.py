@@ -24,7 +24,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
@@ -357,8 +357,9 @@ class PartitionCall(Pending[bytes]):
     def _missed(self, node_id: str, status: Status, body: bytes) -> None:
         """Retry after this node did not serve, unless a write may have begun there."""
         view = self._calls.view
-        if body.startswith(b'{"age"'):
-            self._ages = {**self._ages, node_id: orjson.loads(body)["age"]}
+        members = {} if status is Status.REDIRECT else _members_of(body)
+        if "age" in members:
+            self._ages = {**self._ages, node_id: members["age"]}
             self._calls.loop.call_soon(self._retry)  # Even when late: some replica will serve.
             return
         if self._ages:
@@ -369,7 +370,7 @@ class PartitionCall(Pending[bytes]):
             self._again(at_once=self._tries <= 2)
         elif status is Status.UNKNOWN and self._is_write:
             self.fail(InternalServerError(UNKNOWN_OUTCOME))
-        elif body.startswith(b'{"name"') and self._is_refused(node_id, body):
+        elif "name" in members and self._is_refused(node_id, body):
             self.fail(refused_error(body))
         else:
             self._again()
@@ -511,12 +512,24 @@ def _holds_all(partition: PartitionDescriptor, places: Sequence[int]) -> bool:
 
 
 def refusal(error: DynamoDBError) -> bytes:
-    """Encode an error for an answer's body, so that the gateway can raise the same one."""
+    """Encode an error for an answer's body, so that the gateway can raise the same one.
+
+    `name` stays the first member, because gateways up to 0.4.0 recognize an error by that.
+    """
     told: dict[str, object] = {"name": error.name(), "message": error.message}
     told["members"] = error.members
     if isinstance(error, ServiceError):
         told |= {"code": error.code, "status": error.status}
     return orjson.dumps(told)
+
+
+def _members_of(body: bytes) -> dict[str, Any]:
+    """Return the members of a JSON object. An answer that is empty or plain text has none."""
+    try:
+        members = orjson.loads(body) if body else None
+    except orjson.JSONDecodeError:
+        return {}
+    return members if isinstance(members, dict) else {}
 
 
 def refused_error(body: bytes) -> DynamoDBError:

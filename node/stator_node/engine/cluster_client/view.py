@@ -148,6 +148,10 @@ class ClusterView(PartitionView):
             raise ResourceNotFoundException("Requested resource not found")
         return found
 
+    def hears_every_pod(self) -> bool:
+        """Return whether some pod is known, and every known one has reported lately."""
+        return len(self.nodes) > 0 and len(self.fresh()) == len(self.nodes)
+
     def hears_enough_pods(self) -> bool:
         """Return whether the pods that have answered their latest poll know every table."""
         return self.know_every_table({it.node_id for it in self.fresh() if not it.has_missed_poll})

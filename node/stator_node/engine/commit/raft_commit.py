@@ -110,7 +110,8 @@ class RaftCommit:
     @property
     def is_full(self) -> bool:
         """Whether so much waits to be proposed that nothing more should be evaluated."""
-        if 0 < self._in_flight_bytes < self.of_pod.size > POD_BYTES_MAX:
+        # A full pod stops a partition only if both it and another one have writes in flight.
+        if self.of_pod.size > POD_BYTES_MAX and 0 < self._in_flight_bytes < self.of_pod.size:
             return True
         return self._waiting_bytes + self.collecting_bytes > WAITING_BYTES_MAX
 

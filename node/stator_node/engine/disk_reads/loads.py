@@ -147,7 +147,10 @@ class Loads:
             self._bytes -= waiter.size
             SLOW_REQUESTS.note_wait("disk_read", self._loop.time() - waiter.since)
         try:
-            waiter.loaded.fail(error) if error else waiter.loaded.resolve(None)
+            if error:
+                waiter.loaded.fail(error)
+            else:
+                waiter.loaded.resolve(None)
         except Exception:
             # A mistake of one listener must not leave the others waiting.
             logger.exception("a request or background work could not go on after its read")

@@ -109,7 +109,7 @@ class IndexFeeder:
             self._local.wake(source, LOCAL_INDEXES, partial(LocalIndexFilling, source))
         facts = table, source.range_epoch(), source.is_frozen()
         informed = [each for each in running if each.woken_for == facts]
-        if 0 < len(informed) == len(table.global_indexes) and informed[0].source.is_led():
+        if informed and len(informed) == len(table.global_indexes) and informed[0].source.is_led():
             return
         source.on_stored("indexes", partial(self._stored, source))
         for index in table.global_indexes:

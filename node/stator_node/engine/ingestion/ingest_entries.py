@@ -162,7 +162,8 @@ class IngestEntries:
                     if is_next():
                         host.repair(hosted, error, at_once=True)
                 except StorageFailed as error:
-                    if said != (said := str(error)):
+                    if str(error) != said:
+                        said = str(error)
                         logger.warning("partition %d waits: %s", hosted.partition_id, error)
                     await asyncio.sleep(RETRY_SECONDS)
         finally:

@@ -7,7 +7,6 @@ The HTTP and gRPC servers give it an operation's name and JSON body. Item operat
 
 from __future__ import annotations
 
-import marshal
 from collections.abc import Mapping
 from functools import partial
 from typing import Any, Final, cast
@@ -18,6 +17,7 @@ from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import NotInMemory
+from stator_node.engine.local.saved_body import restored, saved
 from stator_node.engine.operations.items import Answer, ItemOperations
 from stator_node.engine.operations.streams import StreamOperations
 from stator_node.engine.operations.transactions import TransactionOperations
@@ -97,13 +97,13 @@ class Router:
         try:
             # Parsing makes numbers canonical in place, and a second try needs them as they came.
             is_copied = disk.is_checking and operation not in NEED_NO_COPY
-            sent = marshal.dumps({**body}) if is_copied else b""
+            sent = saved(body) if is_copied else b""
         except ValueError:  # Not plain JSON, so it cannot be copied: read on the loop.
             sent, disk.is_checking = b"", False
         try:
             return self.execute(operation, body, caller, is_watched=True)
         except NotInMemory as missing:
-            as_sent = type(body)(marshal.loads(sent)) if sent else body
+            as_sent = restored(sent, like=body) if sent else body
             again = partial(self.execute, operation, as_sent, caller, is_watched=True)
             return after(disk.load(missing), again)
         finally:

@@ -117,7 +117,7 @@ class ColumnReader:
             options = read_options(bound)
             first = _first_key(self.family.iter(options), known, bound)
             self.empty.extend(start, first)
-        return first == bound < end
+        return first == bound and bound < end
 
     def _meets_deleted_keys(self, start: bytes, end: bytes, entries: int, *, reverse: bool) -> bool:
         """Repeat a read. Its blocks are cached by now, and only CPU time counts.
@@ -126,10 +126,16 @@ class ColumnReader:
         """
         options = read_options(end, skips_max=PROBE_SKIPS_MAX)
         iterator, began = self.family.iter(options), thread_time()
-        iterator.seek_to_last() if reverse else iterator.seek(start)
+        if reverse:
+            iterator.seek_to_last()
+        else:
+            iterator.seek(start)
         for _ in range(entries):
             if iterator.valid():
-                iterator.prev() if reverse else iterator.next()
+                if reverse:
+                    iterator.prev()
+                else:
+                    iterator.next()
         usual = SEEK_SECONDS + entries * ENTRY_SECONDS
         return _has_given_up(iterator) or thread_time() - began > PROBE_MARGIN * usual
 
@@ -294,7 +300,10 @@ class ReverseCursor:
             iterator.prev()
         else:
             self._is_placed = True
-            iterator.seek_to_last() if position == self._end else iterator.seek_for_prev(position)
+            if position == self._end:
+                iterator.seek_to_last()
+            else:
+                iterator.seek_for_prev(position)
             if iterator.key() == position:
                 iterator.prev()
         at: bytes | None = iterator.key()

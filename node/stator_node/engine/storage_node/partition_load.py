@@ -458,7 +458,7 @@ class PartitionLoads:
             load.take_count(count, sample, applied, self._clock.monotonic())
             load.local_walks, load.unwalked_writes, load.is_spared = {}, 0, False
         load.update_local()
-        load.is_level = 0 < entries == load.figures.entries
+        load.is_level = entries > 0 and entries == load.figures.entries
         load.sampled_at, load.sampled_writes = maintenance.now(self._clock), load.all_writes
         load.sampled_log_bytes = hosted.applying.sizes.total
         if not sample.is_whole and not _is_being_filled(hosted):

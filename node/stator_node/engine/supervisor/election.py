@@ -243,7 +243,7 @@ class Election:
     async def _begin(self) -> Leadership | None:
         """Create the system partition, or lead on the directory. No node knows of one yet."""
         view, state = self._view, folder_copy.state_of(self._folder)
-        is_heard = len(view.fresh()) == len(view.nodes) > 0
+        is_heard = view.hears_every_pod()
         if state is not FolderState.OWN:
             if is_heard and not self._context.unanswered() and self._waited() > ORPHANED_SECONDS:
                 raise RecordRefused(old_record.ORPHANED)

@@ -261,7 +261,7 @@ def _rewind(entries: Sequence[Entry]) -> Rewind:
     rewind = Rewind(
         _last_epoch(entries),
         any(each.recovery.includes_system for each in entries),
-        frozenset(it.name for it in losses if it.name == it.table_name != SYSTEM_NAME),
+        frozenset(it.name for it in losses if it.name == it.table_name and it.name != SYSTEM_NAME),
         frozenset(it.table_name for it in losses if it.name != it.table_name),
         frozenset(name for each in entries for name in each.unconfirmed),
         frozenset(name for each in entries for name in each.protected),

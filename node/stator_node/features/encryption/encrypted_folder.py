@@ -49,7 +49,8 @@ def open_key_sets(folder: DataFolder, source: KeySource) -> DataKeySets:
             if not isinstance(error, KeyFailing) or time.monotonic() >= deadline:
                 text = f"{folder.path} cannot be opened with this key: {error}"
                 raise FolderRefused(text) from None
-            if said != (said := str(error)):
+            if str(error) != said:
+                said = str(error)
                 logger.warning("the start waits for the default key: %s", error)
             time.sleep(RETRY_SECONDS)
 

@@ -275,7 +275,8 @@ class KeyManager:
                 await purge()
                 self.is_whole = True
             except (StorageFailed, OSError) as error:
-                if said != (said := str(error)):
+                if str(error) != said:
+                    said = str(error)
                     logger.error("encrypting the directory waits: %s", error)
                 await asyncio.sleep(RETRY_SECONDS)
         if store.moved:

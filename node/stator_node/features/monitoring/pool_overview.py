@@ -45,8 +45,11 @@ SLICE: Final = 250  # partitions in one iteration of the loop
 REST_SECONDS_MIN: Final = 1.0
 REST_SECONDS_MAX: Final = 10.0
 RESTS: Final = 20  # times as long as a survey took
-STATES: Final = ("NO_LEADER", "LACKS_COPY", "MOVING", "WHOLE")  # the worst first
-NO_LEADER, LACKS_COPY, MOVING, WHOLE = STATES
+NO_LEADER: Final = "NO_LEADER"
+LACKS_COPY: Final = "LACKS_COPY"
+MOVING: Final = "MOVING"
+WHOLE: Final = "WHOLE"
+STATES: Final = NO_LEADER, LACKS_COPY, MOVING, WHOLE  # the worst first
 
 
 class Partition(NamedTuple):

@@ -365,6 +365,10 @@ def test_an_error_that_this_version_does_not_know_is_an_internal_one(name: str) 
     assert error.message == "text"
 
 
+def test_an_error_begins_with_its_name_for_gateways_up_to_0_4_0() -> None:
+    assert refusal(ServiceUnavailable("text")).startswith(b'{"name":')
+
+
 def aged(milliseconds: int) -> Answer:
     return Answer(Status.UNAVAILABLE, b'{"age":%d}' % milliseconds)
 
@@ -384,5 +388,34 @@ def test_without_a_current_replica_the_least_old_one_is_read_and_counted() -> No
         await gateway.get(eventual=True)
         assert (gateway.asked, gateway.view.old_reads) == (["n3", "n2", "n1", "n1"], 1)
         assert gateway.links.asked[-1].flags == EVENTUAL
+
+    at_gateway(main)
+
+
+def test_an_age_is_found_wherever_it_stands_in_the_answer() -> None:
+    async def main(gateway: Gateway) -> None:
+        younger = Answer(Status.UNAVAILABLE, b'{"reason": "new", "age": 4000}')
+        gateway.say(aged(9_000), UNAVAILABLE, younger, OK)
+        await gateway.get(eventual=True)
+        assert (gateway.asked, gateway.view.old_reads) == (["n3", "n2", "n1", "n1"], 1)
+
+    at_gateway(main)
+
+
+def test_an_error_is_found_whatever_the_order_of_its_members() -> None:
+    async def main(gateway: Gateway) -> None:
+        body = b'{"members":{},"message":"text","name":"ValidationException"}'
+        gateway.say(Answer(Status.UNAVAILABLE, body))
+        with pytest.raises(errors.ValidationException, match="text"):
+            await gateway.put()
+
+    at_gateway(main)
+
+
+@pytest.mark.parametrize("body", [b"the disk refuses", b'["age"]', b'{"reason":"name"}'])
+def test_any_other_answer_that_was_not_begun_is_retried(body: bytes) -> None:
+    async def main(gateway: Gateway) -> None:
+        gateway.say(Answer(Status.UNAVAILABLE, body), OK)
+        assert await gateway.put() == OK.body
 
     at_gateway(main)

@@ -9,7 +9,7 @@ import pytest
 from stator_core.engine.system_partition.creation import Acceptor, Ballot, Proposal
 from stator_core.engine.system_partition.head import LEASE_SECONDS, Head
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.view import SUPERVISORS
+from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
 from stator_node.engine.storage.pool_key import SEALED, PoolKey, PoolKeyRefused
 from stator_node.engine.supervisor import first_replicas, old_record
 from stator_node.engine.supervisor.actions import ClusterActions
@@ -66,6 +66,9 @@ class Pool:
 
     def fresh(self):
         return [node for name, node in self.nodes.items() if name not in self.silent]
+
+    def hears_every_pod(self):
+        return ClusterView.hears_every_pod(self)
 
     def leaders_of(self, _identifier):
         return self.has_leader

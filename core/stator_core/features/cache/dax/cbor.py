@@ -12,7 +12,15 @@ from typing import Any, Final, NamedTuple
 
 from stator_core.errors import SerializationException
 
-UNSIGNED, NEGATIVE, BYTES, TEXT, ARRAY, MAP, TAG, SIMPLE = range(0, 256, 32)
+# The major types, in the top three bits of a value's first byte.
+UNSIGNED: Final = 0 << 5
+NEGATIVE: Final = 1 << 5
+BYTES: Final = 2 << 5
+TEXT: Final = 3 << 5
+ARRAY: Final = 4 << 5
+MAP: Final = 5 << 5
+TAG: Final = 6 << 5
+SIMPLE: Final = 7 << 5
 OPEN: Final = 31  # in the place of a length: until a BREAK
 FALSE, TRUE, NULL, BREAK = b"\xf4", b"\xf5", b"\xf6", b"\xff"
 OPEN_MAP: Final = b"\xbf"

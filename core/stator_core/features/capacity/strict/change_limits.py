@@ -106,7 +106,7 @@ def _of_protection(name: str, times: list[float], now: float) -> list[float]:
 
 def _changes_encryption(before: Table, after: Table) -> bool:
     """Naming the present key again counts too."""
-    has_begun = before.change_under_way != after.change_under_way == "ENCRYPTION"
+    has_begun = before.change_under_way != "ENCRYPTION" and after.change_under_way == "ENCRYPTION"
     return has_begun or before.sse != after.sse
 
 
@@ -116,7 +116,8 @@ _PACES: Final = {
         lambda a, b: (a.table_class or STANDARD) != (b.table_class or STANDARD), _of_class
     ),
     "on-demand": ChangeLimit(
-        lambda a, b: a.billing_mode != b.billing_mode == "PAY_PER_REQUEST", _of_on_demand
+        lambda a, b: a.billing_mode != "PAY_PER_REQUEST" and b.billing_mode == "PAY_PER_REQUEST",
+        _of_on_demand,
     ),
     "encryption": ChangeLimit(_changes_encryption, _of_encryption),
     "protection": ChangeLimit(

@@ -123,7 +123,7 @@ def described(
     if agreement.partners():
         table = marked(table, NOT_DELETED, None)
     table = with_stream(table, now)
-    if me.is_made and was < me.state == State.FILLED:
+    if me.is_made and was < State.FILLED and me.state == State.FILLED:
         table = announced(table)
     peers = [as_peer(table, each, endpoints, now) for each in agreement.partners()]
     due = rewinding.rewound_since(before, agreement) if before else set()

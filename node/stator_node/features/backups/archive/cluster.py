@@ -143,7 +143,7 @@ class ClusterPartitions:
         fresh = self._view.fresh()
         asked = [of(node) for node in fresh if requests or node.report.get(ARCHIVE, owner) != owner]
         answers = await asyncio.gather(*asked)
-        if requests and 0 < len(answers) == len(self._view.nodes):
+        if requests and answers and len(answers) == len(self._view.nodes):
             self._may_begin |= all(is_original for _, is_original in answers)
         return [Progress(*each) for reports, _ in answers for each in reports]
 

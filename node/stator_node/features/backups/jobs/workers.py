@@ -167,11 +167,11 @@ class NodeWorkers(Workers):
     def all_answer(self, table: Table) -> bool:
         view = self.view
         led = (each.descriptor.range for each in view.leaders_of(table.identifier))
-        return cover_all_hashes(led) or 0 < len(view.fresh()) == len(view.nodes)
+        return cover_all_hashes(led) or view.hears_every_pod()
 
     def is_gone(self, table: Table) -> bool:
         view = self.view
-        return 0 < len(view.fresh()) == len(view.nodes) and not view.replicas_of(table.identifier)
+        return view.hears_every_pod() and not view.replicas_of(table.identifier)
 
     def _assignment(self, job: AnyJob, task: Task) -> _Assignment:
         return _Assignment(self, job, task)

@@ -335,7 +335,10 @@ class DaxConnection(asyncio.Protocol):
         is_full = has_more or (waiting > 0 and (self.is_busy or self._is_write_paused))
         if is_full != self._is_read_paused:
             self._is_read_paused = is_full
-            transport.pause_reading() if is_full else transport.resume_reading()
+            if is_full:
+                transport.pause_reading()
+            else:
+                transport.resume_reading()
         if self._is_closing and not self._under_way and not self._is_lingering:
             transport.close()
         elif server.held_bytes > server.limits.held_bytes_max:

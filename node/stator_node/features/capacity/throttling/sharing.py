@@ -99,7 +99,8 @@ class Sharing:
 
         shares = self._ledger.shares(spenders)
         only_count = all(each.report.get(ONLY_COUNTS) for each in self._view.fresh())
-        self._is_idle = only_count and not shares and 0 < len(claims) == len(nodes)
+        have_all_answered = len(claims) > 0 and len(claims) == len(nodes)
+        self._is_idle = only_count and not shares and have_all_answered
         told = [
             self._ask(node, OperationCode.SHARE_UNITS, (len(claims), _rows(shares.get(node, {}))))
             for node in claims

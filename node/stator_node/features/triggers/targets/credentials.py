@@ -17,7 +17,12 @@ from stator_core.features.triggers import trigger
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Target
 
-KEY_ID, SECRET, TOKEN, USER, PASSWORD, API_KEY = trigger.CREDENTIALS
+KEY_ID: Final = trigger.KEY_ID
+SECRET: Final = trigger.SECRET
+TOKEN: Final = trigger.TOKEN
+USER: Final = trigger.USER
+PASSWORD: Final = trigger.PASSWORD
+API_KEY: Final = trigger.API_KEY
 AUTHORITY: Final = trigger.AUTHORITY
 OF_AWS: Final = KEY_ID, SECRET, TOKEN
 NAMES: Final = *trigger.CREDENTIALS, AUTHORITY
