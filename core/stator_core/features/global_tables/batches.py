@@ -6,7 +6,8 @@
 
 Integers are big-endian. A key lacks its table's identifier, which differs by Region. A deletion has
 no item. An *offer* has no items at all, and is answered with the numbers of the writes that would
-win. Regions of two releases exchange these: the head may get members, and nothing else may change.
+win. Regions that run different versions exchange these: the head may get members, and nothing else
+may change.
 """
 
 from __future__ import annotations
@@ -38,7 +39,10 @@ _WRITE = struct.Struct(">QHQHQHI")
 
 
 class Head(NamedTuple):
-    """The ids are TableIds. So a replica that was removed cannot reach its former peers."""
+    """The head of a batch.
+
+    The ids are TableIds, so a replica that was removed cannot reach its former peers.
+    """
 
     table: str
     source_region: str
@@ -48,11 +52,13 @@ class Head(NamedTuple):
     forgets_before: int = 0  # of the sender, which tells the age of its data; 0: unknown
     is_copy: bool = False  # part of a new replica's copy; sent only if so
     ttl_version: int = 0  # of the time to live setting that the sender knows; sent only if any
-    ttl_history: History = ()  # sent only with expiries, and not by releases up to 0.4
+    ttl_history: History = ()  # It is sent only with expiries, and not by 0.4.0 and earlier.
 
 
 class Write(NamedTuple):
-    """`replaced` is the version that its writer saw. `digest` is of the item, and breaks ties.
+    """One write in a batch.
+
+    `replaced` is the version that its writer saw. `digest` is the item's, and breaks ties.
 
     An expiry causes no conflict, so its `replaced` carries the timestamp of the deletion instead.
     """
@@ -65,13 +71,16 @@ class Write(NamedTuple):
 
     @property
     def expired_at(self) -> int:
-        """When time to live deleted the item. 0 for other writes, and from releases up to 0.3."""
+        """When time to live deleted the item.
+
+        It is 0 for other writes, and in those from 0.3.0 and earlier.
+        """
         has_time = self.digest == DELETION and self.replaced > self.version
         return self.replaced[0] if has_time and is_expiry(self.version) else 0
 
 
 def write_of(key: bytes, version: Version, item: bytes, replaced: Version = NEVER_WRITTEN) -> Write:
-    """`key` is the stored one."""
+    """Return the write of an item for a batch. `key` is the item's stored key."""
     return Write(key[IDENTIFIER_BYTES:], version, replaced, xxh3_64_intdigest(item), item)
 
 
@@ -89,7 +98,7 @@ def encode(head: Head, writes: Iterable[Write]) -> bytes:
 
 
 def decode(data: bytes) -> tuple[Head, list[Write]]:
-    """Raises ValidationException."""
+    """Decode a batch into its head and its writes. Raises ValidationException."""
     try:
         return _decode(data)
     except (struct.error, ValueError, KeyError, TypeError) as error:
@@ -101,7 +110,7 @@ def members_of(head: Head) -> dict[str, Any]:
 
 
 def head_of(members: Any) -> Head:
-    """Raises ValueError, KeyError or TypeError."""
+    """Parse the JSON members of a head. Raises ValueError, KeyError or TypeError."""
     members = _OPTIONAL | members
     members["ttl_history"] = read_history(members["ttl_history"])
     head = Head(*(members[name] for name in Head._fields))
@@ -135,7 +144,10 @@ def _decode(data: bytes) -> tuple[Head, list[Write]]:
 def admitted(
     table: Table | None, head: Head, *, is_empty: bool = False
 ) -> tuple[Table, Replication]:
-    """Raises ResourceNotFoundException unless this table takes from that sender now."""
+    """Return the table and its replication, if it accepts batches from this sender now.
+
+    Raises ResourceNotFoundException otherwise.
+    """
     if table is None or table.table_id != head.target_id or table.status.startswith("DELET"):
         raise ResourceNotFoundException("The replica does not exist in this Region")
     if table.replication is not None and table.strong is not None:

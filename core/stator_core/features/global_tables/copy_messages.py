@@ -45,7 +45,10 @@ NO_CHUNK: Final = Chunk(b"", b"", b"")
 
 
 class Message(NamedTuple):
-    """`number` is the step's: a partition's id, a chunk's number, or the count of chunks."""
+    """One call of a copy.
+
+    `number` is a partition's id, a chunk's number or the count of chunks, depending on the step.
+    """
 
     step: Step
     ends: Head
@@ -62,7 +65,7 @@ def encode(message: Message) -> bytes:
 
 
 def decode(body: bytes) -> Message:
-    """Raises ValidationException."""
+    """Decode a call of a copy. Raises ValidationException."""
     try:
         _, version, head_bytes = _HEAD.unpack_from(body)
         if version != VERSION:

@@ -69,7 +69,10 @@ LENGTHS_MAX = {INDEX_WRITES: 20, INDEX_READS: 20, "ReplicaSettingsUpdate": 50}
 
 
 def check_members(operation: str, body: Members) -> None:
-    """Raises SerializationException or ValidationException. Null elements become empty ones."""
+    """Check a request's members, and replace null elements by empty ones.
+
+    Raises SerializationException or ValidationException.
+    """
     shape, violations = Structure(f"{operation}Input", MEMBERS[operation]), Violations()
     check(body, shape)
     _collect(violations, "", body, shape)
@@ -99,7 +102,7 @@ def _collect(violations: Violations, prefix: str, body: Members, shape: Structur
 
 
 def regions_of(body: Members, kind: str) -> list[str]:
-    """Those that UpdateGlobalTable is to Create, or to Delete."""
+    """Return the Regions of an UpdateGlobalTable's updates of one `kind`: Create or Delete."""
     return [*{each[kind]["RegionName"]: None for each in body["ReplicaUpdates"] if kind in each}]
 
 
@@ -109,7 +112,7 @@ def not_found(operation: str, name: str) -> GlobalTableNotFoundException:
 
 
 def answer_without_regions(operation: str, body: Members) -> Members:
-    """As DynamoDB answers today."""
+    """Answer on a server without Regions, as DynamoDB answers these operations today."""
     check_members(operation, body)
     if operation == "ListGlobalTables":
         return listing(body, {})
@@ -174,7 +177,7 @@ def described_settings(table: Table, agreement: Agreement) -> Members:
 
 
 def wanted_settings(body: Members) -> tuple[Settings, dict[str, Settings]]:
-    """Of UpdateGlobalTableSettings: what is shared, and the overrides by Region."""
+    """Return the shared settings of an UpdateGlobalTableSettings, and its overrides by Region."""
 
     def units(kind: str, members: Members, prefix: str, indexes: str) -> Settings:
         parts = [("", members, prefix)]

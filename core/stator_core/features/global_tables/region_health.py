@@ -33,7 +33,10 @@ BEHIND_SECONDS: Final = 5.0
 
 
 class Reason(Enum):
-    """Anybody may read these, so they name no table, node or Region."""
+    """Why a Region should get no clients.
+
+    Anybody may read these, so they name no table, node or Region.
+    """
 
     STORAGE_UNREACHABLE = "StorageUnreachable: this gateway does not hear the storage nodes"
     NO_LEADER = "NoLeader: a partition of a global table has no leader with a majority"
@@ -54,7 +57,10 @@ _AT_ONCE: Final = (Reason.EVACUATED, Reason.GIVEN_UP, Reason.BEHIND)
 
 
 class Fault(NamedTuple):
-    """`subject` is for the log, and tells one lasting fault from many short ones."""
+    """A fault of a Region.
+
+    `subject` is for the log, and tells one lasting fault from many short ones.
+    """
 
     reason: Reason
     subject: str
@@ -75,7 +81,7 @@ class Verdict:
 
     def __init__(self) -> None:
         self.lasting: list[Fault] = []
-        self.reasons: list[Reason] = []  # none: the Region should get clients
+        self.reasons: list[Reason] = []  # It is empty if the Region should get clients.
         self._since: dict[Fault, float] | None = None
         self._failed_at = -math.inf
 
@@ -84,7 +90,7 @@ class Verdict:
         return self._since is not None and not self.reasons
 
     def take(self, faults: Iterable[Fault], now: float) -> None:
-        """All faults of one look. `now` is monotonic."""
+        """Update the verdict with all faults of one look. `now` is monotonic."""
         known, began = (self._since, now) if self._since is not None else ({}, -math.inf)
         self._since = {each: known.get(each, began) for each in faults}
         self.lasting = [
@@ -106,7 +112,9 @@ def of_disk(causes: Iterable[Cause]) -> Reason | None:
 def of_partition(
     partition: PartitionDescriptor, led: Collection[int], heard: Mapping[str, Reason | None]
 ) -> Reason | None:
-    """Why it takes no writes. `heard` has the nodes that report, each with what `of_disk` says.
+    """Return why a partition takes no writes, or None if it does.
+
+    `heard` has the nodes that report, each with what `of_disk` says of it.
 
     The voters are counted because an idle leader does not notice that it has lost its followers.
     """
@@ -118,7 +126,10 @@ def of_partition(
 
 
 def of_parted(tables: Collection[Table], *, has_replicas: bool) -> list[Fault]:
-    """The faults of tables that are no replicas. The last one that remains of a table is sound."""
+    """Return the faults of the tables that are not replicas.
+
+    The last replica that remains of a global table is no fault.
+    """
     plain = [each for each in tables if each.replication is None]
     old = (each for each in plain if each.parted in (GIVEN_UP, TOO_OLD))
     faults = [Fault(Reason.GIVEN_UP, f"table {each.name}") for each in old]
@@ -128,7 +139,10 @@ def of_parted(tables: Collection[Table], *, has_replicas: bool) -> list[Fault]:
 
 
 def is_behind(lacked: Backlog, owed: Backlog) -> bool:
-    """`lacked` waits in another Region for this one, and `owed` waits here for that one."""
+    """Return whether this Region lacks much more of another's writes than that lacks of its.
+
+    `lacked` waits in the other Region for this one, and `owed` waits here for that one.
+    """
     return lacked.seconds > BEHIND_SECONDS and lacked.changes > 2 * owed.changes
 
 
@@ -145,7 +159,10 @@ def has_region_for_clients(table: Table, agreement: Agreement) -> bool:
 
 
 def evacuated_regions(table: Table, agreement: Agreement) -> list[str]:
-    """None of them if all are, as when two Regions were evacuated while their link was cut."""
+    """Return the table's evacuated Regions, or none if no Region would be left for clients.
+
+    That happens when two Regions were evacuated while their link was cut.
+    """
     members = (agreement.me, *agreement.others())
     regions = [each.region for each in members if _is_evacuated(agreement, each)]
     return sorted(regions) if regions and has_region_for_clients(table, agreement) else []

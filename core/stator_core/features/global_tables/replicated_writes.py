@@ -39,7 +39,10 @@ from stator_core.requests.items.put_item import PutItem
 
 
 class Beaten(NamedTuple):
-    """`is_lost`: it had another value, and the winner's writer is not known to have seen it."""
+    """The version that a winning write replaces.
+
+    `is_lost` says that it had another value, which the winner's writer is not known to have seen.
+    """
 
     version: Version
     is_lost: bool
@@ -48,7 +51,10 @@ class Beaten(NamedTuple):
 def beaten_by(
     write: Write, key: bytes, stored: bytes | None, view: View, replication: Replication
 ) -> Beaten | None:
-    """What is here under a stored key, if the write wins over it. Raises Damaged."""
+    """Return the version that a write beats under a stored key, or None if the write does not win.
+
+    Raises Damaged.
+    """
     digest = DELETION if stored is None else xxh3_64_intdigest(item_format.payload_of(key, stored))
     here = version_of(key, stored, view.record)
     if (write.version, write.digest) <= (here, digest):
@@ -62,7 +68,7 @@ def beaten_by(
 def evaluate_winner(
     table: Table, write: Write, key: bytes, stored: bytes | None, view: View, stamp: int
 ) -> Evaluation:
-    """Raises ValidationException where it is no item of this table."""
+    """Evaluate a winning write. Raises ValidationException if it is no item of this table."""
     request, view.arrived = _request_of(table, write, key), write.version
     view.expired_at = write.expired_at
     if table.has_only_feed and type(request) is PutItem:

@@ -35,7 +35,7 @@ logger = logging.getLogger(__name__)
 
 
 class GlobalTables(Feature):
-    _local: LocalReplication  # of `local_control`, if there are Regions
+    _local: LocalReplication  # `local_control` sets it, if there are Regions.
 
     def __init__(self) -> None:
         self.service: service.GlobalTables | None = None  # of the present control role
@@ -112,13 +112,16 @@ class GlobalTables(Feature):
 
 
 async def _stop_awaiting_regions(role: ControlRole) -> None:
-    """A server that was restarted without Regions has none to ask. Raises StorageFailed."""
+    """Remove the tables' UNCONFIRMED marks, because a server without Regions has none to ask.
+
+    Raises StorageFailed.
+    """
     for table in [each for each in role.catalog.tables.values() if mark_of(each, UNCONFIRMED)]:
         role.life.save(marked(table, UNCONFIRMED, None))
 
 
 def _wrong_name(role: ControlRole) -> str | None:
-    """Why the flags cannot be right: a table here is the replica of another Region."""
+    """Return why the flags must be wrong, if a table here is the replica of another Region."""
     regions = role.settings.regions
     for table in role.catalog.tables.values():
         if table.replication is None or not table.replication.peers:

@@ -74,7 +74,7 @@ def _of_local(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Re
 
 
 def _of_pod(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> RegionSettings | None:
-    """Its own Region takes the place of `--region`."""
+    """Return a pod's settings for Regions. `--own-region` takes the place of `--region`."""
     if parsed.own_region is None:
         for flag in FLAGS:
             if getattr(parsed, flag, None) is not None:
@@ -118,7 +118,10 @@ def endpoints_of(text: str) -> dict[str, str]:
 
 
 def _address(endpoint: str) -> Address:
-    """Raises ValueError. The transport is imported late, because most commands need none."""
+    """Parse HOST:PORT.
+
+    Raises ValueError. The transport is imported late, because most commands need none.
+    """
     from stator_node.features.global_tables.links.protocol import address_of
 
     return address_of(endpoint)

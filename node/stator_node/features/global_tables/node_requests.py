@@ -98,7 +98,7 @@ class ReplicationRequests:
 
 
 def _check_older_locks(executor: ItemExecutor, stamps: dict[bytes, int]) -> None:
-    """Raises ItemsLocked where a transaction would end on top of a write that came after it."""
+    """Raise ItemsLocked if a transaction would end on top of a write that came after it."""
     locks = filter(None, map(executor.write_view().lock, stamps))
     if older := [each for each in locks if each.prepared_at <= stamps[each.item_key]]:
         raise ItemsLocked(older)

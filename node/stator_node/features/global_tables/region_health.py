@@ -10,7 +10,7 @@ While a Region fails, is filled or is full, it also asks a gateway of each other
     asked     {"health": true}
     answered  {"can_serve": BOOL, "backlog": [SECONDS, CHANGES] that wait for who asks}
 
-An earlier release answers without those members, and then counts as able to serve and as current.
+An older version answers without those members, and then counts as able to serve and as current.
 """
 
 from __future__ import annotations
@@ -77,7 +77,7 @@ class RegionHealth:
         self._has_looked = asyncio.Event()
 
     def answer(self, method: bytes, _body: bytes | bytearray) -> Answer | Pending[Answer]:
-        """An `ExtraEndpoint`."""
+        """Answer a request for the health address, as an `ExtraEndpoint`."""
         if method not in (b"GET", b"HEAD"):
             return Answer(405, b"", b"", b"Allow: GET, HEAD\r\n")
         before, self._asked_at = self._asked_at, self._clock.monotonic()
@@ -149,7 +149,7 @@ class RegionHealth:
         ]
 
     def _replicas(self) -> Replicas:
-        """Those that clients use or will use: no witness, and none that is leaving."""
+        """Return the replicas that clients use or will use, so no witness and none that leaves."""
         found = ((each, Agreement.of(each)) for each in self._known.tables.values())
         return [
             (table, agreement)
@@ -158,7 +158,7 @@ class RegionHealth:
         ]
 
     def _own_faults(self, replicas: Replicas) -> Iterator[Fault]:
-        """What this process knows without asking anybody."""
+        """Yield the faults that this process knows of without asking anybody."""
         for table, agreement in replicas:
             if agreement.me.region in rules.evacuated_regions(table, agreement):
                 yield Fault(Reason.EVACUATED, agreement.me.region)
@@ -183,7 +183,7 @@ class RegionHealth:
     async def _faults_beside_others(
         self, replicas: Replicas, full: list[Fault], *, has_clients: bool
     ) -> list[Fault]:
-        """The faults that count only because another Region can do better."""
+        """Return the faults that count only because another Region can do better."""
         faults = _filling(replicas) + full
         if has_clients and not faults:
             return []
@@ -204,7 +204,7 @@ class RegionHealth:
         return faults + behind if serving else []
 
     async def _lacked(self, region: str, endpoint: str) -> Backlog | None:
-        """What waits in that Region for this one. None: it is unavailable, or cannot serve."""
+        """Return what waits in a Region for this one, or None if that is unavailable or unfit."""
         with suppress(DynamoDBError, TimeoutError, *UNREADABLE):
             async with asyncio.timeout(ANSWER_SECONDS):
                 answer = await self._ask(region, endpoint, {QUESTION: True})
@@ -214,7 +214,7 @@ class RegionHealth:
         return None
 
     async def _backlogs(self, replicas: Replicas, regions: list[str]) -> dict[str, Backlog]:
-        """What waits here for each of these Regions, over all tables whose link is not paused."""
+        """Return what waits here for each Region, over all tables whose link is not paused."""
         reports, backlogs = defaultdict(list), dict.fromkeys(regions, Backlog())
         for each in await self._items.progress() if regions else ():
             reports[each.identifier].append(each)

@@ -50,7 +50,7 @@ def propose(agreement: Agreement, member: Member, items: int, size: int, now: fl
 
 
 def begun(table: Table, agreement: Agreement, nodes: int, now: float) -> Table:
-    """This member's new table, ready for a copy if its source has proposed one."""
+    """Return this member's new table, prepared for a copy if its source has proposed one."""
     from stator_core.engine.placement.first_partitions import partitions_for
 
     match agreement.get(f"size:{agreement.own}"):
@@ -73,7 +73,7 @@ def end(agreement: Agreement, member: Member, now: float) -> None:
 
 
 def described(table: Table, agreement: Agreement) -> Table:
-    """This member's table, which is no longer being filled once its copy has ended."""
+    """Return this member's table, marked as filled once its copy has ended."""
     me = agreement.me
     if table.fill is None or not me.is_made or is_copied(agreement, me):
         return table
@@ -81,7 +81,7 @@ def described(table: Table, agreement: Agreement) -> Table:
 
 
 def is_behind(agreement: Agreement, member: Member, lag_seconds: float, now: float) -> bool:
-    """Whether a new member still lacks changes that were held back for its copy."""
+    """Return whether a new member still lacks changes that were held back for its copy."""
     if is_copied(agreement, member):
         return True
     ended_at = agreement.version(f"copying:{member.key}") / 1000

@@ -32,7 +32,11 @@ def note_departures(before: Agreement, after: Agreement, now: float) -> None:
 
 
 def may_delete(agreement: Agreement, *, has_delivered: bool) -> bool:
-    """`has_delivered`: every remaining partner has confirmed that it has this replica's items."""
+    """Return whether this replica may lose its data.
+
+    `has_delivered` says that every remaining partner has confirmed that it has this replica's
+    items.
+    """
     if agreement.me.state is State.GONE and not has_delivered:
         return False
     if any(each.state < State.DELETING for each in full_others(agreement)):

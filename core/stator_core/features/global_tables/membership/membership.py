@@ -37,7 +37,7 @@ from stator_core.model.tables.replication import (
 )
 from stator_core.model.tables.table import StreamSpecification, Table
 
-# Why a table is a replica no more: `Table.parted`.
+# These are the values of `Table.parted`, which says why a table is no longer a replica.
 ALONE, LEFT, GIVEN_UP, TOO_OLD = "Alone", PARTED_BY_LEAVING, "GivenUp", "TooOld"
 REGIONS_MAX = 16
 
@@ -53,7 +53,7 @@ def founded(
 
 
 def invite(agreement: Agreement, member: Member) -> None:
-    """Raises ValidationException."""
+    """Add an invited member to the agreement. Raises ValidationException."""
     if agreement.is_strong:
         raise ValidationException(NO_MORE)
     if len(agreement.others()) + 1 >= REGIONS_MAX:
@@ -86,7 +86,11 @@ def check_no_source(agreement: Agreement, key: str, now: float) -> None:
 def advance(
     agreement: Agreement, table: Table, received: Container[str], delivered: Container[str]
 ) -> None:
-    """This member's next step. The keys are of those whose round to it, or from it, is over."""
+    """Move this member to its next state, if it is ready for that.
+
+    `received` has the keys of the members whose round to this one is over, and `delivered` of those
+    to which its own round is over.
+    """
     me, partners = agreement.me, agreement.partners()
     lacks_index = me.is_made and any(it.backfilling is not None for it in table.global_indexes)
     if me.state is State.FILLING and table.status == "ACTIVE" and not lacks_index:
@@ -108,9 +112,10 @@ def advance(
 def described(
     table: Table, agreement: Agreement, endpoints: Mapping[str, str], now: float, why: str = ALONE
 ) -> Table:
-    """The table under this agreement. `why` is kept where that ends its time as a replica.
+    """Return the table as this agreement describes it.
 
-    It is LEFT only if `advance` has ended the membership, so that all partners have its items.
+    If the table stops being a replica, `why` is stored as the reason. It is LEFT only if `advance`
+    has ended the membership, so that all partners have its items.
     """
     me, before = agreement.me, Agreement.of(table)
     was = before.me.state if before else State.INVITED
@@ -179,7 +184,7 @@ def with_stream(table: Table, now: float, view: str = settings.STREAM_VIEW) -> T
 
 
 def announced(table: Table) -> Table:
-    """It is ACTIVE again once every partition and gateway knows it like this."""
+    """Return the table as UPDATING, until every partition and gateway knows this description."""
     if table.status != "ACTIVE":
         return table
     return table.changed(status="UPDATING", change_under_way="STREAM")

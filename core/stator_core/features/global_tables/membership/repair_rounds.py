@@ -29,23 +29,29 @@ def without_backlog(peer: Peer, now: float) -> Peer:
 
 
 def is_old(peer: Peer, now: float) -> bool:
-    """Also where it began in the future, by a clock that has been set right since."""
+    """Return whether the peer's round is old enough for a new one to begin.
+
+    So is one that began over a day in the future, by a clock that has been set right since.
+    """
     return not -DAY_SECONDS < now - peer.round / 1000 < ROUND_SECONDS
 
 
 def forgets_before(agreement: Agreement, now: float) -> int:
-    """The slowest member decides, so one clock that jumps ahead has nothing forgotten."""
+    """Return the timestamp before which tombstones may be deleted.
+
+    The slowest member decides, so one clock that jumps ahead causes nothing to be forgotten.
+    """
     least = _compared_by_all(agreement)
     return 0 if least / 1000 > now + DAY_SECONDS else stamp_at(least - TOMBSTONE_MILLISECONDS)
 
 
 def is_too_old(before: Agreement, merged: Agreement) -> bool:
-    """Whether this replica was put back to a time whose deletions the others have forgotten."""
+    """Return whether this replica was put back to a time whose deletions the others forgot."""
     return _compared(before, before.me) < _compared_by_all(merged) - TOMBSTONE_MILLISECONDS
 
 
 def has_outlived_tombstones(agreement: Agreement) -> bool:
-    """Whether the others have forgotten deletions from the time since this replica was added."""
+    """Return whether the others have forgotten deletions made since this replica was added."""
     return agreement.me.added < _compared_by_all(agreement) - TOMBSTONE_MILLISECONDS
 
 

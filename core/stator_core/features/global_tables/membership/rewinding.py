@@ -15,7 +15,7 @@ from stator_core.model.tables.table import Table
 
 def note_lost_items(agreement: Agreement, now: float) -> None:
     agreement.put(f"rewound:{agreement.own}", int(now * 1000), now)
-    # This member may have told only one peer of a write, and earlier releases know only this fact.
+    # This member may have told only one peer of a write, and older versions know only this fact.
     agreement.put("compare", f"{agreement.own} {now}", now)
 
 

@@ -48,12 +48,12 @@ def may_begin(agreement: Agreement) -> bool:
 
 
 def withdraw(agreement: Agreement) -> None:
-    """Of a member without items. A table that was made for this goes again."""
+    """Withdraw this member, which has no items. A table that was made for it is deleted again."""
     agreement.move(agreement.own, State.DELETING if agreement.me.is_made else State.GONE)
 
 
 def given_up(agreement: Agreement) -> list[str] | None:
-    """None unless this member is ending the table."""
+    """Return the Regions that this member gives up as it ends the table, or None if it does not."""
     regions: list[str] | None = agreement.get(f"ends:{agreement.own}")
     return regions
 
@@ -64,9 +64,10 @@ def lost_with(agreement: Agreement, regions: Collection[str]) -> list[str]:
 
 
 def end(agreement: Agreement, lost: Collection[str], now: float) -> None:
-    """A witness stays while there is a replica that may need its vote.
+    """Have this member begin to end the table, or withdraw it if the table has not begun.
 
-    A FILLED member stays until it knows that the other two have not begun without it.
+    A witness stays while there is a replica that may need its vote. A FILLED member stays until it
+    knows that the other two have not begun without it.
     """
     me, lost = agreement.me, lost_with(agreement, lost)
     may_have_begun = me.state > State.FILLED or (me.state is State.FILLED and me.source and lost)
@@ -90,7 +91,7 @@ def alone(table: Table, agreement: Agreement, lost: Collection[str], now: float)
 
 
 def kept(agreement: Agreement) -> str:
-    """`Table.parted` of the one that has remained with every write of this group."""
+    """Return `Table.parted` for the replica that has remained with every write of this group."""
     return f"Kept {group_of(agreement).group}"
 
 

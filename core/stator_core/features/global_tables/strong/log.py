@@ -40,7 +40,10 @@ class Applied(NamedTuple):
 
 
 class Mark(NamedTuple):
-    """The log has the entries after `dropped`, up to `last`. `life` counts the member's starts."""
+    """The durable state of a member's log, which has the entries after `dropped`, up to `last`.
+
+    `life` counts the member's starts.
+    """
 
     life: int = 0
     term: int = BOOTSTRAP_TERM
@@ -59,7 +62,7 @@ def prefix_of(table: Table) -> bytes:
 
 
 class StoredLog:
-    """Raft's `Storage`. `mark` is the durable one. Reading raises Damaged."""
+    """A member's log, as Raft's `Storage`. `mark` is the durable one. Reading raises Damaged."""
 
     def __init__(self, prefix: bytes, record: Callable[[bytes], bytes | None]) -> None:
         self._prefix = prefix
@@ -70,7 +73,7 @@ class StoredLog:
             self.mark = Mark._make((*members, Applied(*applied)))
 
     def writes(self, mark: Mark, entries: Sequence[Entry] = ()) -> list[StoredWrite]:
-        """What makes the log as `mark` says."""
+        """Return the writes that store this mark and these entries, and delete those outside it."""
         gone = (
             *range(self.mark.dropped + 1, mark.dropped + 1),
             *range(mark.last + 1, self.mark.last + 1),
@@ -106,7 +109,7 @@ class StoredLog:
         return True
 
     def snapshot(self) -> None:
-        """There is none."""
+        """Return None, because this log has no snapshots."""
 
     def _entry(self, index: int) -> Entry:
         if index <= self.mark.dropped:

@@ -61,7 +61,10 @@ class Outcome(NamedTuple):
 
 
 class Unapplied(NamedTuple):
-    """`own` are the numbers of this incarnation's requests among the writes."""
+    """Committed writes to apply.
+
+    `own` has the numbers of this incarnation's requests among them.
+    """
 
     writes: list[Write]
     own: list[int]
@@ -70,7 +73,7 @@ class Unapplied(NamedTuple):
 
 @dataclass(slots=True)
 class Turn:
-    """Notes go with the number of the member that they are for."""
+    """What one turn has to store and send. Each note comes with the number of its receiver."""
 
     mark: Mark
     number: int = 0
@@ -89,7 +92,7 @@ class _Waiting:
 
 
 class Member:
-    """Members are numbered from 1, in the order of `strong.regions`."""
+    """One Region's member of the log. Members are numbered from 1, as in `strong.regions`."""
 
     def __init__(
         self, strong: Strong, region: str, log: StoredLog, now: int, chance: Callable[[int], int]
@@ -117,7 +120,7 @@ class Member:
         return None if member == NO_REPLICA else self._regions[member - 1]
 
     def deadline(self, now: int) -> int:
-        """When the next turn is due at the latest."""
+        """Return when the next turn is due at the latest."""
         return min(now + RESEND_MILLISECONDS, self._raft.deadline() or now)
 
     def ask(self, ask: LogRequest) -> int:

@@ -38,7 +38,7 @@ class Kind(IntEnum):
 
 
 class LogRequest(NamedTuple):
-    """A write holds if its item was not written after the index that it is `based_on`.
+    """A request to the log. A write holds if its item was not written after the index `based_on`.
 
     `origin`, `life` and `number` name the request. Only the leader of `term` takes it.
     """
@@ -66,7 +66,10 @@ class Reply(NamedTuple):
 
 
 class Head(NamedTuple):
-    """The sender has durably applied up to `applied`, and knows that all have up to `settled`."""
+    """The head of a message.
+
+    The sender has durably applied up to `applied`, and knows that all members have up to `settled`.
+    """
 
     table: str
     group: str
@@ -104,7 +107,7 @@ def encode(head: Head, notes: Iterable[bytes]) -> bytes:
 
 
 def decode(data: bytes) -> tuple[Head, list[Note]]:
-    """Raises ValidationException."""
+    """Decode a message into its head and its notes. Raises ValidationException."""
     try:
         at = _HEAD.size + _HEAD.unpack_from(data)[1]
         members = orjson.loads(data[_HEAD.size : at])
@@ -124,7 +127,7 @@ def decode(data: bytes) -> tuple[Head, list[Note]]:
 
 
 def admitted(table: Table | None, head: Head) -> Table:
-    """Raises ResourceNotFoundException unless this table accepts that sender now."""
+    """Return the table if it accepts this sender now, or raise ResourceNotFoundException."""
     if not (table and table.replication and table.strong and table.strong.group == head.group):
         raise ResourceNotFoundException("The replica does not exist in this Region")
     peer = table.replication.peer(head.source_region)

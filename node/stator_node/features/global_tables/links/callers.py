@@ -23,7 +23,10 @@ _AUTHORIZED: Final = "JudgedAtTheDoor"
 
 
 def encode_caller(caller: Caller) -> Members:
-    """Further members of the request. An earlier release sends none, and passes over them."""
+    """Return the members that describe the caller in a forwarded request.
+
+    Older versions neither send nor read them.
+    """
     members: Members = {"origin": list(caller.origin)}
     if (who := caller.principal) is not None:
         names = who.type, who.arn, who.user_id, who.role_arn
@@ -32,7 +35,7 @@ def encode_caller(caller: Caller) -> Members:
 
 
 def decode_caller(members: Members, caller: Caller) -> Caller:
-    """Raises ValidationException."""
+    """Return the caller that a forwarded request describes. Raises ValidationException."""
     try:
         origin, text = Origin(*members.get("origin", ())), members.get("principal")
         principal = None if text is None else _stand_in(text, caller.account)
@@ -42,7 +45,10 @@ def decode_caller(members: Members, caller: Caller) -> Caller:
 
 
 def is_stand_in(who: Principal) -> bool:
-    """Every policy of an account has another source."""
+    """Return whether this is the stand-in for a forwarded request's caller.
+
+    No real principal looks like it, because every policy of an account has another source.
+    """
     return [(each.name, each.source) for each in who.policies] == [(_AUTHORIZED, "none")]
 
 

@@ -44,7 +44,10 @@ class RegionCalls:
         tls: Path | None = None,
         is_private: Callable[[str], bool] = is_loopback,
     ) -> None:
-        """`region` is the own. Without the directory `tls`, only private hosts are spoken to."""
+        """Prepare calls from the own `region`.
+
+        Without the directory `tls`, only private hosts are called.
+        """
         self.compression: LinkCompression | None = None
         self._hello = protocol.hello_of(region)
         self._clock = clock
@@ -55,7 +58,11 @@ class RegionCalls:
         self._bad_files: tuple[object, str] = None, ""  # their signature, and what is wrong
 
     async def carry(self, peer: Peer, body: bytes) -> bytes:
-        """The `Carrier`. A batch's history is its table's id. A copy's files are compressed."""
+        """Send a body to a peer and return its answer, as a `Carrier` does.
+
+        A batch is compressed with its table's id as the history. A copy's files are compressed
+        already.
+        """
         is_copy = body.startswith(copy_messages.MARK)
         history = NO_HISTORY if is_copy else int.from_bytes(f"table {peer.table_id}".encode())
         try:
@@ -69,14 +76,17 @@ class RegionCalls:
         )
 
     async def ask(self, region: str, endpoint: str, members: Members) -> Members:
-        """Of that Region's controller."""
+        """Send a message to that Region's controller, and return its answer."""
         answer = await self.call(region, endpoint, Call.MESSAGE, orjson.dumps(members))
         return dict(orjson.loads(answer))
 
     async def call(
         self, region: str, endpoint: str, call: Call, body: bytes, history: int = NO_HISTORY
     ) -> bytes:
-        """A JSON object. Some operations of clients have an empty answer."""
+        """Make a call and return its answer, which is a JSON object.
+
+        Only some operations of clients have an empty answer.
+        """
         link = self._links.get((region, endpoint)) or self._open(region, endpoint)
         status, answer = await link.ask(call, body, ANSWER_SECONDS, history)
         members = {} if call is Call.CLIENT and not answer else protocol.members_of(answer)

@@ -32,9 +32,9 @@ _OF_THE_ACCOUNT = (f"{IAM}:", f"{STS}:")
 
 
 class Forwarding:
-    """An `interfaces.Executor`.
+    """An `interfaces.Executor` that passes requests for other Regions on to them.
 
-    Requests go to the Regions of `endpoints` alone, and come from those.
+    It forwards only to the Regions of `endpoints`, and accepts requests only from those.
     """
 
     def __init__(
@@ -47,7 +47,7 @@ class Forwarding:
         *,
         is_strict: bool = False,
     ) -> None:
-        """`is_strict`: a Region that nobody is gets a refusal, not this one's tables."""
+        """With `is_strict`, refuse requests for an unknown Region instead of serving them here."""
         self._is_strict = is_strict
         self.operations = executor.operations
         self._execute = executor.execute

@@ -41,7 +41,7 @@ _REASONS: dict[str, Reason] = {
 
 
 class RegionUnreachable(ServiceUnavailable):
-    """The link has failed. `was_sent`: the other Region may have done what was asked."""
+    """The link has failed. If `was_sent`, the other Region may have done what was asked."""
 
     def __init__(
         self, message: str, reason: Reason = "Unreachable", *, was_sent: bool = False
@@ -67,7 +67,7 @@ class _Attempts(PeerWarnings):
         self._handshake = ""
 
     def say(self, peer: str, reason: str) -> None:
-        if peer == self._host:  # A handshake, whose attempt then ends with a vaguer message.
+        if peer == self._host:  # The handshake failed. The attempt will end with a vaguer message.
             self._handshake = reason
         else:
             super().say(self._peer, self.failed(reason))
@@ -100,7 +100,7 @@ class RegionLink:
         chance: Callable[[], float],
         compression: LinkCompression | None = None,
     ) -> None:
-        """Raises TlsRefused."""
+        """Begin to connect. Raises TlsRefused."""
         tls = files.context(ssl.Purpose.SERVER_AUTH) if files else None
         address = address_of(endpoint)
         self.was_used = True
@@ -116,7 +116,7 @@ class RegionLink:
         links.connect(region, address)
 
     async def ask(self, call: Call, body: bytes, seconds: float, history: int) -> Answer:
-        """Raises RegionUnreachable, at once while the link is known to be down.
+        """Make a call. Raises RegionUnreachable, at once while the link is known to be down.
 
         A body with a history is a batch. It is compressed by the link, or else by itself.
         """

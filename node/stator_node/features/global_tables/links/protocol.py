@@ -1,4 +1,4 @@
-"""The wire protocol of a Region link. Regions of two releases meet: DO NOT CHANGE any of it."""
+"""The wire protocol of a Region link. Different versions speak it: DO NOT CHANGE any of it."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ class Call(IntEnum):
 
 
 def hello_of(region: str) -> Hello:
-    """All processes of a Region speak under its name."""
+    """Return a process's greeting. All processes of a Region speak under the Region's name."""
     return Hello("regions", region, "gateway", "")
 
 
 def packed(batch: bytes) -> bytes:
-    """Return a batch in the form that every release takes."""
+    """Return a batch in the form that every version accepts."""
     return zstandard.ZstdCompressor(1, write_checksum=True).compress(batch)
 
 
@@ -61,7 +61,7 @@ def tls_files(folder: Path, peer_name: str | None = None) -> TlsFiles:
 
 
 def address_of(endpoint: str) -> Address:
-    """Raises ValueError."""
+    """Parse HOST:PORT. Raises ValueError."""
     host, _, port = endpoint.rpartition(":")
     if not host or not port.isdecimal() or not 0 < int(port) < 65536:
         raise ValueError(f"{endpoint!r} is no HOST:PORT")
@@ -69,5 +69,5 @@ def address_of(endpoint: str) -> Address:
 
 
 def members_of(body: bytes) -> Members | None:
-    """None: it is no JSON object."""
+    """Return the members of a JSON object, or None if the body is not one."""
     return object_of(body) if body else None

@@ -55,7 +55,7 @@ class _Server(FrameServer):
 
 
 class RegionServer:
-    """`take` gets batches, `receive` messages, and `serve` forwarded client requests."""
+    """A Region's port. `take` gets batches, `receive` messages, and `serve` clients' requests."""
 
     def __init__(
         self, region: str, take: Take, receive: Receive, serve: Take | None = None
@@ -73,7 +73,7 @@ class RegionServer:
         self._server: FrameServer | None = None
 
     async def start(self, host: str, port: int, tls: Path | None = None) -> int:
-        """Returns the port. Raises OSError, TlsRefused."""
+        """Begin to listen, and return the port. Raises OSError and TlsRefused."""
         files = protocol.tls_files(tls) if tls else None
         server = _Server(protocol.hello_of(self._region), self, tls=for_listening(files))
         server.compression = self.compression
@@ -91,7 +91,7 @@ class RegionServer:
             await server.stop()
 
     def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
-        """No group spans Regions."""
+        """Ignore the message, because no partition's Raft group spans Regions."""
 
     def request_received(self, sender: Hello, request: Request) -> None:
         share, size = (sender.sender_id, request.operation), max(len(request.body), CALL_BYTES_MIN)

@@ -48,7 +48,7 @@ class Problem(NamedTuple):
 
 @dataclass(slots=True)
 class Contact:
-    """With another Region. `returns` counts its restarts and long absences."""
+    """The contact with another Region. `returns` counts its restarts and long absences."""
 
     news: asyncio.Event = field(default_factory=asyncio.Event)
     trouble: Problem | None = None
@@ -65,7 +65,7 @@ class Contact:
 
 @dataclass(slots=True)
 class Link:
-    """With another member of one table: what it said last, and how far the partitions here are."""
+    """The link to another member of one table: what it said last, and how far it is supplied."""
 
     digest: str | None = None
     has_filled_us: bool = False
@@ -94,7 +94,7 @@ class RegionsContext:
         ask: Ask,
         clock: Clock,
     ) -> None:
-        """`endpoints`: HOST:PORT by Region. The operator's specs add to them."""
+        """`endpoints` has HOST:PORT by Region. The operator's specs add to them."""
         self.region = region
         self.endpoints = dict(endpoints)
         self.tables = catalog.tables
@@ -127,13 +127,16 @@ class RegionsContext:
         return (self.tables[name], agreement) if agreement and agreement.own == key else None
 
     def replicas(self) -> Iterator[tuple[Table, Agreement]]:
-        """Each global table as it is when its turn comes."""
+        """Yield each global table with its agreement, as they are when their turn comes."""
         for name in [name for name, table in self.tables.items() if table.replication]:
             if agreement := Agreement.of(self.tables.get(name)):
                 yield self.tables[name], agreement
 
     def agreement(self, table: Table) -> Agreement:
-        """A new one for a plain table. Raises ServiceUnavailable if it may have forgotten one."""
+        """Return the table's agreement, or a new one for a plain table.
+
+        Raises ServiceUnavailable if the table may have forgotten an agreement.
+        """
         if table.awaits_regions:
             raise unconfirmed(table.name)
         return Agreement.of(table) or membership.founded(
@@ -146,7 +149,10 @@ class RegionsContext:
         return after if Agreement.of(after) else memberships.left(after, agreement.me)
 
     def save(self, table: Table, agreement: Agreement, why: str = membership.ALONE) -> Table:
-        """Only a change is written. Nothing may be awaited since `table` was read."""
+        """Store the table as this agreement describes it, if that changes it, and return it.
+
+        The caller must not have awaited anything since it read `table`.
+        """
         after = self.described(table, agreement, why)
         if after != (before := self.tables.get(table.name)):
             evidence = replica_left(table, agreement, has_delivered=why == membership.LEFT)
@@ -193,7 +199,7 @@ class RegionsContext:
         return ""
 
     async def ask(self, region: str, members: Members) -> Members:
-        """Raises DynamoDBError."""
+        """Send a message to a Region, and return its answer. Raises DynamoDBError."""
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
                 return await self._ask(region, self.endpoint(region), members)
@@ -207,7 +213,7 @@ class RegionsContext:
 
 @contextmanager
 def answering() -> Iterator[None]:
-    """Every failure becomes a DynamoDBError."""
+    """Turn every failure in the block into a DynamoDBError."""
     try:
         yield
     except DynamoDBError:

@@ -57,7 +57,7 @@ class Controller:
                 context.links[member.key].occasion = ()
 
     async def look(self) -> None:
-        """Raises StorageFailed."""
+        """Collect the partitions' progress, and advance each replica. Raises StorageFailed."""
         context, reports = self._context, defaultdict(list)
         for each in await context.replicating.progress() if any(context.replicas()) else ():
             reports[each.identifier].append(each)
@@ -125,7 +125,10 @@ class Controller:
             link.occasion = occasion
 
     def _end_copy(self, agreement: Agreement, member: Member, peer: Peer, state: LinkState) -> None:
-        """From or to this member, when it is complete or cannot go on. That is always safe."""
+        """End a copy from or to this member, once it is complete or cannot go on.
+
+        Ending a copy is always safe.
+        """
         context, me = self._context, agreement.me
         if member.source == me.key and copying.is_copied(agreement, member):
             is_too_long = state.lag_seconds > copying.HELD_SECONDS_MAX or peer.since
@@ -138,7 +141,10 @@ class Controller:
                 copying.end(agreement, me, context.clock.now())
 
     def _note_drained(self, agreement: Agreement, member: Member, state: LinkState) -> None:
-        """Only a round hands on the expiries of a Region that is gone, so none may be due."""
+        """Note when a leaving member has been sent all that it must have from here.
+
+        Only a round hands on the expiries of a Region that is gone, so no round may be due.
+        """
         link, now = self._context.links[member.key], self._context.clock.monotonic()
         if member.state > State.ACTIVE:
             link.leaving_since = link.leaving_since or now
@@ -155,8 +161,9 @@ class Controller:
         return not all(self._context.links[each.key].is_drained_there for each in expiring)
 
     def _occasion(self, agreement: Agreement) -> tuple[int, ...]:
-        """A round is due whenever this changes."""
-        # One that returns may be an older copy, and have told only this Region what it lacks now.
+        """Return a value that changes whenever a new round is due."""
+        # A Region that returns may be an older copy, and may have told only this Region of writes
+        # that it lacks now.
         contacts = (self._context.contacts.get(each.region) for each in agreement.partners())
         return (
             count_gone(agreement),
@@ -218,6 +225,6 @@ class Controller:
 
 
 def _may_undo_expiries(agreement: Agreement, member: Member) -> bool:
-    """A leaving replica may be the last to have the items that a peer has wrongly expired."""
+    """Return whether a member leaves, and may be the last to have wrongly expired items."""
     leaves_with_items = member.state > State.ACTIVE and incomplete.is_full(agreement, member)
     return leaves_with_items and time_to_live.has_changed(agreement)

@@ -49,7 +49,7 @@ class Exchange:
         self._boot = new_key()
 
     async def talk(self, region: str, contact: Contact) -> None:
-        """One message and its answer. Raises StorageFailed."""
+        """Exchange one message and its answer with a Region. Raises StorageFailed."""
         names = [name for name, missed in self._specs.open() if missed == region]
         try:
             await self._talk(region, contact, names)
@@ -66,7 +66,7 @@ class Exchange:
             contact.trouble = None
 
     async def receive(self, region: str, message: Members) -> Members:
-        """Raises StorageFailed, or one of UNREADABLE."""
+        """Answer another Region's message. Raises StorageFailed, or one of UNREADABLE."""
         tables, names, messages = self._context.tables, message.get("look", ()), {}
         words = message.get("tables", {})
         wanted = [name for name in names if region in self._specs.regions(name)]
@@ -142,7 +142,7 @@ class Exchange:
             "filled": link.state is not None and link.state.is_filled and not link.is_behind,
             "drained": link.drained_after == count_gone(agreement),
             "paused": peer is not None and peer.is_paused,
-            "copies": True,  # An earlier release would never end a copy.
+            "copies": True,  # An older version omits this, and would never end a copy.
         }
         if link.digest != message["digest"] or member.state is State.GONE:
             message["facts"] = agreement.facts
@@ -203,7 +203,8 @@ class Exchange:
             if was_dropped:
                 self._report_separation(after, agreement, region)
             elif is_forgotten and agreement.me.state <= State.ACTIVE:
-                self._context.note_dropped(table, advice.forgotten(region))  # An earlier release.
+                # That Region runs an older version.
+                self._context.note_dropped(table, advice.forgotten(region))
         elif end == "absent":
             link.trouble = member_missing(region)
         elif end == "later":
@@ -241,5 +242,6 @@ class Exchange:
         if said[:2] != (link.digest, link.has_filled_us):
             context.news.set()
         link.digest, link.has_filled_us, link.is_paused_there = said
-        link.is_drained_there = word.get("drained", True) is True  # Releases up to 0.4 do not say.
+        # 0.4.0 and earlier do not send "drained".
+        link.is_drained_there = word.get("drained", True) is True
         link.trouble, link.is_missing, link.knows_copies = None, False, "copies" in word

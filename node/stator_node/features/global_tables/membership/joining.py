@@ -5,7 +5,7 @@ invited Region makes the table, or joins with the one that it has.
 
 An item's version is the time at which it was stored, so the items of a restored, imported or copied
 table would beat the newer ones of other Regions. Therefore a table joins only if it is empty, or a
-person has asked to merge it. Both Regions check that, since either may run an earlier release.
+person has asked to merge it. Both Regions check that, since either may run an older version.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ class TableSummary(NamedTuple):
     parted: str
     members: dict[str, str]
     likeness: Members
-    has_items: bool | None = None  # None: it was not read, or its release does not report it
+    has_items: bool | None = None  # None if it was not read, or that Region is too old to say
     mark: str = ""  # see `replicas/marks.py`
 
 
@@ -101,7 +101,7 @@ def summary_with_items(table: Table, found: HasItems) -> TableSummary:
 
 
 def read_summary(encoded: Members | None) -> TableSummary | None:
-    """Raises one of UNREADABLE."""
+    """Parse another Region's summary of a table. Raises one of UNREADABLE."""
     if encoded is None:
         return None
     look = TableSummary(
@@ -114,7 +114,10 @@ def read_summary(encoded: Members | None) -> TableSummary | None:
 
 
 async def fetch_summary(context: RegionsContext, region: str, name: str) -> TableSummary | None:
-    """None: it has no such table. Raises DynamoDBError."""
+    """Ask a Region for a table's summary, which is None if it has no such table.
+
+    Raises DynamoDBError.
+    """
     answer = await context.ask(region, {"look": [name]})
     try:
         return read_summary(answer["looks"][name])
@@ -125,7 +128,7 @@ async def fetch_summary(context: RegionsContext, region: str, name: str) -> Tabl
 def obstacle(
     likeness: Members, joiner: TableSummary, region: str, *, merges: bool = False
 ) -> Problem | None:
-    """What keeps the table in this Region from joining one like that, apart from its items."""
+    """Return what keeps a Region's table from joining one with this likeness, apart from items."""
     if joiner.members:
         return Problem("AnotherGlobalTable", f"The table in {region} is of another global table")
     if joiner.parted and not merges:
@@ -140,7 +143,10 @@ def obstacle(
 def items_obstacle(
     joiner: TableSummary, region: str, merged: Container[str] = ()
 ) -> Problem | None:
-    """`merged` has the TableIds of the tables that may join with their items."""
+    """Return the problem if a table may not join because of its items, or is not ready.
+
+    `merged` has the TableIds of the tables that may join with their items.
+    """
     if not joiner.is_ready:
         return _not_ready(region)
     if joiner.has_items is False or joiner.table_id in merged:
@@ -159,7 +165,10 @@ def _not_ready(region: str) -> Problem:
 def invite(
     context: RegionsContext, agreement: Agreement, region: str, there: TableSummary | None
 ) -> Member:
-    """Raises DynamoDBError."""
+    """Add an invitation of a Region to the agreement, and return the member.
+
+    Raises DynamoDBError.
+    """
     context.replicating.check_able()
     table_id = there.table_id if there else str(machine.new_uuid())
     endpoint, added = context.endpoint(region), int(context.clock.now() * 1000)
@@ -172,7 +181,7 @@ def invite(
 def propose_copy(
     context: RegionsContext, table: Table, agreement: Agreement, member: Member
 ) -> None:
-    """To a member that was just invited, if the table is large."""
+    """Propose a copy to a member that was just invited, if the table is large."""
     counted = context.life.statistics(table)
     if file_sinks.is_large(counted.size_bytes) and context.replicating.copying_nodes():
         sizes = counted.item_count, counted.size_bytes
@@ -180,7 +189,7 @@ def propose_copy(
 
 
 def _inherit_key(context: RegionsContext, name: str, agreement: Agreement) -> None:
-    """A replica that names no key takes the one of the same name as its source's, if it is here."""
+    """Give a replica that names no key the one with the name of its source's, if that is here."""
     source = agreement.member(agreement.me.source)
     if "key:" in settings.desired_settings_of(agreement, agreement.own):
         return

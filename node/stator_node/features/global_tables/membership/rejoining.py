@@ -84,7 +84,10 @@ def receive(context: RegionsContext, region: str, table: Table, word: Members) -
 
 
 def _has_begun(agreement: Agreement) -> bool:
-    """A strong table without an ACTIVE member has taken no write, so its beginning just fails."""
+    """Return whether this member belongs to a table that has been in use.
+
+    A strong table without an ACTIVE member has taken no write, so its beginning just fails.
+    """
     is_used = any(each.state >= State.ACTIVE for each in agreement.everyone())
     return State.INVITED < agreement.me.state < State.GONE and is_used
 

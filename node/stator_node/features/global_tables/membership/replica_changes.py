@@ -53,7 +53,7 @@ class ReplicaChanges:
 
     @contextmanager
     def holding(self, name: str) -> Iterator[None]:
-        """One change of a table's replicas at a time, so two Regions cannot delete each other."""
+        """Allow one change of replicas at a time, so that two Regions cannot delete each other."""
         if name in self._held:
             raise replicas_in_use()
         self._held.add(name)
@@ -141,7 +141,7 @@ class ReplicaChanges:
         context.save(table, agreement)
 
     async def remove(self, name: str, region: str, *, keeps: bool) -> None:
-        """`keeps`: its table stays, as a plain one."""
+        """Remove the replica in a Region. With `keeps`, its table stays there as a plain one."""
         context = self._context
         agreement = Agreement.of(context.table(name))
         if agreement is None or (member := agreement.in_region(region)) is None:
@@ -157,7 +157,10 @@ class ReplicaChanges:
             context.save(context.tables[name], agreement)
 
     async def _ask_to_leave(self, region: str, asked: Members) -> Members:
-        """A 503 says that nothing was done, so only a harmless first question may cause one."""
+        """Ask a Region to remove its replica, after a harmless question that tests the link.
+
+        A 503 says that nothing was done, so only that first question may cause one.
+        """
         await self._context.ask(region, {"look": []})
         try:
             return await self._context.ask(region, {"leave": asked})
@@ -186,7 +189,10 @@ class ReplicaChanges:
         return {"leaves": asked["key"]}
 
     def amended(self, change: Change, caller: Caller) -> Change:
-        """A deletion waits for the peers, and a changed setting is everybody's."""
+        """Adapt a change to a global table.
+
+        A deletion waits for the peers, and a changed setting is shared with them.
+        """
         context, before, after = self._context, change.before, change.after
         agreement, now = Agreement.of(before), context.clock.now()
         if before is None or agreement is None:

@@ -63,24 +63,27 @@ class GlobalTables:
         context.life.amend, context.life.follower = self._changes.amended, context.caller
 
     def reconcile(self, rewind: Rewind) -> None:
-        """One of `ControlRole.reconcilers`."""
+        """Correct the replicas after a quorum recovery.
+
+        This is one of `ControlRole.reconcilers`.
+        """
         rejoining.reconcile(self._context, rewind)
 
     def change_by(self, operations: Mapping[str, ApiOperation]) -> None:
-        """Tables are changed through these, in place of those of `TableLifecycle`."""
+        """Change tables through these operations from now on, and not `TableLifecycle`'s."""
         self._context.operations = operations
 
     def has_object(self, name: str) -> bool:
-        """Whether a `GlobalTable` object lists this table's Regions."""
+        """Return whether a `GlobalTable` object lists this table's Regions."""
         return bool(self._specs.regions(name)) or name in self._strong.specs
 
     def operations(self) -> dict[str, ApiOperation]:
-        """They replace others of the same names."""
+        """Return the operations of global tables, which replace others of the same names."""
         started = {name: partial(self._start, each) for name, each in self._operations.items()}
         return {**started, "UpdateTable": self._update_table}
 
     async def ask(self, region: str, members: Members) -> Members | None:
-        """Send a message to one of `listeners` there. None: no such Region is known."""
+        """Send a message to one of a Region's `listeners`. Return None if the Region is unknown."""
         return await self._context.ask(region, members) if self._context.endpoint(region) else None
 
     async def receive(self, sender_region: str, members: Members) -> Members:
@@ -100,7 +103,7 @@ class GlobalTables:
                 raise ValidationException(f"The message cannot be read: {error!r:.200}") from error
 
     async def run(self) -> None:
-        """Cancelling this ends all work."""
+        """Run the background work. Cancelling this ends all of it."""
         try:
             await periodic.restarting(self._run_rounds)
         finally:
@@ -127,7 +130,7 @@ class GlobalTables:
         yield Family("stator_replication_clock_skew_seconds", "gauge", said, skews)
 
     def samples(self) -> Iterator[Sample]:
-        """PendingReplicationCount, once a minute, of links whose partitions all reported."""
+        """Yield PendingReplicationCount once a minute, for links whose partitions all reported."""
         context = self._context
         if (minute := int(context.clock.now() // 60)) == self._reported_minute:
             return

@@ -19,7 +19,7 @@ from stator_node.features.global_tables.membership.joining import HasItems, Tabl
 
 @dataclass(slots=True)
 class GlobalTableSpec:
-    """`looks` has None for a Region that cannot take part now."""
+    """The spec of one `GlobalTable`. `looks` has None for a Region that cannot take part now."""
 
     table_id: str
     regions: list[str]
@@ -37,7 +37,7 @@ class GlobalTableSpecs:
     def put(
         self, table: Table, regions: list[str], merged: Collection[str], refusal: Problem | None
     ) -> None:
-        """`regions`: the other ones."""
+        """Take the operator's spec for a table. `regions` are the other Regions that it lists."""
         if regions != self.regions(table.name) or table.name not in self._specs:
             self._specs[table.name] = GlobalTableSpec(table.table_id, regions)
             self._context.wake()
@@ -59,19 +59,22 @@ class GlobalTableSpecs:
         return []
 
     def missing(self, name: str) -> list[str]:
-        """The desired Regions that are no members."""
+        """Return the desired Regions that are not members."""
         agreement = Agreement.of(self._context.tables.get(name))
         return [it for it in self.regions(name) if not (agreement and agreement.in_region(it))]
 
     def open(self) -> list[tuple[str, str]]:
-        """Each table's name with each Region that it misses."""
+        """Return a pair of a table's name and a Region for each Region that a table misses."""
         return [(name, region) for name in list(self._specs) for region in self.missing(name)]
 
     def trouble(self, name: str, region: str) -> Problem | None:
         return self._specs[name].problems.get(region)
 
     def seen(self, name: str, region: str, there: TableSummary | None, found: HasItems) -> None:
-        """`there` None: it is unavailable, or has no table that wants this Region."""
+        """Note what a Region has said of its table, and invite it if it can join.
+
+        `there` is None if it is unavailable, or has no table that wants this Region.
+        """
         if region not in self.missing(name):
             return
         spec = self._specs[name]
@@ -122,8 +125,11 @@ def _obstacle(
 
 
 def _goes_first(own: str, here: TableSummary, region: str, there: TableSummary) -> bool:
-    """A global table invites, then one that its replicas have left, then one that has items."""
-    by_items = None not in (here.has_items, there.has_items)  # Earlier releases ignore the items.
+    """Return whether this Region invites the other, and not the other way round.
+
+    A global table goes first, then a table that its replicas have left, then one that has items.
+    """
+    by_items = None not in (here.has_items, there.has_items)  # Older versions ignore the items.
 
     def rank(name: str, look: TableSummary) -> tuple[bool, bool, bool, bool, str]:
         is_empty = by_items and not look.has_items

@@ -102,7 +102,10 @@ class StatorOperations:
         }
 
     def want(self, body: Members) -> Members:
-        """Raises DynamoDBError, StorageFailed."""
+        """Take the operator's spec, and return the table's state.
+
+        Raises DynamoDBError, StorageFailed.
+        """
         check(body, SPEC)
         context, name, listed = self._context, read_table_name(body), body.get("Regions", [])
         regions = {each["Name"]: each for each in listed if each and "Name" in each}
@@ -230,7 +233,10 @@ class StatorOperations:
         return self._answer([table.name])
 
     def _evacuate(self, body: Members, region: str, *, is_evacuated: bool) -> Members:
-        """Note it in every table that the Region has, so it travels and is stored with them."""
+        """Evacuate or readmit a Region.
+
+        That is noted in each of its tables, so that it travels and is stored with them.
+        """
         if "TableName" in body:
             raise ValidationException("A Region is evacuated as a whole: name no table")
         context, changed = self._context, []
@@ -336,7 +342,10 @@ def _is_strong(spec: Members, regions: Collection[str], own: str) -> bool:
 def _needs_acceptance(
     agreement: Agreement, given_up: Collection[str], accepted: Collection[str]
 ) -> bool:
-    """A strong table that is being filled has no items to lose."""
+    """Return whether giving these Regions up loses items, and nobody has accepted that loss.
+
+    A strong table that is being filled has no items to lose.
+    """
     is_loss = not agreement.is_strong and incomplete.loses_items(agreement, given_up)
     return is_loss and not incomplete.loses_items(agreement, accepted)
 

@@ -100,7 +100,7 @@ class StrongChanges:
         return {"stand": stand}
 
     def put(self, name: str, regions: list[str], witness: str | None) -> None:
-        """Without `regions` there is no spec."""
+        """Take the operator's spec for a strong table, or forget it if `regions` is empty."""
         terms = {"regions": sorted(regions), "witness": witness}
         before = self.specs[name].terms if name in self.specs else None
         if before == (terms if regions else None):
@@ -114,7 +114,7 @@ class StrongChanges:
         self._context.wake()
 
     def missing(self, name: str) -> list[str]:
-        """The other Regions of a spec that is still open."""
+        """Return the other Regions of a spec whose table has not been founded or joined yet."""
         if name not in self.specs or Agreement.of(self._context.tables.get(name)):
             return []
         return [each for each in self.specs[name].terms["regions"] if each != self._context.region]
@@ -168,7 +168,10 @@ class StrongChanges:
             self._found(table, looks, ReplicaUpdate("Create", witness=witness))
 
     def _own_problem(self, table: Table) -> Problem | None:
-        """A table with items is not checked again, since it takes no writes meanwhile."""
+        """Return what keeps this Region's table from becoming strong, or None.
+
+        A table that had items is not checked again, since it takes no writes during a check.
+        """
         context, spec = self._context, self.specs.get(table.name)
         if spec and spec.terms["witness"] == context.region and not table.is_witness:
             message = f"The witness {context.region} must have no table of this name. Delete it"

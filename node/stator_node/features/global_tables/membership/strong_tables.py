@@ -36,7 +36,7 @@ class StrongTables:
         self._busy: set[str] = set()  # own keys
 
     def advance(self, table: Table, agreement: Agreement) -> None:
-        """Raises StorageFailed."""
+        """Take the next step of a strong table's member. Raises StorageFailed."""
         context, me, why = self._context, agreement.me, membership.ALONE
         is_ready = table.status == "ACTIVE"
         # Until all have reported the group, an old report would pass for the way back to plain.
@@ -136,7 +136,7 @@ class StrongTables:
 def receive_end(
     context: RegionsContext, table: Table, agreement: Agreement, member: Member, word: Members
 ) -> None:
-    """Another Region has answered that it does not have this member."""
+    """Handle another Region's answer that it does not have this member."""
     me, link = agreement.me, context.links[member.key]
     link.is_missing = True
     if me.state < State.ACTIVE and me.source in ("", member.key):
@@ -153,7 +153,7 @@ def receive_end(
 
 
 def shown(context: RegionsContext, agreement: Agreement) -> Members:
-    """Its members in StatorDescribeReplication."""
+    """Return what a strong table adds to the answer of StatorDescribeReplication."""
     members: Members = {"Consistency": "STRONG", "Witness": strong.group_of(agreement).witness}
     if region_log := context.links[agreement.own].region_log:
         members |= {"Leader": region_log.leader, "KeptEntries": region_log.kept}

@@ -41,7 +41,7 @@ class UnconfirmedTables:
             self._knows_regions_at += SPECS_SECONDS
 
     def look(self) -> None:
-        """Raises StorageFailed."""
+        """Unmark the confirmed tables, and ask the Regions about the rest. Raises StorageFailed."""
         tables = self._marked()
         for table_id in self._cleared.keys() - {each.table_id for each in tables}:
             del self._cleared[table_id]

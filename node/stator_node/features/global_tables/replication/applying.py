@@ -39,13 +39,13 @@ CONFLICTS_MAX = 1_000  # listed for each table
 
 
 def reads_of(table: Table, writes: Sequence[Write]) -> Iterator[PointRead]:
-    """What `BatchApplier.take` may read of the store."""
+    """Yield the keys that `BatchApplier.take` may read from the store."""
     for write in writes:
         yield from point_reads_at(table, batches.stored_key(table, write))
 
 
 class BatchApplier:
-    """One per process."""
+    """Applies other Regions' batches, and remembers the conflicts. A process has one."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
@@ -56,7 +56,10 @@ class BatchApplier:
     def take(
         self, executor: ItemExecutor, table: Table, head: Head, writes: Sequence[Write]
     ) -> Pending[bytes]:
-        """The numbers of the winners, in JSON. Raises, or fails with, DynamoDBError."""
+        """Apply a batch, and return the numbers of its winners as JSON.
+
+        Raises, or fails with, DynamoDBError.
+        """
         _, replication = batches.admitted(table, head)
         check_following_write(executor.commit.space)
         own, now = region_number(replication.region), self._clock.now()

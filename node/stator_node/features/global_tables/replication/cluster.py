@@ -27,8 +27,8 @@ from stator_node.features.global_tables.replication.receiver import BatchReceive
 from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
 
 REPLICATION = "replication"  # in the report of every node that can reach other Regions
-COPIES = "copies"  # and that can send and take a new replica's copy
-REGION_LOGS = "journals"  # and that can hold strong tables
+COPIES = "copies"  # in the report of every node that can send and take a new replica's copy
+REGION_LOGS = "journals"  # in the report of every node that can hold strong tables
 ANSWER_SECONDS = 1.0
 BATCH_SECONDS = 4.0
 NOT_ALL_ABLE = "Some storage nodes are of an older version, or have no Region yet: try again."

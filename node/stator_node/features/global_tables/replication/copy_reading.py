@@ -28,7 +28,7 @@ class Tombstone(NamedTuple):
 
 
 class Sizes(NamedTuple):
-    """A chunk and a run end when they have reached these."""
+    """The sizes at which a chunk and a run end."""
 
     chunk_bytes: int
     run_bytes: int
@@ -45,7 +45,7 @@ class CopiedRun(NamedTuple):
 def among_tombstones(
     items: Iterator[Entry], store: ItemStore, start: bytes, end: bytes
 ) -> Iterator[Entry]:
-    """The items of the keys [start, end), and between them each `Tombstone` that is there now."""
+    """Yield the items of the keys [start, end), merged with the `Tombstone`s that are there now."""
     found = _entries_of(store.cursor("transactions", TOMBSTONE + start, TOMBSTONE + end))
     tombstones = (Tombstone(key[len(TOMBSTONE) :], stored) for key, stored in found)
     both = heapq.merge(items, tombstones, key=itemgetter(0))
@@ -60,7 +60,7 @@ def _entries_of(cursor: Cursor) -> Iterator[Entry]:
 
 
 def first_run(start: bytes, end: bytes, sizes: Sizes, store: ItemStore) -> Steps[CopiedRun]:
-    """A portion for `Walker.read`. Raises Damaged."""
+    """Read the first run of [start, end), as a portion for `Walker.read`. Raises Damaged."""
     yield Step(0, 0, ("items", start, end))
     run, items = CopiedRun([], []), list[Entry]()
     size = chunk_at = step_at = 0  # in bytes of the run

@@ -51,7 +51,10 @@ class _Run:
 
 
 class RunReceiver:
-    """Of one process. `served` counts its clients' units or requests: chunks give way to them."""
+    """Receives the runs of copies in one process.
+
+    `served` counts its clients' units or requests, to which chunks give way.
+    """
 
     def __init__(self, sink: FileSink, served: Callable[[], float]) -> None:
         self._sink = sink
@@ -60,7 +63,7 @@ class RunReceiver:
         self._silence = SilenceTimers(SILENT_SECONDS, self._end)
 
     async def take(self, table: Table, message: Message) -> bytes:
-        """The table has admitted the sender. Raises DynamoDBError."""
+        """Answer one call of a copy, whose sender the table has admitted. Raises DynamoDBError."""
         if not table.is_being_filled:
             raise ResourceNotFoundException("The replica's copy has ended")
         if message.step is Step.OPEN:
@@ -97,7 +100,7 @@ class RunReceiver:
         return name
 
     async def _ingest(self, table: Table, pieces: list[Piece]) -> int | DynamoDBError:
-        """How many pieces the table has wholly, or why the sender should try again."""
+        """Ingest a run. Return how many whole pieces the table has, or an error to try again."""
         rest, batches = pieces, Batches(WorkClass.JOBS, self._clients)
         try:
             while rest and (written := await self._sink.write(table, rest, batches)):

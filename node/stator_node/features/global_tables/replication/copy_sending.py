@@ -30,8 +30,9 @@ from stator_node.features.global_tables.replication.copy_reading import CopiedRu
 from stator_node.pending import side_by_side
 
 SIZES = Sizes(chunk_bytes=256 << 10, run_bytes=16 << 20, tombstones=4_096)
-# Chunks under way, and how many times smaller chunks and runs are. A link gives each call ten
-# seconds, so the first needs 200 kB a second. A chunk without an answer makes it the next one.
+# Each pace says how many chunks are under way, and how many times smaller chunks and runs are. A
+# link gives each call ten seconds, so the first pace needs 200 kB a second. After a chunk without
+# an answer, the next pace is used.
 PACES: Final = ((8, 1), (2, 1), (1, 4), (1, 16))
 PROMPT_SECONDS: Final = 1.0  # If no chunk of a run takes longer, the pace before will do again.
 # As a sender's trouble, this has the controller end the copy.
@@ -40,7 +41,7 @@ NOT_UNDERSTOOD: Final = "A gateway of that Region is of a release that takes no 
 
 @dataclass(frozen=True, slots=True)
 class CopyMeans:
-    """Of one process. It holds a run in memory for each turn."""
+    """What the senders of one process share for copies. Each turn holds one run in memory."""
 
     walker: Walker
     clients: Clients
@@ -48,7 +49,11 @@ class CopyMeans:
 
 
 class RunSender:
-    """Make it when the store has all writes from before the round. All raises as a step may."""
+    """Sends the runs of one partition's copy.
+
+    Make it once the store has all writes from before the round. Its methods raise what a sender's
+    step may raise.
+    """
 
     def __init__(
         self, source: Source, means: CopyMeans, carry: Callable[[bytes], Awaitable[bytes]]
@@ -84,7 +89,10 @@ class RunSender:
         return run
 
     async def send(self, ends: Head, name: str, chunks: list[Chunk]) -> bytes:
-        """Returns the key up to which the replica has the items. The rest cannot go by files."""
+        """Send a run, and return the key up to which the replica has its items.
+
+        The rest cannot go by files.
+        """
         await self._send_chunks(ends, name, chunks)
         ingest = Message(Step.INGEST, ends, name, len(chunks))
         taken = None
@@ -99,7 +107,7 @@ class RunSender:
         under_way = PACES[self._pace][0]
 
         async def send_next() -> float:
-            """Returns the seconds of its slowest chunk."""
+            """Send waiting chunks one by one, and return the seconds of the slowest."""
             slowest = 0.0
             for number, chunk in waiting:
                 began, message = now(), Message(Step.CHUNK, ends, name, number, chunk)
@@ -120,7 +128,7 @@ class RunSender:
             self._pace = max(self._pace - 1, 0)
 
     def end(self) -> bytes:
-        """Of the partition's keys. Raises NotLeading."""
+        """Return the end of the partition's keys. Raises NotLeading."""
         return place_key(self._source.table().identifier, self._source.held()[1])
 
     async def _ask(self, message: Message, member: str) -> Any:

@@ -73,14 +73,14 @@ class LocalReplication:
         )
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Replicate until cancelled."""
         try:
             await self._replicator.run(self._streams)
         finally:
             self.arrivals.runs.stop()
 
     def check_able(self) -> None:
-        """There is no other process."""
+        """Do nothing, because there is no other process that could be unable."""
 
     def copying_nodes(self) -> int:
         return 1

@@ -67,16 +67,16 @@ class ReplicationInterface(Protocol):
         """Raise ServiceUnavailable while a storage node is too old, or has no Region."""
 
     def copying_nodes(self) -> int:
-        """How many storage nodes there are, if all can take part in a copy. Else 0."""
+        """Return the number of storage nodes if all can take part in a copy, and else 0."""
 
     async def is_empty(self, table: Table) -> bool:
         """Read whether a plain table is empty. Raises DynamoDBError, StorageFailed."""
 
     async def progress(self) -> list[Progress]:
-        """Of all leaders that answer within a second."""
+        """Return the progress of all leaders that answer within a second."""
 
     async def conflicts(self, table: Table) -> list[Conflict]:
-        """Of the last hour, newest first. A process forgets them when it ends."""
+        """Return the last hour's conflicts, newest first. A process forgets them when it ends."""
 
 
 def link_state(reports: Iterable[Progress], table: Table, peer: Peer) -> LinkState:

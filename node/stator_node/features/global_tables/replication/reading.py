@@ -15,7 +15,7 @@ from stator_node.features.global_tables.replication.copy_reading import Tombston
 
 
 async def own_writes(changes: Changes) -> tuple[list[Write], int]:
-    """The writes that began in this Region, and the timestamp of the first. 0: there is none."""
+    """Return the writes that began in this Region, and the timestamp of the first, or 0."""
     writes: list[Write] = []
     oldest = 0
     async for key, value in changes:
@@ -31,7 +31,7 @@ async def own_writes(changes: Changes) -> tuple[list[Write], int]:
 async def with_tombstones(
     reader: FeedReader, start: bytes, limit: Limit, *, is_urgent: bool
 ) -> Items:
-    """`reader.items`, and between them the tombstones of the same moment, for `held_writes`."""
+    """Return `reader.items` merged with the tombstones of the same moment, for `held_writes`."""
     store = reader.source.commit.store
     await load_range(store, "transactions", TOMBSTONE + start, TOMBSTONE + reader.items_end())
     items = await reader.items(start, limit, is_urgent=is_urgent)
@@ -45,7 +45,7 @@ async def held_writes(items: Items) -> list[Write]:
 
 
 def held_write(entry: tuple[bytes, bytes]) -> Write:
-    """Of an item or a `Tombstone`."""
+    """Return the write that offers a stored item or a `Tombstone` to a peer."""
     key, stored = entry
     if isinstance(entry, Tombstone):
         item, version = b"", read_tombstone(TOMBSTONE + key, stored)

@@ -29,7 +29,7 @@ Deliver = Callable[[Table, Head, list[Write]], Awaitable[list[int]]]
 
 @dataclass(frozen=True, slots=True)
 class BatchReceiver:
-    """`deliver` gives the numbers of the winners."""
+    """Receives other Regions' batches. `deliver` applies one, and returns its winners' numbers."""
 
     tables: Callable[[], Mapping[str, Table]]
     deliver: Deliver
@@ -37,7 +37,7 @@ class BatchReceiver:
     runs: RunReceiver
 
     async def take(self, sender_region: str, body: bytes) -> bytes:
-        """Raises DynamoDBError."""
+        """Answer a batch, a call of a copy or a strong table's message. Raises DynamoDBError."""
         if body.startswith(copy_messages.MARK):
             step = copy_messages.decode(body)
             _check_sender(step.ends.source_region, sender_region)

@@ -45,7 +45,7 @@ class RegionLogState(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class RegionLogClient:
-    """What is asked about a strong table. Each method raises DynamoDBError.
+    """Sends questions about a strong table to its partitions. Each method raises DynamoDBError.
 
     `send` gets a hash, a body, and whether it must not come twice. `check_able` raises
     ServiceUnavailable while a storage node is too old. `state`, `seal` and `is_empty` may be
@@ -75,7 +75,10 @@ class RegionLogClient:
         return sealed_by
 
     async def is_empty(self, table: Table) -> bool:
-        """True: every partition knows the group, if any, and has no item, lock or tombstone."""
+        """Return whether every partition knows the group, if any, and holds nothing.
+
+        Items, locks and tombstones all count.
+        """
         last: int | None = -1
         while last is not None and last + 1 < HASH_SPACE:
             last = await self._put(table, Question.EMPTY_UNTIL, place=last + 1)

@@ -47,14 +47,14 @@ class Replicator:
         return [each.progress() for each in self._current()]
 
     def confirmed_at(self, partition_id: int, table: Table) -> float:
-        """See `expiry_sweep.ConfirmedAt`."""
+        """Return when all peers last confirmed the time to live. See `expiry_sweep.ConfirmedAt`."""
         assert table.replication is not None
         version, peers = setting_version(table), table.replication.peers
         senders = (self._senders.get(partition_id, each.consumer_name) for each in peers)
         return min(each.confirmed_at(version) if each else 0.0 for each in senders)
 
     def samples(self) -> Iterator[Sample]:
-        """ReplicationLatency: a value for each batch that has arrived since the last call."""
+        """Yield ReplicationLatency, with a value for each batch delivered since the last call."""
         for each in self._current():
             if (point := each.untold) is not None:
                 each.untold, table = None, each.source.table().name
@@ -88,7 +88,7 @@ class Replicator:
         return [each for each in self._senders if each.is_current()]
 
     def _wake(self, source: Source) -> None:
-        """The partition is led here, and has changes or another description."""
+        """Wake the senders and member of a led partition with changes or a new description."""
         replication = source.table().replication
         for peer in replication.peers if replication else ():
             make = partial(Sender, source, peer.region, self._carrier, self._clock, self._means)

@@ -45,7 +45,10 @@ HOLD_SECONDS = 0.25
 
 
 class Sender(BatchConsumer):
-    """For one round. `latency` is how long the last change took to reach the peer, in seconds."""
+    """The sender for one round.
+
+    `latency` is how long the last change took to reach the peer, in seconds.
+    """
 
     limit = Limit(WRITES_MAX, BATCH_FILL_BYTES_MAX // 2)
     turn_entries = WRITES_MAX
@@ -81,7 +84,7 @@ class Sender(BatchConsumer):
         self._is_holding = False  # It has found a change that it must hold back.
 
     def progress(self) -> Progress:
-        """While it `is_current`."""
+        """Return how far the link has come. Call it only while the sender `is_current`."""
         start, end = self.source.held()
         problem = self._confirmation.problem() or self.problem
         status = self.position.fill_at is None, self._lag_seconds(), self._pending, problem
@@ -147,7 +150,11 @@ class Sender(BatchConsumer):
         self.problem = problem
 
     async def _ask_for_setting(self) -> None:
-        """Also while batches fail, or a peer's full disk would let this Region's fill up too."""
+        """Have the peer confirm the setting of time to live, if that is due.
+
+        This goes on while batches fail. Otherwise a peer's full disk would stop expiry here, and
+        let this Region's disk fill up too.
+        """
         if not self._confirmation.seconds_to_ask():
             try:
                 await self._send([], is_offer=True)
@@ -160,7 +167,10 @@ class Sender(BatchConsumer):
         return self._duty[1]
 
     async def _hold_changes(self) -> None:
-        """Pass those of other Regions, up to the first that must be sent. Its age is the lag."""
+        """Skip changes from other Regions, up to the first that must be sent.
+
+        Its age is the lag.
+        """
         for _ in range(0 if self._is_holding else COUNTED_BATCHES_MAX):
             changes = await self.reader.changes(self.position.delivered, self.limit)
             if await self._read(changes):
@@ -171,7 +181,7 @@ class Sender(BatchConsumer):
                 return
 
     async def _copy(self, start: bytes) -> None:
-        """One run, or one batch of a run that could not go by files."""
+        """Copy one run, or one batch of a run that could not go by files."""
         await self._drain()
         runs = self._runs = self._runs or RunSender(self.source, self._means, self._carry)
         if start >= runs.end():  # A split has taken the rest.
@@ -192,7 +202,7 @@ class Sender(BatchConsumer):
             self.position.fill(reached if reached < runs.end() else None)
 
     async def _drain(self) -> None:
-        """Writes from before the round may still be on their way."""
+        """Wait once for the writes from before the round, which may still be on their way."""
         if not self._has_drained:
             commit = self.source.commit
             await commit.answer_after(commit.collecting, b"")
@@ -206,7 +216,10 @@ class Sender(BatchConsumer):
         return writes
 
     async def _until_unlocked(self) -> None:
-        """A closed replica may go after this round, and a lock may hold an answered write."""
+        """Wait until a closed replica has no locks.
+
+        It may go after this round, and a lock may hold an answered write.
+        """
         while True:
             if self.source.table().is_served or not self.source.commit.open.locks:
                 return
@@ -215,7 +228,7 @@ class Sender(BatchConsumer):
     async def _send(
         self, writes: list[Write], *, is_offer: bool = False, is_copy: bool = False
     ) -> list[Write]:
-        """Returns those that have won there, or would."""
+        """Send writes to the peer, and return those that have won there, or would win."""
         head = self._head(is_offer=is_offer, is_copy=is_copy)
         if head.ttl_version and not is_offer and any(each.expired_at for each in writes):
             agreement = Agreement.of(self.source.table())
@@ -231,7 +244,10 @@ class Sender(BatchConsumer):
         return winners
 
     def _note_setting(self, here: int, there: int | None, sent_at: float) -> None:
-        """Releases up to 0.4 name no setting. They undo a wrong expiry once they have its item."""
+        """Note whether the peer's answer confirms the setting of time to live.
+
+        0.4.0 and earlier name no setting. They undo a wrong expiry once they have its item.
+        """
         if there is None and self.position.fill_at is not None:
             self._confirmation.note_obstacle("It runs an earlier release, and is being compared")
         elif there is None and self.problem:

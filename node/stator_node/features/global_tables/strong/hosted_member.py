@@ -56,7 +56,7 @@ class HostedMember:
         assert table.strong is not None
         self.name = table.name
         self.source = source
-        self.is_begun = asyncio.Event()  # or has failed to
+        self.is_begun = asyncio.Event()  # It is also set if the member has failed to begin.
         self.strong, self._region = table.strong, table.replication.region
         # The groups of which this Region may have lost votes, entries or items in a recovery.
         self.lost_groups: Container[str] = ()
@@ -261,6 +261,6 @@ class HostedMember:
 
 
 def hosts_member(source: Source) -> bool:
-    """Raises NotLeading."""
+    """Return whether this partition hosts its table's member of the log. Raises NotLeading."""
     table = source.table()
     return bool(table.strong) and source.held()[0] == 0 and not table.status.startswith("DELET")

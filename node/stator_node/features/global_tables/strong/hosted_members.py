@@ -41,14 +41,14 @@ class HostedMembers:
         self._running: dict[int, HostedMember] = {}
 
     def wake(self, source: Source) -> None:
-        """It is led here."""
+        """Start the member of a partition that is led here, if it hosts one."""
         if source.partition_id not in self._running and hosts_member(source):
             member = self._running[source.partition_id] = HostedMember(source, *self._parts)
             member.lost_groups = self.lost_groups
             self.tasks.start(self._run(member))
 
     async def answer(self, source: Source, body: bytes) -> bytes:
-        """What `replication/region_log_client.py` asks. Raises DynamoDBError, NotLeading."""
+        """Answer `replication/region_log_client.py`. Raises DynamoDBError and NotLeading."""
         (question, group, place), rest = QUESTION.unpack_from(body), body[QUESTION.size :]
         table, (start, end) = source.table(), source.held()
         if question == Question.EMPTY_UNTIL and group == NO_GROUP:
@@ -100,7 +100,7 @@ class HostedMembers:
 
 
 def _empty_until(source: Source, place: int) -> int | None:
-    """The partition's last hash, unless it holds something."""
+    """Return the partition's last hash if it holds nothing, and else None."""
     start, end = source.held()
     if not start <= place < end:
         raise NotLeading

@@ -59,11 +59,11 @@ class StrongItems:
         self._turns: WeakValueDictionary[bytes, asyncio.Lock] = WeakValueDictionary()
 
     def catch_up(self, table: Table) -> Pending[bool]:
-        """Resolved once this Region has every write that was answered anywhere before."""
+        """Wait until this Region has every write that was answered anywhere before."""
         return self._tasks.start(self._ask(table, LogRequest(Kind.READ)))
 
     def write(self, table: Table, request: WriteRequest) -> Pending[bytes]:
-        """Fails with DynamoDBError; with NotLeading if nothing was written."""
+        """Write through the log. Fails with DynamoDBError, or NotLeading if nothing was written."""
         return self._tasks.start(self._write(self._source(table), table, request))
 
     async def _write(self, source: Source, table: Table, request: WriteRequest) -> bytes:

@@ -16,7 +16,11 @@ WAITING_BYTES_MAX = 32 << 20
 
 
 class Outbox:
-    """`trouble` is why the last message failed. `has_lost` is for the member to reset."""
+    """The messages for one Region.
+
+    `trouble` says why the last one failed. `has_lost` is set when some were dropped, and the member
+    resets it.
+    """
 
     def __init__(self, carry: Callable[[list[bytes]], Awaitable[object]], tasks: Tasks) -> None:
         self.trouble: str | None = None
