@@ -23,9 +23,10 @@ from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 VERSION: Final = b"\x01"
 SECRET_BYTES: Final = 32
-FOLDER_KEY_SET: Final = 2**32 - 1  # of what is no table's; no table has this identifier
+# the key set of all that belongs to no table. No table has this identifier.
+FOLDER_KEY_SET: Final = 2**32 - 1
 ENCRYPTIONS_MAX: Final = 2**28  # random nonces allow 2**32
-NONCE_AT: Final = 13  # what comes before names the data key
+NONCE_AT: Final = 13  # The bytes before the nonce name the data key.
 TEXT_AT: Final = 25
 NONCE_BYTES: Final = TEXT_AT - NONCE_AT
 
@@ -37,12 +38,12 @@ def key_set_of(encrypted: bytes) -> int:
 
 
 def token_end(stored: bytes, at: int) -> int:
-    """Of the token that begins at a place in a stored key."""
+    """Return the end of the token that begins at `at` in a stored key."""
     return at + 2 + int.from_bytes(stored[at : at + 2], "big")
 
 
 class DataKeySet:
-    """What opens raises cryptography's InvalidTag."""
+    """The ciphers of one key set. Methods that decrypt raise cryptography's InvalidTag."""
 
     def __init__(self, number: int, secret: bytes, chance: Chance = os.urandom) -> None:
         self.secret = secret
@@ -54,7 +55,7 @@ class DataKeySet:
         self._encryptions_left = 0
 
     def encrypt(self, value: bytes, place: bytes, nonce: bytes = b"") -> bytes:
-        """A `nonce` is random, and drawn for this value alone."""
+        """Encrypt a value for its place. A given `nonce` must be random, and used only once."""
         if not self._encryptions_left:
             self._draw_data_key()
         self._encryptions_left -= 1
@@ -62,7 +63,7 @@ class DataKeySet:
         return name + nonce + self._ciphers[name].encrypt(nonce, value, place)
 
     def encrypt_all(self, entries: list[tuple[bytes, bytes]], tag: bytes) -> list[bytes]:
-        """The work of `encrypt` for values whose places are `tag` and their keys, in one call."""
+        """Encrypt many values in one call, as `encrypt` would. Each place is `tag` and the key."""
         if self._encryptions_left < len(entries):
             self._draw_data_key()
         self._encryptions_left -= len(entries)
@@ -79,12 +80,12 @@ class DataKeySet:
         self._name, self._encryptions_left = name, ENCRYPTIONS_MAX
 
     def decrypt(self, encrypted: bytes, place: bytes) -> bytes:
-        """`encrypted` has at least TEXT_AT bytes."""
+        """Decrypt a value that is bound to `place`. `encrypted` has at least TEXT_AT bytes."""
         cipher = self.cipher(encrypted[:NONCE_AT])
         return cipher.decrypt(encrypted[NONCE_AT:TEXT_AT], encrypted[TEXT_AT:], place)
 
     def cipher(self, name: bytes) -> AESGCM:
-        """Of the data key that a value begins with."""
+        """Return the cipher of the data key whose name a value begins with."""
         cipher = self._ciphers.get(name)
         if cipher is None:
             cipher = self._ciphers[name] = AESGCM(self._derived(name, 32))
@@ -98,7 +99,10 @@ class DataKeySet:
         return self._siv.decrypt(token[2:], [anchor])[1:]
 
     def seal_name(self) -> str:
-        """Equal where two key sets open each other's entries. It tells nothing of the secret."""
+        """Return a name that is equal for key sets which decrypt each other's entries.
+
+        It reveals nothing of the secret.
+        """
         return self._derived(b"seal name " + self._opening, 16).hex()
 
     def _derived(self, purpose: bytes, size: int) -> bytes:

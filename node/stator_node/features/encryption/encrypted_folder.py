@@ -27,14 +27,14 @@ from stator_node.features.encryption.store import EncryptedStore
 
 logger = logging.getLogger(__name__)
 
-START_SECONDS = 15.0  # for which a start waits for a KMS that fails
+START_SECONDS = 15.0  # A start waits this long for a KMS that fails.
 RETRY_SECONDS = 0.25
 
 
 def open_key_sets(folder: DataFolder, source: KeySource) -> DataKeySets:
-    """It writes only to a directory that is not encrypted yet.
+    """Open a directory's key sets, waiting a while for a KMS that fails.
 
-    Raises FolderRefused, StorageFailed.
+    It writes only to a directory that is not encrypted yet. Raises FolderRefused, StorageFailed.
     """
     key_files = FolderKeyFiles(folder.path)
     if folder.is_encrypted and FOLDER_KEY_SET not in key_files.read():
@@ -57,7 +57,10 @@ def open_key_sets(folder: DataFolder, source: KeySource) -> DataKeySets:
 
 class EncryptedFolder:
     def __init__(self, folder: DataFolder, source: KeySource) -> None:
-        """Raises FolderRefused, StorageFailed."""
+        """Open the keys, and mark the directory as encrypted.
+
+        Raises FolderRefused, StorageFailed.
+        """
         self._source = source
         self._key_files = FolderKeyFiles(folder.path)
         self._key_sets = open_key_sets(folder, source)
@@ -76,7 +79,10 @@ class EncryptedFolder:
         return HandedKeys(secrets, dict(key_sets.key_records), dict(key_sets.refused))
 
     def serve(self, below: RocksItemStore | QueuedStore) -> tuple[EncryptedStore, KeyManager]:
-        """The key manager works until the store is closed. Raises StorageFailed."""
+        """Return the encrypting store, and a key manager that works until the store is closed.
+
+        Raises StorageFailed.
+        """
         try:
             store = EncryptedStore(
                 below, self._key_sets, syncs_moves=isinstance(below, ControlStore)

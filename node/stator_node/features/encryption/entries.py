@@ -40,7 +40,8 @@ Entry = tuple[bytes, bytes]
 # How the keys of one item collection begin, plain and stored, and its key set.
 Collection = tuple[bytes, bytes, DataKeySet]
 
-COLLECTIONS_MAX: Final = 16_384  # that are kept: up to 9 MB, and 7 MB for local indexes
+# So many collections are cached, which takes up to 9 MB, and 7 MB for local indexes.
+COLLECTIONS_MAX: Final = 16_384
 INDEX_COLLECTIONS_MAX: Final = 4_096  # Up to 2 MB. A write checks, reads and stores each such key.
 KEPT_KEY_BYTES_MAX: Final = 128
 _INDEX_END: Final = PREFIX_BYTES + IDENTIFIER_BYTES
@@ -63,7 +64,11 @@ class Entries:
         key_sets.on_removal += self._index_beginnings.clear, self._index_collections.clear
 
     def collection(self, family: Family, key: bytes) -> Collection | None:
-        """None: the key holds no whole partition key, or nothing of its table was encrypted."""
+        """Return the item collection of a plain key.
+
+        The result is None if the key holds no whole partition key, or nothing of its table was
+        encrypted.
+        """
         if family == "items":
             known = self._collections.get(key[:PREFIX_BYTES])
             if known is not None and key.startswith(known[0]):
@@ -88,7 +93,7 @@ class Entries:
         return found
 
     def stored_key(self, family: Family, key: bytes) -> bytes | None:
-        """None: nothing of that table was ever encrypted."""
+        """Return the stored form of a plain key, or None if its table has no key set."""
         if (collection := self.collection(family, key)) is not None:
             return collection[1] + key[len(collection[0]) :]
         at = anchor_end(family, key)
@@ -133,7 +138,7 @@ class Entries:
         return batch
 
     def value(self, family: Family, key: bytes, encrypted: bytes) -> bytes:
-        """Of the entry under a plain key."""
+        """Decrypt the value of the entry under a plain key."""
         cipher = self._ciphers.get(encrypted[:NONCE_AT]) or self._cipher(key, encrypted)
         if cipher is not None and len(encrypted) >= TEXT_AT:
             try:
@@ -141,15 +146,15 @@ class Entries:
                 return cipher.decrypt(encrypted[NONCE_AT:TEXT_AT], encrypted[TEXT_AT:], place)
             except InvalidTag:
                 pass
-        # Without the partition key: this is logged.
+        # The message is logged, so it leaves out the partition key.
         shown = key[: anchor_end(family, key) or None].hex()
         text = f"an entry of {family} under {shown} is not what was sealed there"
         raise LogDamaged(text) if family == "log" else StorageDamaged(text)
 
     def opened(self, family: Family, found: list[Entry], plain: bytes, rest_at: int) -> list[Entry]:
-        """Stored entries whose plain keys are `plain` and what follows `rest_at`.
+        """Decrypt stored entries whose plain keys are `plain` and what follows `rest_at`.
 
-        The work of `value`, without a call for each.
+        It does the work of `value`, without a call for each entry.
         """
         ciphers, tag = self._ciphers, FAMILY_TAGS[family]
         try:
@@ -161,7 +166,7 @@ class Entries:
                 for stored, it in found
             ]
         except (KeyError, InvalidTag, ValueError):
-            pass  # A data key that is new here, or damage.
+            pass  # One of the data keys is new here, or an entry is damaged.
         keyed = [(plain + stored[rest_at:], encrypted) for stored, encrypted in found]
         return [(key, self.value(family, key, encrypted)) for key, encrypted in keyed]
 
@@ -173,13 +178,14 @@ class Entries:
         return cipher
 
     def beginnings(self, family: Family, stored: bytes) -> tuple[bytes, bytes] | None:
-        """A stored key up to the end of its token, plain and stored. None: it has no token."""
+        """Return a stored key up to the end of its token, plain and stored, or None without one."""
         if family == "items":
             known = self._collections.get(stored[_SKIP : _SKIP + PREFIX_BYTES])
             if known is not None and stored.startswith(known[1]):
                 return known[0], known[1]
         if family in ("items", "indexes") and len(stored) > _TOKEN_AT + 1:
-            # What follows for any family, with fewer calls: a Scan or a snapshot pays for each key.
+            # This is a faster form of the general case below, because a Scan or a snapshot pays for
+            # each key.
             beginning = stored[: _TOKEN_AT + 2 + (stored[_TOKEN_AT] << 8 | stored[_TOKEN_AT + 1])]
             recent = self._index_beginnings if family == "indexes" else None
             if recent and (plain := recent.get(beginning)) is not None:
@@ -210,11 +216,11 @@ class Entries:
         raise StorageDamaged(f"a key under {group.hex()} is not what was sealed there")
 
     def _key_set_at(self, key: bytes, at: int) -> DataKeySet | None:
-        """That of the anchor which ends at `at`."""
+        """Return the key set of the anchor that ends at `at`."""
         number = int.from_bytes(key[at - PREFIX_BYTES : at - HASH_BYTES], "big")
         return self._open.get(number) or self._key_sets.find(number, key)
 
 
 def _with_token(key_set: DataKeySet, key: bytes, at: int, end: int) -> bytes:
-    """The stored form of a key up to the `end` of its partition key."""
+    """Return the stored form of a key, up to the `end` of its partition key."""
     return ENCRYPTED + key[:at] + key_set.token(key[at:end], key[at - PREFIX_BYTES : at])

@@ -38,14 +38,14 @@ class EncryptionAtRest(Feature):
         self._shares_secrets = settings.has_private_links
 
     def open(self, folder: DataFolder, settings: ServerSettings) -> Encryption:
-        """The keys of the process's directory. Raises FolderRefused, StorageFailed."""
+        """Open the keys of the process's directory. Raises FolderRefused, StorageFailed."""
         self._opened = Encryption(folder, key_source(keys_of(settings)))
         return self._opened
 
     def open_local(
         self, folder: DataFolder, settings: LocalSettings
     ) -> tuple[Encryption, LocalSettings]:
-        """The same for `stator local`, which makes the files of keys that it lacks."""
+        """Open the keys for `stator local`, which makes the key files that it lacks."""
         self._opened, settings = of_local(folder, settings)
         return self._opened, settings
 
@@ -87,7 +87,7 @@ class EncryptionAtRest(Feature):
         self.pool_facts = lambda: {"encryption": status.facts({"the supervisor": own(), **nodes()})}
 
     def storage(self, role: StorageRole) -> None:
-        """Replicas wait while their keys are unavailable, and the node reports that."""
+        """Have replicas wait while their keys are unavailable, and have the node report that."""
         host = role.node.host
         if (keys := self._keys) is not None:
             host.keys, keys.on_changed = keys, host.keys_changed

@@ -15,7 +15,7 @@ from stator_node.roles.topics import group
 
 @dataclass(frozen=True, slots=True)
 class KeySettings:
-    """With neither a key nor a socket, the directory is not encrypted."""
+    """The keys of a directory. With neither a key nor a socket, it is not encrypted."""
 
     encryption_key: Path | None = None
     kms_socket: Path | None = None

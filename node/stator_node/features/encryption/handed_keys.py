@@ -17,14 +17,14 @@ from stator_node.interfaces import SeekingStore
 
 @dataclass(frozen=True)
 class HandedKeys:
-    """A `worker_process.Decrypting`."""
+    """The secrets that a worker is handed, as a `worker_process.Decrypting`."""
 
     secrets: dict[int, bytes] = field(repr=False)
     key_records: dict[int, KeyRecord] = field(repr=False)
     refused: dict[int, KeyRefused]
 
     def __call__(self, view: SeekingStore) -> EncryptedStore:
-        """Raises StorageFailed."""
+        """Return a store that decrypts this view. Raises StorageFailed."""
         return EncryptedStore(view, _KeySetsForReading(self))
 
 

@@ -32,7 +32,7 @@ class FolderKeyFiles:
         self._path = folder / KEYS
 
     def read(self) -> dict[int, KeyRecord]:
-        """By key set. Raises FolderRefused."""
+        """Return the stored records by the number of their key set. Raises FolderRefused."""
         try:
             files = self._path.iterdir() if self._path.exists() else ()
             return {int(each.name): _read(each) for each in files if each.name.isdecimal()}
@@ -40,7 +40,7 @@ class FolderKeyFiles:
             raise FolderRefused(f"cannot read the wrapped data keys: {error}") from error
 
     def put(self, number: int, key_record: KeyRecord) -> None:
-        """Whole and durable, or not at all. Raises StorageFailed."""
+        """Store a key set's record, atomically and durably. Raises StorageFailed."""
         key, (version, text) = key_record
         secret = base64.b64encode(text).decode()
         line = with_checksum(
@@ -49,7 +49,7 @@ class FolderKeyFiles:
         self._write(str(number), line.encode())
 
     def remove(self, number: int) -> None:
-        """A crash may undo it. Raises StorageFailed."""
+        """Delete a key set's file. A crash may undo that. Raises StorageFailed."""
         try:
             (self._path / str(number)).unlink(missing_ok=True)
         except OSError as error:
@@ -60,7 +60,7 @@ class FolderKeyFiles:
         return (self._path / "whole").exists()
 
     def note_whole(self) -> None:
-        """Raises StorageFailed."""
+        """Record that nothing plain is left in the directory. Raises StorageFailed."""
         self._write("whole", b"")
 
     def sweep(self) -> None:

@@ -59,7 +59,7 @@ FAMILY_TAGS: Final[dict[Family, bytes]] = {
 
 
 def anchor_end(family: Family, key: bytes) -> int:
-    """Where the partition key begins; 0 if the key has none."""
+    """Return where a key's partition key begins, or 0 if it has none."""
     end = _ANCHOR_ENDS.get(family, 0)
     if not end and FAMILY_TAGS[family] == b"m" and key.startswith((LOCK, TOMBSTONE)):
         end = key.index(b"/") + 1 + PREFIX_BYTES
@@ -92,7 +92,7 @@ def anchor_before(family: Family, bound: bytes) -> bytes:
 
 
 def table_in(family: Family, key: bytes) -> int | None:
-    """The identifier of a table or global index, if the key names one."""
+    """Return the identifier of the table or global index that a key names, if it names one."""
     end = anchor_end(family, key)
     if not end and FAMILY_TAGS[family] == b"m" and key.startswith(KINDS):
         end = key.index(b"/") + 1 + PREFIX_BYTES
@@ -102,7 +102,7 @@ def table_in(family: Family, key: bytes) -> int | None:
 
 
 def partition_key_end(family: Family, key: bytes, at: int) -> int:
-    """Of the partition key that begins at `at`; 0 if no run of components has the hash."""
+    """Return the end of the partition key at `at`, or 0 if no run of components has the hash."""
     place = key[at - HASH_BYTES : at]
     if family != "indexes":
         return _run_end(key, at, place)
@@ -112,7 +112,7 @@ def partition_key_end(family: Family, key: bytes, at: int) -> int:
 
 
 def text_key_end(key: bytes) -> int:
-    """`partition_key_end` of an item whose partition key is usual text, in one call; else 0."""
+    """Return an item's `partition_key_end` quickly if its partition key is usual text, else 0."""
     end = key.find(_TERMINATOR, PREFIX_BYTES) + 2
     if end == 1 or key[PREFIX_BYTES : PREFIX_BYTES + 1] in _NUMBER_SIGNS:
         return 0

@@ -52,7 +52,8 @@ class KeyManager:
         self.shares_secrets = False  # True where nobody can overhear the links between pods
         self.round_seconds = ROUND_SECONDS
         self.away: dict[str, KeyRefused] = {}  # by name; only keys that a table here needs
-        self.failing: dict[str, KeyRefused] = {}  # likewise; their open key sets serve
+        # Keys that a table here needs, and that fail. Their open key sets still serve.
+        self.failing: dict[str, KeyRefused] = {}
         self.keyless: dict[int, KeyRefused] = {}  # the deleted tables whose keys are unavailable
         self._not_wrapping: set[str] = set()  # the keys of which the log has said so
         self._ownerless: dict[int, int] = {}  # the key sets of deleted tables: for how many rounds
@@ -61,7 +62,7 @@ class KeyManager:
         self._note(self._key_sets.refused)
 
     def refusal(self, table: Table) -> StorageLocked | None:
-        """Why a table is inaccessible here."""
+        """Return why a table is inaccessible here, or None if it is accessible."""
         if not (self.away or self._key_sets.refused or self.keyless):  # Every request asks.
             return None
         why = self.away.get(key_name_of(table)) or self._key_sets.refused.get(table.identifier)
@@ -70,7 +71,7 @@ class KeyManager:
         return None if why is None else locked(why)
 
     def is_locked(self, identifier: int) -> bool:
-        """Whether what is stored of a table or global index cannot even be read."""
+        """Return whether what is stored of a table or global index cannot even be read."""
         return identifier in self._key_sets.refused
 
     def locked(self) -> list[int]:
@@ -90,9 +91,9 @@ class KeyManager:
         return key_set.secret.hex()
 
     def adopt_secret(self, identifier: int, secret: str) -> None:
-        """Make it the table's here, unless that has one. See `first_secrets.py`.
+        """Use this secret for a table, unless it has one here already. See `first_secrets.py`.
 
-        Raises ValueError for what is no secret.
+        Raises ValueError if the text is not a secret.
         """
         if len(secret_bytes := bytes.fromhex(secret)) != SECRET_BYTES:
             raise ValueError(f"a table's secret has {SECRET_BYTES} bytes")
@@ -102,7 +103,7 @@ class KeyManager:
             logger.warning("table %d may get a secret of its own here: %s", identifier, error)
 
     def status(self) -> EncryptionStatus:
-        """Raises StorageFailed."""
+        """Return how far the directory is encrypted, and its keys' state. Raises StorageFailed."""
         store, versions = self._store, dict[str, set[str]]()
         # What a deleted table has left under a key that is gone is not needed.
         if lost := {*self._key_sets.refused, *self.keyless}:
@@ -124,7 +125,7 @@ class KeyManager:
     # Keys.
 
     async def maintain_keys(self, sync: Callable[[], Awaitable[bool]]) -> None:
-        """Until cancelled. For `sync`, see `remove_unused`."""
+        """Check and rewrap the keys in rounds, until cancelled. For `sync`, see `remove_unused`."""
         while True:
             await asyncio.sleep(self.round_seconds)
             try:
@@ -133,7 +134,7 @@ class KeyManager:
             except StorageFailed as error:
                 logger.error("the data keys of deleted tables stay for now: %s", error)
             except Exception:
-                logger.exception("the keys could not be looked at")  # The next round may.
+                logger.exception("the keys could not be looked at")  # The next round may succeed.
 
     async def round(self) -> None:
         key_sets, names = self._key_sets, self._store.owners.names()
@@ -189,7 +190,7 @@ class KeyManager:
                 logger.info("the data keys of table %d are deleted: %s", each.number, each.reason)
 
     def _desired_key(self, number: int, names: set[str]) -> str | None:
-        """The key that is to wrap a key set; None: the directory's own key set is."""
+        """Return the key that should wrap a key set, or None if the directory's key set should."""
         if len(names) == 1:
             (name,) = names
             return None if name == DEFAULT_KEY else name
@@ -226,7 +227,10 @@ class KeyManager:
                 logger.info("the data keys of %s are wrapped by %s now", whose, anew.version)
 
     def _note(self, refused: dict[int, KeyRefused]) -> bool:
-        """True: other keys are unavailable than before. One that was stays so until it works."""
+        """Note which keys are unavailable or failing, and return whether the unavailable changed.
+
+        A key that was unavailable stays so until it works.
+        """
         names = self._store.owners.living() | {FOLDER_KEY_SET: {DEFAULT_KEY}}
         self.keyless = {
             number: why
@@ -259,7 +263,7 @@ class KeyManager:
     async def encrypt_existing(
         self, purge: Callable[[], Awaitable[None]], is_behind: Callable[[], bool]
     ) -> None:
-        """Until nothing plain is left."""
+        """Encrypt the plain entries and purge their files, until nothing plain is left."""
         store, said = self._store, ""
         if store.plain:
             logger.info("what the directory holds is being encrypted")
@@ -289,14 +293,14 @@ class _Asked:
     def __init__(self, source: KeySource) -> None:
         self._source = source
         self._answers: dict[tuple[str, str | None], str | KeyRefused] = {}
-        self.unwrapping: set[str] = set()  # the keys that have
+        self.unwrapping: set[str] = set()  # the keys that have unwrapped a secret in this round
         self._down: dict[tuple[str, str], KeyRefused] = {}  # by name and version
 
     async def version(self, name: str) -> str:
         return await self._once((name, None), lambda: self._source.version(name))
 
     async def check(self, name: str, wrapped: Wrapped) -> None:
-        """That this version of the key still unwraps."""
+        """Check that this version of the key still unwraps."""
 
         def unwrap() -> str:
             self._source.unwrap(name, wrapped)
@@ -306,7 +310,10 @@ class _Asked:
         self.unwrapping.add(name)
 
     async def unwrap(self, name: str, wrapped: Wrapped) -> bytes:
-        """After a failure the next secret is tried only if the key itself seems well."""
+        """Unwrap a secret.
+
+        After a failure, later ones are tried only if the key itself seems well.
+        """
         if (down := self._down.get((name, wrapped.version))) is not None:
             raise down.with_traceback(None)
         try:

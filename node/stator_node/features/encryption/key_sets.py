@@ -72,14 +72,17 @@ class DataKeySets:
                     self.refused[number] = refusals[key, wrapped.version] = error
 
     def find(self, number: int, key: bytes = b"") -> DataKeySet | None:
-        """None: nothing was ever encrypted for it. Raises StorageLocked, for the stored `key`."""
+        """Return a key set, or None if nothing was ever encrypted for this number.
+
+        Raises StorageLocked, which names the stored `key`.
+        """
         key_set = self.open.get(number)
         if key_set is None and number in self.key_records:
             raise locked(self.refused[number], key)
         return key_set
 
     def make(self, number: int) -> DataKeySet:
-        """The key set, a new one if there is none. Raises StorageLocked, StorageFailed."""
+        """Return a key set, making one if there is none. Raises StorageLocked, StorageFailed."""
         if self.find(number) is None:
             self.adopt(number, self._chance(SECRET_BYTES))
         return self.open[number]
@@ -95,12 +98,12 @@ class DataKeySets:
         self.refused.pop(number, None)
 
     def save_key(self, number: int, key_record: KeyRecord) -> None:
-        """Raises StorageFailed."""
+        """Store a key set's wrapped secret. Raises StorageFailed."""
         self._key_files.put(number, key_record)
         self.key_records[number] = key_record
 
     def remove(self, evidence: KeyUnused) -> None:
-        """One that encrypts nothing any more. Raises StorageFailed."""
+        """Delete a key set that encrypts nothing any more. Raises StorageFailed."""
         number = evidence.number
         self._key_files.remove(number)
         for each in (self.key_records, self.open, self.refused):
@@ -109,7 +112,10 @@ class DataKeySets:
             forget()
 
     def nonces(self, count: int) -> bytes:
-        """For one batch, by one system call. None is kept: a cloned machine would repeat it."""
+        """Draw the nonces for one batch by one system call.
+
+        None are kept for later, because a cloned machine would repeat them.
+        """
         return self._chance(count * NONCE_BYTES)
 
     def under_own(self, number: int, secret: bytes) -> KeyRecord:
@@ -126,7 +132,7 @@ def locked(why: KeyRefused, key: bytes = b"") -> StorageLocked:
 
 
 def wrap_and_verify(source: KeySource, name: str, secret: bytes) -> Wrapped:
-    """A wrapping that the source has shown to undo. Raises KeyRefused."""
+    """Wrap a secret, and check that the source can unwrap it again. Raises KeyRefused."""
     wrapped = source.wrap(name, secret)
     if source.unwrap(name, wrapped) != secret:
         raise KeyUnavailable(f"the key {wrapped.version} does not give back what it has wrapped")

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def key_source(settings: KeySettings) -> KeySource | None:
-    """What `--encryption-key` and the sockets' flags name."""
+    """Return the source that `--encryption-key` and the sockets' flags name, if any."""
     file = None
     if settings.encryption_key is not None:
         from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
@@ -42,7 +42,10 @@ def key_source(settings: KeySettings) -> KeySource | None:
 
 
 def of_local(folder: DataFolder, settings: LocalSettings) -> tuple[Encryption, LocalSettings]:
-    """With the files of keys that `stator local` makes. Raises FolderRefused, StorageFailed."""
+    """Open the keys of `stator local`, making the files that are missing.
+
+    Raises FolderRefused, StorageFailed.
+    """
     keys = keys_of(settings)
     source, key = key_source(keys), keys.encryption_key
     if source is None:
@@ -54,10 +57,13 @@ def of_local(folder: DataFolder, settings: LocalSettings) -> tuple[Encryption, L
 
 
 class Encryption:
-    """A directory's keys. Made before its database is opened, which is `forgetful` if this is."""
+    """A directory's keys.
+
+    Make it before the database is opened, and pass `forgetful` on to that.
+    """
 
     def __init__(self, folder: DataFolder, source: KeySource | None) -> None:
-        """Raises FolderRefused, and then has touched nothing; and StorageFailed."""
+        """Open the keys. Raises StorageFailed, and FolderRefused before it has touched anything."""
         self._sealing: EncryptedFolder | None = None
         self._sealed: EncryptedStore | None = None
         self.key_manager: KeyManager | None = None  # once there is a store, and if there is a key
@@ -71,11 +77,11 @@ class Encryption:
         self.forgetful = self._sealing is not None and not self.is_whole
 
     def for_worker(self) -> HandedKeys | None:
-        """What a worker process needs to read the directory; None: nothing."""
+        """Return what a worker process needs to read the directory, or None if it needs nothing."""
         return None if self._sealing is None else self._sealing.for_worker()
 
     def over(self, store: RocksItemStore | QueuedStore) -> DiskStore:
-        """The store for everybody else, which closes `store` with itself. Raises StorageFailed."""
+        """Return the store for everybody else, which also closes `store`. Raises StorageFailed."""
         if self._sealing is None:
             return store
         sealed, self.key_manager = self._sealing.serve(store)
@@ -83,7 +89,7 @@ class Encryption:
         return sealed
 
     def for_staging(self) -> Sealing | None:
-        """What encrypts the table files of the store that `over` has given; None: nothing."""
+        """Return what encrypts table files for the store that `over` has given, or None."""
         if self._sealed is None:
             return None
         from stator_node.features.encryption.table_seal import FolderSealing
@@ -91,7 +97,7 @@ class Encryption:
         return FolderSealing(self._sealed.key_sets)
 
     def misses_over(self, below: Misses) -> Misses:
-        """The `Misses` of the store that `over` has given."""
+        """Return the `Misses` of the store that `over` has given."""
         if self._sealed is None:
             return below
         from stator_node.features.encryption.misses import EncryptedMisses

@@ -25,7 +25,7 @@ _UNREADABLE: Final = (item_format.Damaged, log_format.LogDamaged, ValueError, Ke
 
 
 def key_name_of(table: Table) -> str:
-    """The key that wraps the data keys of a table."""
+    """Return the name of the key that wraps a table's data keys."""
     return table.key_name or DEFAULT_KEY
 
 
@@ -46,7 +46,10 @@ class Owners:
         self.deleted: set[int] = set()  # deleted tables and their indexes, kept or not
 
     def names(self) -> dict[int, set[str]]:
-        """By identifier. There are several while a new description is on its way to replicas."""
+        """Return the names of each identifier's key.
+
+        There are several while a new description is on its way to replicas.
+        """
         names: dict[int, set[str]] = {}
         for identifiers, name in self._said.values():
             for identifier in identifiers:
@@ -71,7 +74,7 @@ class Owners:
                 self.note("log", key, store.get_from("log", key))
 
     def note(self, family: Family, key: bytes, value: bytes | None) -> None:
-        """A write to `meta` or `log`."""
+        """Learn from a write to `meta` or `log`."""
         if family == "log":
             if key[8:] == b"R" and value is not None:
                 with suppress(*_UNREADABLE):

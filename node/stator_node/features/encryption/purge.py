@@ -20,7 +20,10 @@ PAUSE_SECONDS = 0.05
 
 
 async def purge(database: RocksItemStore, store: ItemStore, encrypted: EncryptedStore) -> None:
-    """`store` is what writes to the database, below the one that encrypts."""
+    """Rewrite or delete the files with plaintext.
+
+    `store` is what writes to the database, below the store that encrypts.
+    """
     path = database.path
     logs = {each.name for each in path.glob("*.log")}
     await _flush(database, store)
@@ -44,6 +47,6 @@ async def purge(database: RocksItemStore, store: ItemStore, encrypted: Encrypted
 
 
 async def _flush(database: RocksItemStore, store: ItemStore) -> None:
-    """With something to flush, so that a new log and a new MANIFEST begin."""
+    """Write something and flush it, so that a new log and a new MANIFEST begin."""
     store.offer([("meta", ENCRYPTED, None)], sync=False)
     await steps.flush(database)

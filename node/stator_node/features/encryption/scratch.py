@@ -8,7 +8,7 @@ from stator_node.features.encryption.data_keys import FOLDER_KEY_SET, SECRET_BYT
 
 
 class EphemeralCipher:
-    """An `interfaces.ScratchCipher`."""
+    """An `interfaces.ScratchCipher` with a random key that is never stored."""
 
     def __init__(self) -> None:
         self._key_set = DataKeySet(FOLDER_KEY_SET, os.urandom(SECRET_BYTES))

@@ -12,14 +12,14 @@ SENTENCES_MAX: Final = 10
 
 
 class EncryptionStatus(TypedDict):
-    """How far a directory is. Keys go by their names."""
+    """How far a directory is encrypted. Keys are given by their names."""
 
     stage: str  # "sealing", "purging" or "done"
     moved: int  # entries, since the start
     plain_tables: int  # tables and global indexes with plain items
     versions: dict[str, list[str]]  # of each key, those that the directory needs
     away: dict[str, str]  # why each key that is unavailable is so
-    failing: NotRequired[list[str]]  # Earlier releases do not say.
+    failing: NotRequired[list[str]]  # Older versions do not report it.
     keyless: NotRequired[list[int]]  # the deleted tables whose keys are unavailable
     locked: NotRequired[list[int]]  # the tables whose keys have been unavailable since the start
 
@@ -43,7 +43,10 @@ def families(status: EncryptionStatus) -> Iterator[Family]:
 
 
 def facts(folders: Mapping[str, EncryptionStatus | None]) -> dict[str, list[str]]:
-    """In sentences, for the operator. `folders` by pod; None: it runs without a key."""
+    """Describe the pool's encryption in sentences, for the operator.
+
+    `folders` has each pod's status, or None for a pod that runs without a key.
+    """
     left, away, versions = [], dict[str, list[tuple[str, str]]](), dict[str, set[str]]()
     for pod, status in sorted(folders.items()):
         if status is None:

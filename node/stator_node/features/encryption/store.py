@@ -51,7 +51,7 @@ _END: Final = ENCRYPTED + ENCRYPTED
 
 
 class _Cursor:
-    """One that has failed fails again: its walk is over, and must not seem to have ended."""
+    """A cursor that fails again once it has failed, so that its walk does not seem complete."""
 
     __slots__ = ("_failure", "_walk", "is_exhausted")
 
@@ -81,7 +81,7 @@ class EncryptedStore:
     def __init__(
         self, store: SeekingStore, key_sets: DataKeySets, *, syncs_moves: bool = False
     ) -> None:
-        """`syncs_moves`: for a store that reopens by itself, and might undo them unnoticed.
+        """Set `syncs_moves` if the store reopens by itself, which could undo moves unnoticed.
 
         Raises StorageFailed, and StorageDamaged where a table's key set is gone.
         """
@@ -120,11 +120,14 @@ class EncryptedStore:
         return found[0][0] if found else None
 
     def _plain_from(self, family: Family) -> bytes:
-        """Below it there are only deletions, which a walk would have to step over one by one."""
+        """Return where plain entries may begin.
+
+        Below that there are only deletions, which a walk would have to step over one by one.
+        """
         return b"" if family in self._passed_over else self.plain.get(family, ENCRYPTED)
 
     def _beginnings(self, family: Family, space: bytes, size: int) -> Iterator[int]:
-        """The numbers that the plain or encrypted keys begin with. A damaged block ends them."""
+        """Yield the numbers that the plain or encrypted keys begin with, up to a damaged block."""
         start, end = (space, _END) if space else (self._plain_from(family), ENCRYPTED)
         try:
             while start < end and (found := self._store.cursor(family, start, end).take(1)):
@@ -135,11 +138,11 @@ class EncryptedStore:
             return
 
     def plain_tables(self) -> list[int]:
-        """The identifiers of tables and global indexes that have plain items."""
+        """Return the identifiers of the tables and global indexes that have plain items."""
         return [*self._beginnings("items", b"", IDENTIFIER_BYTES)]
 
     def unused_key_sets(self, numbers: set[int]) -> set[int]:
-        """Those of these that nothing needs. Raises StorageFailed."""
+        """Return those of these key sets that nothing needs. Raises StorageFailed."""
         return unused(self._store, self.owners, numbers)
 
     # Reading.
@@ -169,7 +172,7 @@ class EncryptedStore:
         return _Cursor(found)
 
     def sealed_items(self, start: bytes, end: bytes) -> StoredItems | None:
-        """The items of [start, end) as they are stored; None: they have to be opened."""
+        """Return the items of [start, end) as stored, or None if they must be decrypted."""
         if "items" in self.plain:
             return None
         return stored_items(self._store, self.entries, start, end)
@@ -216,9 +219,9 @@ class EncryptedStore:
             return True  # A write must not fail for the block that it would replace.
 
     def delete_range(self, family: Family, start: bytes, end: bytes) -> None:
-        """It opens no value, and works without the table's key. The store below keeps the bounds.
+        """Delete the plain keys [start, end). Raises ValueError for a bound of an unknown layout.
 
-        Raises ValueError for a bound of an unknown layout.
+        It decrypts no value, and works without the table's key. The store below keeps the bounds.
         """
         end = min(end, ENCRYPTED)
         if start >= end:
@@ -266,12 +269,12 @@ class EncryptedStore:
         return found[0][0] if found else end
 
     def next_moved(self) -> Iterator[Walk]:
-        """What `move` will read."""
+        """Yield the walk that `move` will read next."""
         for family, start in itertools.islice(self.plain.items(), 1):
             yield next_part(family, start, ENCRYPTED)
 
     def move(self) -> bool:
-        """Encrypt some of what is plain. False: not now. Raises StorageFailed.
+        """Encrypt some plain entries. Return False if the caller should wait. Raises StorageFailed.
 
         What is damaged, or of a table whose key is unavailable, stays, and is tried again after the
         rest.
@@ -290,7 +293,8 @@ class EncryptedStore:
                 if FAMILY_TAGS[family] == b"m" and key.startswith(KINDS) != (
                     family == "transactions"
                 ):
-                    continue  # Of the other family in this column, whose queued writes do not show.
+                    # It is of the other family in this column, whose queued writes do not show.
+                    continue
                 try:
                     batch += *self.entries.sealed([(family, key, value)]), (family, key, None)
                 except StorageLocked:
@@ -318,7 +322,10 @@ class EncryptedStore:
         self._store.flush()
 
     def reopen(self) -> None:
-        """Moves that were not synced may be undone."""
+        """Reopen the store.
+
+        Look for plain entries again, since moves that were not synced may be undone.
+        """
         if self.plain or self.moved:
             self.plain = dict.fromkeys(FAMILIES, b"")
         self._store.reopen()

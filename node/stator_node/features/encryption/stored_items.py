@@ -21,7 +21,7 @@ _TOKEN_ADDED_BYTES = 2 + len(VERSION) + _TAG_BYTES
 
 
 class StoredItems:
-    """A `staging.SealedItems`."""
+    """A range of items in their encrypted form, as a `staging.SealedItems`."""
 
     key_prefix = ENCRYPTED
     added_bytes = len(ENCRYPTED) + _TOKEN_ADDED_BYTES + TEXT_AT + _TAG_BYTES
@@ -59,7 +59,7 @@ class StoredItems:
 def stored_items(
     below: SeekingStore, entries: Entries, start: bytes, end: bytes
 ) -> StoredItems | None:
-    """Those of the plain keys [start, end). None: they are no range of stored keys."""
+    """Return the stored items of the plain keys [start, end), or None if those are no range."""
     if len(end) > PREFIX_BYTES:
         return None
     cursor = below.cursor("items", ENCRYPTED + start[:PREFIX_BYTES], ENCRYPTED + end)
@@ -73,7 +73,7 @@ def stored_items(
 
 
 def _is_only_token(cursor: SeekingCursor, with_token: bytes) -> bool:
-    """Whether all stored keys of that hash begin so. It moves the cursor."""
+    """Return whether all stored keys of a hash have this token. It moves the cursor."""
     of_hash = with_token[: len(ENCRYPTED) + PREFIX_BYTES]
     for place in (of_hash, successor(with_token)):
         cursor.seek(place)

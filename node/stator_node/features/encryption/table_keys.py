@@ -57,7 +57,7 @@ class TableKeys(Keys):
         own: Callable[[], tuple[Collection[str], Collection[str]]],
         nodes: Callable[[], Mapping[str, EncryptionStatus | None]],
     ) -> None:
-        """`own`: the keys that are unavailable for this process, and those that are failing."""
+        """`own` returns the keys that are unavailable for this process, and those that fail."""
         self._source = source
         self._catalog = catalog
         self._records = records
@@ -102,7 +102,7 @@ class TableKeys(Keys):
             await asyncio.sleep(ROUND_SECONDS)
 
     def round(self, save: Callable[[Table], None]) -> None:
-        """Raises StorageFailed."""
+        """Record which keys are unavailable, and since when. Raises StorageFailed."""
         self._catalog.keys_away = away = self._away()
         if self._clock.monotonic() < self._started:
             away.update(self._records)
@@ -110,7 +110,8 @@ class TableKeys(Keys):
         now = {"since": self._clock.now()}
         self._records.save(gone | dict.fromkeys(away - self._records.keys(), now))
         for table in tuple(self._catalog.tables.values()):
-            # It named a key when nothing was encrypted. Now it is described as it is.
+            # The table named a key before anything was encrypted. It has the default key, and is
+            # now described so.
             if table.key_name is None and encryption.named_key(table) and table.status == "ACTIVE":
                 save(table.changed(key_name=DEFAULT_KEY))
 
@@ -124,14 +125,14 @@ class TableKeys(Keys):
 
 
 class ReportedMissingKeys(MissingKeys):
-    """One process holds the data itself, and a supervisor hears of it from the storage nodes."""
+    """The tables whose keys are missing, as this process or the storage nodes report them."""
 
     def __init__(self, own: KeyManager, view: StorageNodes) -> None:
         self._own = own
         self._view = view
 
     def is_keyless(self, table: Table) -> bool:
-        # A node that has missed the deletion, or is of an earlier release, names only the key.
+        # A node that has missed the deletion, or runs an older version, names only the key.
         return table.identifier in self._own.keyless or any(
             table.identifier in each.get("keyless", ()) or table.key_name in each["away"]
             for each in self._statuses().values()

@@ -31,7 +31,7 @@ _KEY: Final = itemgetter(0)
 
 @dataclass(frozen=True)
 class FolderSealing:
-    """A `folder_staging.Sealing`."""
+    """Gives out the seals of a directory's key sets, as a `folder_staging.Sealing`."""
 
     key_sets: DataKeySets
 
@@ -55,7 +55,10 @@ class KeySetSeal:
         return _Sealer(self, family)
 
     def sealed_items(self, store: ItemStore, walked: KeyRange) -> SealedItems | None:
-        """Of a worker's view, which is the encrypted store itself, and only of its items."""
+        """Return a range of this table's items as they are stored, or None if that is impossible.
+
+        That takes a worker's view, which is the encrypted store itself, with this secret.
+        """
         (family, start, end), table = walked, self.number.to_bytes(4, "big")
         if family != "items" or not isinstance(store, EncryptedStore):
             return None
@@ -69,7 +72,11 @@ class KeySetSeal:
 
 
 class _Sealer:
-    """Stored keys of one anchor have another order than plain ones, so the last anchor's wait."""
+    """Encrypts sorted entries.
+
+    Those of the last anchor are held back, because the stored keys of one anchor have another order
+    than the plain ones.
+    """
 
     def __init__(self, seal: KeySetSeal, family: Family) -> None:
         self._key_set = DataKeySet(seal.number, seal.secret)
@@ -103,7 +110,8 @@ class _Sealer:
             if key.startswith(plain):
                 found.append(stored + key[len(plain) :])
             elif is_of_items and key.startswith(table) and (end := text_key_end(key)):
-                # What follows for any key, with fewer calls: each replica pays for each item.
+                # This is a faster form of the general case below, because each replica pays for
+                # each item.
                 plain, anchor = key[:end], key[:PREFIX_BYTES]
                 stored = ENCRYPTED + anchor + token(key[PREFIX_BYTES:end], anchor)
                 found.append(stored + key[end:])

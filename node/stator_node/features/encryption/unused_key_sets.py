@@ -16,7 +16,7 @@ from stator_node.features.encryption.key_layout import ENCRYPTED
 from stator_node.features.encryption.owners import Owners
 from stator_node.interfaces import Family, SeekingStore
 
-ENTRIES_MAX: Final = 1_000  # that are read of one partition
+ENTRIES_MAX: Final = 1_000  # At most so many entries of one partition are read.
 _PARTITION_BYTES: Final = 8
 # What stands before a table's identifier, and what behind a partition's.
 _BY_TABLE: Final[tuple[tuple[Family, bytes], ...]] = (
@@ -32,7 +32,7 @@ _BY_PARTITION: Final[tuple[tuple[Family, bytes], ...]] = (
 
 
 def unused(below: SeekingStore, owners: Owners, numbers: set[int]) -> set[int]:
-    """Those of these key sets. `below` is the store of encrypted entries."""
+    """Return those of these key sets that nothing uses. `below` has the encrypted entries."""
     live = owners.names().keys()
     found = {each for each in numbers - live - {FOLDER_KEY_SET} if not _has_entries(below, each)}
     for family, kind in _BY_PARTITION:

@@ -43,7 +43,7 @@ _SKIP: Final = len(ENCRYPTED)
 def walk(
     store: SeekingStore, entries: Entries, family: Family, start: bytes, end: bytes, reverse: bool
 ) -> Cursor:
-    """The plain entries of [start, end), as of this call."""
+    """Return a cursor over the plain entries of [start, end), as of this call."""
     low, high, beginnings = stored_range(entries, family, start, end)
     cursor = store.cursor(family, low, high, reverse=reverse)
     if beginnings is not None:
@@ -55,9 +55,10 @@ def walk(
 def stored_range(
     entries: Entries, family: Family, start: bytes, end: bytes
 ) -> tuple[bytes, bytes, tuple[bytes, bytes] | None]:
-    """The stored keys among which those of [start, end) are.
+    """Return the bounds of the stored keys among which those of [start, end) are.
 
-    Last, if these lie in their plain order: what they all begin with, plain and stored.
+    The third result is set if those keys lie in their plain order. It is what they all begin with,
+    plain and stored.
     """
     if family in WITHOUT_ANCHORS:
         return ENCRYPTED + start, ENCRYPTED + end, (b"", ENCRYPTED)
@@ -76,7 +77,7 @@ def stored_range(
 def stored_ranges_of_hash(
     store: SeekingStore, entries: Entries, family: Family, start: bytes, end: bytes
 ) -> list[tuple[bytes, bytes]]:
-    """The ranges of stored keys that hold exactly the plain keys [start, end) of one anchor.
+    """Return the stored ranges that hold exactly the plain keys [start, end) of one anchor.
 
     No token can be read while its table's key is unavailable. The only token of a hash is then
     taken for that of the bound, which it is unless two partition keys collide. Of several, none is
@@ -100,7 +101,7 @@ def stored_ranges_of_hash(
 
 
 def _tokens(store: SeekingStore, family: Family, group: bytes) -> list[bytes]:
-    """How the stored keys of a group's collections begin, as far as no damaged block is met."""
+    """Return how the stored keys of a group's collections begin, up to a damaged block."""
     tokens: list[bytes] = []
     start, end = group, successor(group)
     with suppress(StorageDamaged):
@@ -111,7 +112,7 @@ def _tokens(store: SeekingStore, family: Family, group: bytes) -> list[bytes]:
 
 
 def _bound(bound: bytes, plain: bytes, stored: bytes) -> bytes:
-    """A plain bound among the keys that begin with `plain`, and are stored with `stored`."""
+    """Convert a plain bound for the keys that begin with `plain`, and are stored with `stored`."""
     if bound.startswith(plain):
         return stored + bound[len(plain) :]
     return stored if bound < plain else successor(stored)
@@ -204,7 +205,7 @@ class _Groups:
             count = min(2 * count, ENTRIES_MAX)
 
     def _sorted(self, found: list[Entry]) -> Iterable[Entry]:
-        """Of whole groups."""
+        """Decrypt the entries of whole groups, and return those in the range in their order."""
         entries, family, start, end = self._entries, self._family, self._start, self._end
         keyed = [it for it in with_plain_keys(entries, family, found) if start <= it[0] < end]
         keyed.sort(reverse=self._reverse)
@@ -214,7 +215,7 @@ class _Groups:
             return _opened(entries, family, keyed, b"", 0)
 
     def _large(self, group: bytes) -> Iterator[Entry]:
-        """All of a group; then the cursor stands behind it."""
+        """Yield all entries of a large group, and leave the cursor behind it."""
         cursor, reverse = self._cursor, self._reverse
         collections: list[tuple[bytes, bytes]] = []  # plain and stored beginnings
         cursor.seek(successor(group) if reverse else group)

@@ -19,7 +19,7 @@ class KeyRefused(Exception):
 
 
 class KeyUnavailable(KeyRefused):
-    """It is disabled or out of reach, or lacks the version that is needed."""
+    """A key is disabled or out of reach, or lacks the version that is needed."""
 
 
 class KeyFailing(KeyRefused):
@@ -41,10 +41,13 @@ class KeySource(Protocol):
     """Keys by name. Each method raises a KeyRefused, and nothing else."""
 
     def check(self, name: str) -> None:
-        """Whether there is such a key. The only call that waits for no other process."""
+        """Raise unless there is such a key.
+
+        This is the only call that waits for no other process.
+        """
 
     def version(self, name: str) -> str:
-        """The version that `wrap` would use now. Another than is stored means: wrap again."""
+        """Return the version that `wrap` would use now. A secret under another is wrapped again."""
 
     def wrap(self, name: str, secret: bytes) -> Wrapped: ...
 
@@ -52,7 +55,7 @@ class KeySource(Protocol):
 
 
 def path_of(default: Path, name: str) -> Path:
-    """Where a key is: `DEFAULT.NAME`, so a client reaches no other file. Raises KeyUnknown."""
+    """Return a key's path, `DEFAULT.NAME`, so a client reaches no other file. Raises KeyUnknown."""
     if name == DEFAULT_KEY:
         return default
     if not _NAME.fullmatch(name):

@@ -28,11 +28,12 @@ from stator_node.features.encryption.key_sources.key_source import (
 from stator_node.features.encryption.key_sources.kms_plugin import PREFIX, KmsPlugin
 
 CALL_SECONDS_MAX: Final = 3.0
-ANSWER_SECONDS: Final = 60.0  # for which an answer stands: a KMS charges for calls, and throttles
+# An answer is cached this long, because a KMS charges for calls and throttles them.
+ANSWER_SECONDS: Final = 60.0
 RETRY_SECONDS_MIN: Final = 1.0
 RETRY_SECONDS_MAX: Final = 10.0
 PATIENCE_SECONDS: Final = 120.0  # of failures without one success
-FORGET_SECONDS: Final = 300.0  # a question that nobody asks any more
+FORGET_SECONDS: Final = 300.0  # A question that nobody has asked for this long is forgotten.
 
 _Answer = TypeVar("_Answer")
 _Question = tuple[str, str | bytes]  # a key's name, and "version", "wrap" or a text to unwrap
@@ -47,7 +48,7 @@ class _Outcome:
 
 
 class KmsKeySource:
-    """For one thread at a time; `check` alone may be called by another."""
+    """Keys in a KMS. Only one thread may use it at a time, but another may call `check`."""
 
     def __init__(
         self,
@@ -88,7 +89,10 @@ class KmsKeySource:
         return self._patiently(question, lambda: self._unwrap(name, wrapped), ANSWER_SECONDS)
 
     def _look_for_rotation(self, name: str) -> None:
-        """Status only hints at one: the key_id that counts is that of Encrypt."""
+        """Learn a key's new version by an Encrypt, if Status hints at one.
+
+        The key_id that counts is that of Encrypt.
+        """
         if [self._plugin(self._socket, name).status()] != self._versions.get(name, [])[-1:]:
             self._encrypt(name, b"stator")
 
@@ -104,7 +108,10 @@ class KmsKeySource:
         return wrapped
 
     def _forget_secrets(self, name: str) -> None:
-        """A new version may be another plugin's, which cannot unwrap what the last one could."""
+        """Forget the cached secrets of a key that has a new version.
+
+        That version may be another plugin's, which cannot unwrap what the last one could.
+        """
         for question, outcome in list(self._outcomes.items()):
             if question[0] == name and isinstance(outcome.answer, bytes):
                 del self._outcomes[question]
@@ -130,7 +137,10 @@ class KmsKeySource:
         return machine.part(KmsPlugin)(path_of(socket, name), self.call_seconds)
 
     def _patiently(self, question: _Question, ask: Callable[[], _Answer], keep: float) -> _Answer:
-        """The answer, or one of the last `keep` seconds. Raises KeyFailing, KeyAway."""
+        """Ask, or return an answer of the last `keep` seconds.
+
+        Raises KeyFailing, and KeyUnavailable once the failure has lasted.
+        """
         now, outcome = self._monotonic(), self._outcomes.get(question)
         if outcome is None or now >= outcome.until:
             self._outcomes = {

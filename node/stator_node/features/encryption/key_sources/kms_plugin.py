@@ -1,4 +1,4 @@
-"""A client of Kubernetes' KMS v2 API at one Unix socket. A failed call raises KeyAway.
+"""A client of Kubernetes' KMS v2 API at one Unix socket. A failed call raises KeyUnavailable.
 
 a version          "kms:" and the key_id of Encrypt's answer
 a wrapped secret   that answer, as protobuf
@@ -36,7 +36,10 @@ class KmsPlugin:
         self._call_seconds = call_seconds
 
     def status(self) -> str:
-        """The version that Status names. Encrypt may name another, as Google's does at first."""
+        """Return the version that Status names.
+
+        Encrypt may name another, as Google's does at first.
+        """
         status = self._call(contract.StatusRequest())
         if status.version not in CONTRACTS:
             raise self.failure(f"speaks {status.version!r}, not v2")
@@ -70,7 +73,7 @@ class KmsPlugin:
         return PREFIX + key_id
 
     def _call(self, asked: Any) -> Any:
-        """Calls are rare, so each has a connection of its own."""
+        """Call the plugin. Calls are rare, so each has a connection of its own."""
         method = type(asked).__name__.removesuffix("Request")
         with grpc.insecure_channel(f"unix:{quote(str(self._socket))}", _OPTIONS) as channel:
             call = channel.unary_unary(

@@ -44,7 +44,10 @@ def provide_key(folder: Path, key: Path) -> None:
 def archive_apart(
     folder: Path, key: Path | None, store: StoreSettings | None
 ) -> StoreSettings | None:
-    """The store, with its keys in `KEY-archive` unless a flag names them. Raises FolderRefused."""
+    """Return the store's settings, with its keys in `KEY-archive` unless a flag names them.
+
+    Keys in the data directory are moved there. Raises FolderRefused.
+    """
     old = beside(folder).keys
     if key is None or store is None or not store.makes_keys:
         if store is not None:
@@ -64,7 +67,10 @@ def archive_apart(
 
 
 def _move(old: Path, new: Path) -> None:
-    """Several directories may share one key, so the keys that are there stay."""
+    """Move the archive's keys to another file, and overwrite the old one.
+
+    Several directories may share the new file, so the keys that are in it stay.
+    """
     keys = read_keys(old)
     if not write_atomically(new, old.read_bytes(), replace=False, mode=0o600):
         known = read_keys(new)
