@@ -36,7 +36,10 @@ class Kept:
 
     @property
     def size_class(self) -> int:
-        """Class 0 ends at 16 KiB, and each further class at 16 times the one before."""
+        """The class of the table's size.
+
+        Class 0 ends at 16 KiB, and each further class at 16 times the one before.
+        """
         return (((self.size_bytes or 0) >> 14).bit_length() + 3) // 4
 
 
@@ -48,7 +51,11 @@ def oldest_first(kept: Iterable[Kept]) -> list[Kept]:
 
 
 def beyond_bounds(kept: Iterable[Kept], prefixes: Sequence[str], capacity_bytes: int) -> Purges:
-    """`prefixes` are the teams'. All other tables are one more team. An unknown size exempts."""
+    """Return the purges that bring the kept tables within their bounds.
+
+    `prefixes` are those of the teams, and all other tables count as one more team. A table of
+    unknown size is exempt.
+    """
     teams: defaultdict[str, list[Kept]] = defaultdict(list)
     for each in oldest_first(kept):
         if each.size_bytes is not None:

@@ -17,7 +17,7 @@ FREED_BYTES_PER_SECOND: Final = 50 << 20
 
 @dataclass(frozen=True, slots=True)
 class Disk:
-    """`replica_bytes` is 0 in one process, which moves no replicas."""
+    """A node's disk. `replica_bytes` is 0 in one process, which moves no replicas."""
 
     node: str
     free_bytes: int

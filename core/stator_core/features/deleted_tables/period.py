@@ -13,7 +13,10 @@ OVERDUE_SECONDS: Final = 3_600
 
 
 def kept_seconds(cause: Cause, setting: int | None) -> int:
-    """Only `stator local` may lack a setting. There tests delete tables, and expect them gone."""
+    """Return how long a table that was deleted for this cause is kept.
+
+    Only `stator local` may lack a setting. There, tests delete tables and expect them to be gone.
+    """
     if cause == "SCRATCH":
         return 0
     if setting is not None:

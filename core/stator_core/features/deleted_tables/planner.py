@@ -24,7 +24,9 @@ NEGLIGIBLE_SHARE: Final = 0.01  # of what a disk still takes before it refuses w
 
 @dataclass(frozen=True, slots=True)
 class Observed:
-    """`prefixes` are the teams', and `capacity_bytes` is for one copy. None means unknown.
+    """What the planner knows of the kept tables and the disks. None means unknown.
+
+    `prefixes` are those of the teams, and `capacity_bytes` is the room for one copy.
 
     `disks` are those that report now. `coming_bytes` is what earlier purges will free, by node.
     """
@@ -70,7 +72,10 @@ class _Plan:
             self._free.update(kept.bytes_by_node)
 
     def relieve(self, disk: Disk) -> None:
-        """If all kept tables are not enough, they still put off the refusal of writes."""
+        """Purge tables until a disk has the room that it wants.
+
+        If all kept tables are not enough, purging them still puts off the refusal of writes.
+        """
         chosen = self._enough_for(disk.node, disk.wanted_bytes)
         for each in self._worthwhile(disk) if chosen is None else chosen:
             self.purge(each, disk_short(each.table, disk.node, disk.free_bytes, disk.wanted_bytes))

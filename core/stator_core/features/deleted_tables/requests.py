@@ -41,7 +41,7 @@ class Choice:
         return table.name == self.table_name and self.table_id in (None, table.table_id)
 
     def has_become(self, living: Table) -> bool:
-        """Whether this table was undeleted from the one that is named."""
+        """Return whether this living table was undeleted from the one that is named."""
         return living.status != "DELETING" and any(map(self.matches, former_tables(living)[-1:]))
 
     def among(self, tables: Collection[Table], why_none: str = "") -> Table:

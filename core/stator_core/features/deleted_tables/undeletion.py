@@ -24,7 +24,10 @@ _OTHER_NAME: Final = "under another name (`--as NAME`, or TargetTableName)"
 
 
 def check_name(kept: Table, name: str, holder: Table | None, now: float) -> None:
-    """`holder` is the table that has the name now. Raises DynamoDBError."""
+    """Raise DynamoDBError unless the kept table may get this name.
+
+    `holder` is the table that has the name now.
+    """
     if holder is not None:
         raise ResourceInUseException(_taken(holder))
     if name == kept.name:

@@ -29,7 +29,7 @@ REPEATED: Final = (
 
 
 class KeptTableOperations:
-    """It adds itself to the role."""
+    """The operations on kept tables, which add themselves to the control role."""
 
     def __init__(self, role: ControlRole) -> None:
         self._catalog, self._life, self._clock = role.catalog, role.life, role.clock
@@ -74,7 +74,10 @@ class KeptTableOperations:
         return orjson.dumps({"DeletedTable": shown})
 
     def _check_key(self, kept: Table) -> None:
-        """Ask the data's holders too, because the key's name may be another key's by now."""
+        """Raise unless the kept table's key is available.
+
+        The holders of its data are asked too, because the key's name may be another key's by now.
+        """
         is_enabled = self._life.keys.state(kept.key_name or "") == "Enabled"
         missing = self._catalog.missing_keys
         if not is_enabled or missing.is_keyless(kept) or missing.is_locked(kept):

@@ -30,7 +30,7 @@ class Space(Protocol):
         """Return whether the table's holders have been heard, and none says it was undeleted."""
 
     def disks(self) -> list[Disk]:
-        """Return those whose present figures are known."""
+        """Return the disks whose present figures are known."""
 
     def capacity_bytes(self) -> int | None:
         """Return the room for one copy of all tables, if it is known."""
@@ -72,7 +72,7 @@ class ClusterSpace:
         self._catalog, self._view, self._supervisor = role.catalog, data.view, data.supervisor
 
     def measure(self, table: Table) -> Kept:
-        """Take the largest figure of a partition's replicas, because followers count late."""
+        """Measure a table by each partition's largest replica, because followers count late."""
         replicas = [it for each in _identifiers(table) for it in self._view.replicas_of(each)]
         sizes, by_node = Counter[int](), Counter[str]()
         for each in replicas:
@@ -112,12 +112,15 @@ class ClusterSpace:
         ]
 
     def capacity_bytes(self) -> int | None:
-        """A silent node counts like the others, so that a lost zone tightens no bound."""
+        """Return the room for one copy of all tables, if it is known.
+
+        A silent node counts like the others, so that a lost zone tightens no bound.
+        """
         sizes = [each.free_bytes + each.replica_bytes for each in self.disks()]
         return sum(sizes) * len(self._view.nodes) // (len(sizes) * COPIES) if sizes else None
 
     def unplaced(self) -> Sequence[Unplaced]:
-        """Leave out the replicas of tables that were purged since the supervisor's last plan."""
+        """Return the unplaced replicas, except those of tables purged since the last plan."""
         if not (waiting := self._supervisor.unplaced):
             return ()
         tables = *self._catalog.tables.values(), *self._catalog.kept()
