@@ -145,7 +145,7 @@ class Record:
     def due_at(self, table: Table, now: float, *, is_upgraded: bool) -> float:
         """Return when the next check should begin, which may be never.
 
-        `is_upgraded` says that a release without checks may have written the table.
+        `is_upgraded` says that an older version without checks may have written the table.
         """
         current, last = self.current, self.last
         if current is not None:
@@ -198,7 +198,7 @@ def to_json(record: Record) -> Members:
 
 
 def from_json(stored: Members) -> Record:
-    """Members that a later release has added are ignored."""
+    """Parse a stored record. Members that a later version has added are ignored."""
 
     def check(members: Members) -> Check:
         known = {each.name: members[each.name] for each in fields(Check)}

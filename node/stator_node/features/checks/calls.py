@@ -123,7 +123,10 @@ class Calls(ABC):
 
 
 def index_of(table: Table, identifier: int) -> Index:
-    """Raises ServiceUnavailable if the index is gone, or this description lacks it so far."""
+    """Return the index with this identifier.
+
+    Raises ServiceUnavailable if it is gone, or if this description lacks it so far.
+    """
     for index in table.indexes:
         if index.identifier == identifier and index.status != "DELETING":
             return index

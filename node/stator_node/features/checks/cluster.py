@@ -48,7 +48,11 @@ class ClusterCalls(Calls):
         return "" if self._calls.view.all_know(SUPPORTED_LEVEL) else OLDER_NODES
 
     def partition_of(self, key: bytes) -> tuple[int, Generation | None]:
-        """After a split, a view may know one half by the parent's id in its older generation."""
+        """Return the identifier and the generation of the partition that holds a key.
+
+        The id is not enough: after a split, a view may know one half by the parent's id in its
+        older generation.
+        """
         identifier = identifier_of(key)
         partition = self._calls.view.map_of(identifier).partition_of_key(key)
         return identifier, None if partition is None else partition.generation

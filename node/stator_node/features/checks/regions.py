@@ -24,7 +24,10 @@ OWN: Final = ""  # stands for this Region
 
 
 class Regions:
-    """All methods raise DynamoDBError. `ask` is None where the server knows of no Regions."""
+    """The Regions of a check.
+
+    All methods raise DynamoDBError. `ask` is None if the server knows of no Regions.
+    """
 
     def __init__(self, catalog: Catalog, calls: Calls, ask: AskRegion | None) -> None:
         self._catalog = catalog
@@ -74,7 +77,7 @@ class Regions:
         try:
             self._catalog.check_key(table)
             return {MESSAGE: await self._answer(table, asked)}
-        except ValidationException as error:  # The sender would take it for an older release's.
+        except ValidationException as error:  # The sender would take this for an older version's.
             raise ServiceUnavailable(error.message) from None
 
     async def _answer(self, table: Table, asked: Members) -> Members:

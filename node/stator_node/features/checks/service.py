@@ -81,7 +81,7 @@ class CheckService:
         self._news = asyncio.Event()
 
     def check_table(self, body: Members, _: Caller) -> bytes:
-        """StatorCheckTable. It joins a requested check that is making progress."""
+        """Answer StatorCheckTable: begin a check, or join a requested one that makes progress."""
         shapes.check(body, SHAPE)
         (table,) = self._role.catalog.selected(read_table_name(body))
         if not table.is_served:
@@ -105,12 +105,12 @@ class CheckService:
                 self._request(table, [*current.regions] if current else [])
 
     def last_check(self, table: Table) -> tuple[float, str] | None:
-        """`ControlRole.last_check`."""
+        """Return the end and the result of a table's last check, for `ControlRole.last_check`."""
         last = self._record(table).last
         return None if last is None else (last.ended_at, last.result)
 
     def describe_checks(self, body: Members, _: Caller) -> bytes:
-        """StatorDescribeChecks. Without a name, it lists the tables with an index or a check."""
+        """Answer StatorDescribeChecks. Without a name, list the tables with an index or a check."""
         shapes.check(body, SHAPE)
         name = None if body.get("TableName") is None else read_table_name(body)
         tables = sorted(self._role.catalog.selected(name), key=lambda each: each.name)

@@ -69,7 +69,10 @@ class Steps:
         self._has_read_large = False
 
     async def answer(self, verb: Verb, body: Members) -> Members:
-        """Raises DynamoDBError, Damaged, StorageFailed, and what `Partition.bounds` raises."""
+        """Answer one request of a check.
+
+        Raises DynamoDBError, Damaged, StorageFailed, and what `Partition.bounds` raises.
+        """
         of_rows = {
             "read_entries": self.read_entries,
             "read_items": self.read_items,
@@ -224,7 +227,7 @@ class Steps:
                 batch.fed.append(entry)
             else:
                 commit.stage_together([(_family_of(index), entry.key, entry.value)])
-                # So that the index is counted again.
+                # This has the index counted again.
                 executor.writes[table.identifier] = executor.writes.get(table.identifier, 0) + 1
             await batch.add(entry.value)
         await batch.finish()
@@ -294,7 +297,11 @@ class _Batch:
         self._size = 0
 
     async def add(self, value: bytes | None) -> None:
-        """Call it in the step of a repair's read. Its group fails if any write in flight does."""
+        """Add a repair to the batch.
+
+        Call it in the step of the repair's read, because its group then fails if any write in
+        flight does.
+        """
         commit = self._partition.executor.commit
         self._commits.append(commit.answer_after(commit.collecting, b""))
         self._size += len(value or b"")
