@@ -30,14 +30,15 @@ def attributes_of(key: Key) -> Item:
 
 
 def shown(key: Key) -> str:
-    """As `--key` of the AWS CLI takes it."""
+    """Return a key as JSON, in the form that `--key` of the AWS CLI takes."""
     return orjson.dumps(attributes_of(key)).decode()
 
 
 def last_changes(records: Iterable[Record], names: Sequence[str]) -> tuple[Changes, list[Key]]:
-    """Each key's last change, for a batch may name a key once; and the keys to read at the source.
+    """Return each key's last change, and the keys that must be read at the source.
 
-    Those are the keys whose record has no new image, as in a stream of KEYS_ONLY or OLD_IMAGE.
+    Only the last change counts, because a batch may name a key only once. A key must be read if its
+    record has no new image, as in a stream of KEYS_ONLY or OLD_IMAGE.
     """
     last = {key_of(each["dynamodb"]["Keys"], names): each for each in records}
     changes: Changes = {}
@@ -53,14 +54,18 @@ def last_changes(records: Iterable[Record], names: Sequence[str]) -> tuple[Chang
 
 
 def has_expired(item: Item | None, expiry: str | None, now: float) -> bool:
-    """`expiry` is the attribute of time to live. A time such as 0 is too long ago to count."""
+    """Return whether an item is due by `expiry`, the attribute of time to live.
+
+    A time such as 0 is too long ago to count.
+    """
     return expiry is not None and is_due(second_of(item, expiry), now)
 
 
 def is_by_client(record: Record, expiry: str | None, now: float) -> bool:
-    """Time to live goes on deleting when all writers have stopped.
+    """Return whether a client made this change, and not time to live.
 
-    Only the Region that deleted marks its record, so in a replica the old image must tell.
+    Time to live goes on deleting when all writers have stopped. Only the Region that deleted an
+    item marks its record, so in a replica the old image must tell.
     """
     old = record["dynamodb"].get("OldImage")
     if record["eventName"] == "REMOVE" and has_expired(old, expiry, now):

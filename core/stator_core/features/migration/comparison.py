@@ -31,7 +31,11 @@ class Finding(StrEnum):
 
 
 class Suspect(NamedTuple):
-    """`digest` is of the source's item. It counts if that is the same at a second look."""
+    """A difference that may only be late.
+
+    `digest` is that of the source's item, and the difference counts if that is the same at a second
+    look.
+    """
 
     digest: int
     seen_at: float
@@ -42,9 +46,11 @@ class Suspect(NamedTuple):
 
 @dataclass(slots=True)
 class Tally:
-    """`changed`: items that differed, and were written at the source before the second look.
+    """The counts of a comparison.
 
-    `awaited`: items that still differed then, and that the stream is given more time to bring.
+    `changed` counts the items that differed, and were written at the source before the second look.
+    `awaited` counts those that still differed then, and that the stream is given more time to
+    bring.
     """
 
     items: int = 0
@@ -84,7 +90,7 @@ class Tally:
 
 
 def digest(item: Item | None) -> int:
-    """The same for any order of members and sets, and any spelling of numbers."""
+    """Return a digest that ignores the order of members and sets, and the spelling of numbers."""
     if item is not None:
         with suppress(DynamoDBError):  # What DynamoDB would not store is compared as it is.
             validate_item(item)
@@ -94,7 +100,11 @@ def digest(item: Item | None) -> int:
 def finding(
     source: Item | None, target: Item | None, expiry: str | None, now: float
 ) -> Finding | None:
-    """None: equal. `expiry` is the attribute of time to live: each side deletes in its own time."""
+    """Return how an item differs between the two sides, or None if it does not.
+
+    `expiry` is the attribute of time to live. An expired item may be missing on either side,
+    because each deletes it in its own time.
+    """
     if source == target:
         return None
     if source is not None and target is not None:
@@ -105,7 +115,10 @@ def finding(
 
 
 class KeySums:
-    """Add the keys of both sides. A key that both have cancels out; another marks its bucket."""
+    """Sums of the keys of both sides.
+
+    A key that both have cancels out, and any other marks its bucket.
+    """
 
     def __init__(self, buckets: int = BUCKETS) -> None:
         self._sums = array("Q", [0]) * buckets

@@ -26,7 +26,10 @@ _NEVER_COPIED: Final = (
 
 
 def creation(source: Description, name: str, tags: list[dict[str, str]]) -> dict[str, Any]:
-    """CreateTable. Stream, time to live, recovery and protection wait for the switch."""
+    """Return the target's CreateTable request.
+
+    Stream, time to live, recovery and protection wait for the switch.
+    """
     is_provisioned = _is_provisioned(source)
     request: dict[str, Any] = {
         "TableName": name,
@@ -64,7 +67,7 @@ def other_regions(table: Description) -> list[str]:
 
 
 def are_replicas(one: Description, other: Description) -> bool:
-    """Of one global table, as far as descriptions tell."""
+    """Return whether two tables are replicas of one global table, as far as descriptions tell."""
     return (
         one["TableArn"].split(":")[4:] == other["TableArn"].split(":")[4:]
         and _region(one) in other_regions(other)
@@ -78,13 +81,16 @@ def key_names(table: Description) -> tuple[str, ...]:
 
 
 def key_text(table: Description) -> str:
-    """Such as `id (S), at (N)`. Items fit another table if it has the same."""
+    """Return a table's key as text, such as `id (S), at (N)`.
+
+    Items fit another table if it has the same text.
+    """
     types = {each["AttributeName"]: each["AttributeType"] for each in table["AttributeDefinitions"]}
     return ", ".join(f"{name} ({types[name]})" for name in key_names(table))
 
 
 def missing_indexes(source: Description, target: Description) -> list[str]:
-    """The source's indexes that the target lacks, or defines otherwise."""
+    """Return the names of the source's indexes that the target lacks, or defines otherwise."""
     present = [_shape(kind, index) for kind, index in _indexes(target)]
     return [
         each["IndexName"] for kind, each in _indexes(source) if _shape(kind, each) not in present
@@ -92,24 +98,30 @@ def missing_indexes(source: Description, target: Description) -> list[str]:
 
 
 def is_active(table: Description) -> bool:
-    """With all its indexes."""
+    """Return whether the table and all its indexes are ACTIVE."""
     statuses = {index.get("IndexStatus", "ACTIVE") for _, index in _indexes(table)}
     return {table["TableStatus"], *statuses} == {"ACTIVE"}
 
 
 def identity(table: Description) -> str:
-    """Differs for a table that was deleted and made again. Not every server gives a TableId."""
+    """Return a text that differs for a table that was deleted and made again.
+
+    Not every server gives a TableId.
+    """
     return f"{table['TableArn']} {table.get('TableId') or table['CreationDateTime']}"
 
 
 def stream_of(table: Description) -> str | None:
-    """The ARN of the stream that is on."""
+    """Return the ARN of the table's stream, or None if it is off."""
     is_on = table.get("StreamSpecification", {}).get("StreamEnabled")
     return table.get("LatestStreamArn") if is_on else None
 
 
 def read_units(table: Description) -> float:
-    """What a share is a share of: the provisioned units, else the cap, else the warm throughput."""
+    """Return the read units of which a migration takes its share.
+
+    They are the provisioned units, else the cap, else the warm throughput.
+    """
     if _is_provisioned(table):
         return float(table["ProvisionedThroughput"]["ReadCapacityUnits"])
     if (cap := table.get("OnDemandThroughput", {}).get("MaxReadRequestUnits", 0)) > 0:

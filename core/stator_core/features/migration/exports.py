@@ -31,7 +31,7 @@ class Export(NamedTuple):
     files: list[DataFile]
 
     def check_fits(self, table: Description, stream_created: float, now: float) -> None:
-        """The stream must have every change since the export's time. Raises NeedsDecision."""
+        """Raise NeedsDecision unless the export is of this table, and the stream continues it."""
         table_id = table.get("TableId", self.table_id)
         if (self.table_arn, self.table_id) != (table["TableArn"], table_id):
             raise NeedsDecision(f"the export is of another table: {self.table_arn} {self.table_id}")
@@ -47,7 +47,7 @@ class Export(NamedTuple):
 
 
 def read(summary: bytes, files: bytes) -> Export:
-    """Raises NeedsDecision."""
+    """Parse an export's two manifests. Raises NeedsDecision."""
     listed = []
     for number, line in enumerate(files.splitlines(), 1):
         if line.strip():

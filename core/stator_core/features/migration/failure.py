@@ -8,7 +8,7 @@ BEGIN_AGAIN: Final = "To begin again: `stator migrate forget`, then `run --overw
 
 
 class MigrationFailed(Exception):
-    """The text says what happened, and what to do."""
+    """A migration has failed. The text says what happened, and what to do."""
 
 
 class NeedsDecision(MigrationFailed):

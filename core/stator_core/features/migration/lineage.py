@@ -27,7 +27,10 @@ Listed = Mapping[str, Any]  # one of DescribeStream's `Shards`
 
 
 class Lineage:
-    """Changes the three collections of the progress in place, while they may be saved."""
+    """The shards' family tree.
+
+    It changes the three collections of the progress in place, while another thread may save them.
+    """
 
     def __init__(
         self,
@@ -49,11 +52,14 @@ class Lineage:
         return name in self._parents
 
     def is_closed(self, name: str) -> bool:
-        """A closed shard has an end, and only reading it to that end moves its time on."""
+        """Return whether a shard is closed.
+
+        Only reading such a shard to its end moves its time on.
+        """
         return name in self._closed
 
     def behind(self, goal: float) -> list[str]:
-        """The shards that are not read up to `goal`, the one that is furthest behind first."""
+        """Return the shards that are not read up to `goal`, the one furthest behind first."""
         current = self._current
         names = (n for n, each in current.items() if not each.has_ended and each.read_until < goal)
         return sorted(names, key=lambda name: current[name].read_until)
@@ -118,7 +124,10 @@ class Lineage:
         self._closed.add(name)
 
     def _start_over_if_parent_was_late(self, now: float) -> None:
-        """Its child was read too early. Reading the stream again puts the changes in order."""
+        """Start over if a parent that was passed over is listed after all.
+
+        Its child was read too early. Reading the stream again puts the changes in order.
+        """
         passed = self._passed_over
         if any(map(self.is_listed, passed)):
             for each in (self._ended, self._current, self._done, passed):
@@ -151,7 +160,7 @@ class Lineage:
         return name not in self._current and name not in self._done
 
     def _orphans(self) -> list[str]:
-        """The new shards whose parent is unknown, because it was trimmed or is listed late."""
+        """Return the new shards whose parent is unknown, as it was trimmed or is listed late."""
         return [
             name
             for name, parent in self._parents.items()

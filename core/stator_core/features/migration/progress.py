@@ -43,7 +43,11 @@ class Part:
 
 @dataclass(slots=True)
 class Progress:
-    """Times are the source's, but `finished_at` is the target's: the way back begins there."""
+    """The stored progress of one table.
+
+    Times are by the source's clock, but `finished_at` is by the target's, because the way back
+    begins there.
+    """
 
     source: str  # `definition.identity`
     target: str
@@ -101,7 +105,7 @@ class Progress:
         return f"{self.state}: {', '.join(facts)}"
 
     def check_is_of(self, source: str, target: str, origin: str) -> None:
-        """Raises NeedsDecision for the progress of another migration."""
+        """Raise NeedsDecision if this is the progress of another migration."""
         for what, stored, given in (
             ("from", self.source, source),
             ("into", self.target, target),
@@ -115,7 +119,7 @@ class Progress:
 
 
 def encode(progress: Progress) -> bytes:
-    """A byte of the version, then JSON in zlib's format, which has a checksum.
+    """Encode the progress as a byte of the version, then JSON in zlib's checksummed format.
 
     Other threads go on meanwhile. `ended` is copied before `shards`, so it is never the newer one.
     """
@@ -126,7 +130,7 @@ def encode(progress: Progress) -> bytes:
 
 
 def decode(stored: bytes) -> Progress:
-    """Reads every version. Raises NeedsDecision."""
+    """Decode a stored progress of this version or an earlier one. Raises NeedsDecision."""
     if stored and stored[0] > VERSION:
         raise NeedsDecision(
             f"the progress has version {stored[0]}, and this Stator reads {VERSION}: "
@@ -149,7 +153,10 @@ def decode(stored: bytes) -> Progress:
 
 
 def _row(shard: Shard) -> tuple[Any, ...]:
-    """The fields in their order. Further digits of the time would be a fifth of the progress."""
+    """Return a shard's fields in their order, with its time cut to tenths of a second.
+
+    Further digits would take a fifth of the progress.
+    """
     until = int(shard.read_until * 10) / 10
     flags = shard.is_old, shard.is_skipping, shard.has_ended
     return until, *flags, shard.sequence, shard.sequence_time
@@ -160,7 +167,11 @@ def _tally(members: dict[str, Any] | None) -> Tally | None:
 
 
 def _shards_of_version_1(stored: dict[str, dict[str, Any]]) -> tuple[dict[str, Shard], list[str]]:
-    """Version 1 has every shard that was listed, with its parent, in the order of their finding."""
+    """Convert the shards of version 1 into the current shards and the ended ones.
+
+    Version 1 has every shard that was listed, with its parent, in the order in which they were
+    found.
+    """
     parents = {name: each.pop("parent") for name, each in stored.items()}
     known = {name: Shard(**each) for name, each in stored.items()}
     with_children = set(parents.values())

@@ -35,7 +35,10 @@ class Shard:
 
 
 def read_until(current: Mapping[str, Shard], since: float) -> float:
-    """The time of the shard that is furthest behind. Another thread may be changing `current`."""
+    """Return the time of the shard that is furthest behind.
+
+    Another thread may be changing `current`.
+    """
     return min((each.read_until for each in list(current.values())), default=since)
 
 
@@ -47,9 +50,10 @@ def check_kept(until: float, now: float) -> None:
 def after_page(
     shard: Shard, records: Sequence[Record], since: float, asked_at: float, *, is_closed: bool
 ) -> tuple[Shard, list[Record]]:
-    """The shard once the page is written, and the records to write: those that the copy may lack.
+    """Return the shard as it is once a page is written, and the records to write.
 
-    Only a beginning is skipped, so no key gets a change without all that follow it.
+    Those are the records that the copy may lack. Only a beginning is skipped, so no key gets a
+    change without all that follow it.
     """
     if not records:
         until = shard.read_until if is_closed else max(shard.read_until, asked_at)
@@ -69,7 +73,10 @@ def after_page(
 
 
 def after_trimming(shard: Shard, now: float) -> Shard:
-    """Its position is gone. Nothing is lost if that record is a day old, and the next is not."""
+    """Return a shard without its position, which the source has trimmed.
+
+    Nothing is lost if that record is a day old and the next is not. Raises NeedsDecision otherwise.
+    """
     check_kept(shard.read_until, now)
     is_expected = now - shard.sequence_time > KEPT_SECONDS if shard.sequence else shard.is_skipping
     if not is_expected:
@@ -78,7 +85,10 @@ def after_trimming(shard: Shard, now: float) -> Shard:
 
 
 def after_vanishing(shard: Shard, now: float) -> Shard:
-    """The source no longer has it. Nothing is lost if all its records are older than the copy."""
+    """Return a shard as ended, because the source no longer has it.
+
+    Nothing is lost if all its records are older than the copy. Raises NeedsDecision otherwise.
+    """
     check_kept(shard.read_until, now)
     if not shard.is_old:
         raise NeedsDecision(TRIMMED)

@@ -26,7 +26,7 @@ SUSPECTS_MAX: Final = 20_000  # Then scanning waits for their second look.
 
 
 class Comparison:
-    """With `repairer`, what differs is written as the source has it.
+    """One comparison of all items. With `repairer`, what differs is written as the source has it.
 
     With `only_adds`, that is done only if the target lacks items and nothing else differs. Any
     other difference may be the write of a client that has moved to the target too early.
@@ -62,11 +62,14 @@ class Comparison:
 
     @property
     def is_waiting(self) -> bool:
-        """For the second look at suspects."""
+        """Whether scanning has ended or paused, and waits for the second look at suspects."""
         return not self._scans or len(self._suspects) >= SUSPECTS_MAX
 
     def step(self, seconds: float, settled_until: float) -> None:
-        """Changes that the source had at `settled_until` must be at the target by now."""
+        """Look at the due suspects again, and then scan for about `seconds`.
+
+        Changes that the source had at `settled_until` must be at the target by now.
+        """
         self._steps += 1
         may_repair = self._may_repair()
         is_patient = not may_repair and not self.tally.differences
@@ -90,7 +93,7 @@ class Comparison:
         self.tally.is_complete = not self._scans and not self._suspects
 
     def clear(self, keys: list[Key]) -> None:
-        """The stream has just written these whole, so they were only late."""
+        """Clear the suspects that the stream has just written whole: they were only late."""
         with self._lock:
             self.tally.changed += sum(self._suspects.pop(key, None) is not None for key in keys)
 

@@ -70,7 +70,7 @@ class Stopped(Exception):
 
 class Stop(threading.Event):
     def sleep(self, seconds: float) -> None:
-        """Raises Stopped."""
+        """Sleep, or raise Stopped as soon as the command is to end."""
         if self.wait(seconds):
             raise Stopped
 
@@ -84,7 +84,7 @@ class Pace:
         self._next_at = 0.0
 
     def wait(self) -> None:
-        """Raises Stopped."""
+        """Wait for the next call's turn. Raises Stopped."""
         with self._lock:
             now = time.monotonic()
             turn = max(now, self._next_at)
@@ -101,13 +101,13 @@ class Refused(MigrationFailed):
 
 
 def pauses() -> Iterator[float]:
-    """Before each further try."""
+    """Yield the seconds to pause before each further try."""
     for longest in doubling_pauses(0.05, PAUSE_SECONDS_MAX):
         yield random.uniform(longest / 2, longest)
 
 
 class Endpoint:
-    """Threads share it. Its methods raise MigrationFailed and Stopped."""
+    """One side of a migration, shared by threads. Its methods raise MigrationFailed and Stopped."""
 
     def __init__(self, side: str, address: Address, connections: int, stop: Stop) -> None:
         self.side = side
@@ -137,12 +137,12 @@ class Endpoint:
             )
 
     def now(self) -> float:
-        """By this side's clock, to a few seconds."""
+        """Return the time by this side's clock, to within a few seconds."""
         return SystemClock.monotonic() + self._offset
 
     @property
     def trouble(self) -> str:
-        """Why calls have waited of late."""
+        """Why calls have had to wait lately, or an empty text."""
         text, until = self._trouble
         return text if time.monotonic() < until else ""
 
@@ -150,7 +150,7 @@ class Endpoint:
         self._trouble = f"the {self.side} {text}", time.monotonic() + seconds
 
     def wait_because(self, text: str) -> None:
-        """Before looking again."""
+        """Note why the caller waits, and pause before it looks again."""
         self.note_trouble(text, 4 * POLL_SECONDS)
         self.stop.sleep(POLL_SECONDS)
 
@@ -161,7 +161,7 @@ class Endpoint:
     def call(
         self, operation: str, body: dict[str, Any], check: Callable[[], None] = lambda: None
     ) -> dict[str, Any]:
-        """`check` runs before each try."""
+        """Call an operation patiently, and return its answer. `check` runs before each try."""
         client = self._streams if operation in _STREAMS else self._tables
         text = orjson.dumps(body)
 
@@ -203,7 +203,7 @@ class Endpoint:
         return table
 
     def patiently(self, operation: str, send: Callable[[], T]) -> T:
-        """Waits out any throttling, and five minutes without an answer."""
+        """Repeat `send` through any throttling, and through five minutes without an answer."""
         failing_since, waits, failures = time.monotonic(), pauses(), 0
         while True:
             with self._explained():
@@ -226,7 +226,10 @@ class Endpoint:
             self.stop.sleep(next(waits))
 
     def _passing_cause(self, operation: str, error: Any) -> str | None:
-        """None for throttling. Raises what does not pass."""
+        """Return the text of an error that may pass, or None for throttling.
+
+        Raise for any other.
+        """
         code, message = (error.response["Error"].get(each, "") for each in ("Code", "Message"))
         if code in _THROTTLES or (code == "LimitExceededException" and operation in _STREAMS):
             return None
@@ -265,7 +268,10 @@ class Endpoint:
             raise MigrationFailed(f"the {self.side}'s credentials have ended. {_RENEW}") from None
 
     def _set_clock(self, date: str, sent_at: float) -> None:
-        """Only where the date cannot be of any moment between the request and its answer."""
+        """Correct this side's clock by an answer's `Date`, if that is necessary.
+
+        It is if the date fits no moment between the request and its answer.
+        """
         self._date = date
         try:
             said = parsedate_to_datetime(date).timestamp()

@@ -24,7 +24,7 @@ CHUNK_BYTES: Final = 1 << 20
 
 
 class ExportFiles:
-    """`place` is the directory that holds the manifests, or `s3://BUCKET/PREFIX` of it."""
+    """An export's files. `place` is the directory of its manifests, or its `s3://BUCKET/PREFIX`."""
 
     def __init__(self, place: str, source: Endpoint, url: str | None) -> None:
         self._place = place.removesuffix(exports.SUMMARY).rstrip("/")
@@ -34,7 +34,7 @@ class ExportFiles:
         self.export = exports.read(*manifests)
 
     def copy(self, parts: list[Part], table: Description, writer: Writer, number: int) -> None:
-        """One file, from where its part stands."""
+        """Copy one file, from where its part stands."""
         if not parts[number].is_done:
             asyncio.run(self._copy(parts, _keys_of(table), writer, number))
 
@@ -61,7 +61,10 @@ class ExportFiles:
         parts[number] = Part(count, is_done=True)
 
     async def _async_chunks(self, name: str) -> AsyncIterator[bytes]:
-        """Blocks, for the file has its thread and loop to itself."""
+        """Yield a file's chunks.
+
+        It may block, because the file has its thread and loop to itself.
+        """
         for chunk in self._chunks(name):
             self._source.stop.sleep(0)
             yield chunk
@@ -91,7 +94,10 @@ class ExportFiles:
 
 
 def _keys_of(table: Description) -> Table:
-    """The readers check rows against a table. The target checks the keys of indexes itself."""
+    """Return a table with only the source's key, against which the readers check rows.
+
+    The target checks the keys of indexes itself.
+    """
     kept = ("KeySchema", "AttributeDefinitions")
     request = definition.creation({name: table[name] for name in kept}, table["TableName"], [])
     return create_table.parse(request).table(itertools.count(1), "", 0.0, "", "")

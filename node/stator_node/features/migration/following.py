@@ -32,7 +32,10 @@ class _Iterator(NamedTuple):
 
 
 class Follower:
-    """`on_written` is told the keys that the stream has brought, from any thread."""
+    """Follows the source's stream.
+
+    `on_written` is told the keys that the stream has brought, from any thread.
+    """
 
     def __init__(
         self,
@@ -75,7 +78,7 @@ class Follower:
             self._has_timestamps = self._can_begin_at_a_time(name)
 
     def has_read(self, moment: float) -> bool:
-        """Whether the shards were listed after `moment`, and all of them read up to it.
+        """Return whether the shards were listed after `moment`, and all of them read up to it.
 
         Those that were closed in that listing have then been read to their end.
         """
@@ -122,7 +125,7 @@ class Follower:
             self._endpoint.note_trouble("has not listed the children of a closed shard yet", 1)
 
     def _read(self, goal: float, deadline: float, name: str) -> None:
-        """One page, or more while the shard has a backlog."""
+        """Read one page of a shard, or more while it has a backlog."""
         current = self._progress.shards
         while True:
             try:
@@ -135,7 +138,7 @@ class Follower:
                 return
 
     def _read_page(self, name: str, iterator: _Iterator) -> bool:
-        """Returns whether the shard has a backlog."""
+        """Read and apply one page, and return whether the shard has a backlog."""
         progress, asked_at = self._progress, self._endpoint.now()
         page = self._endpoint.call(
             "GetRecords", {"ShardIterator": iterator.text}, iterator.pace.wait
@@ -192,7 +195,10 @@ class Follower:
         return str(self._endpoint.call("GetShardIterator", request | members)["ShardIterator"])
 
     def _can_begin_at_a_time(self, name: str) -> bool:
-        """Some sources refuse AT_TIMESTAMP. moto takes it, and then fails every GetRecords."""
+        """Return whether the source supports AT_TIMESTAMP.
+
+        Some sources refuse it. moto accepts it, and then fails every GetRecords.
+        """
         tries, pace = itertools.count(1), self._new_pace()
 
         def give_up_soon() -> None:

@@ -30,7 +30,10 @@ def slices(whole: Sequence[T], length: int) -> Iterator[Sequence[T]]:
 
 
 class Reader:
-    """All reads are strongly consistent. With `units`, `threads` share so many each second."""
+    """Reads a table with strong consistency.
+
+    With `units`, its `threads` share so many read units each second.
+    """
 
     def __init__(
         self, endpoint: Endpoint, table: Description, units: float | None = None, threads: int = 1
@@ -51,7 +54,7 @@ class Reader:
     def page(
         self, part: Part, segment: int, segments: int, *, keys_only: bool = False
     ) -> tuple[list[Item], Part]:
-        """The next page of a segment, and the part after it."""
+        """Return the next page of a segment, and the part after it."""
         request: dict[str, Any] = {"TableName": self.name, "ConsistentRead": True}
         request |= {"Segment": segment, "TotalSegments": segments, "Limit": self._page_items}
         if part.position is not None:
@@ -67,7 +70,7 @@ class Reader:
         return items, Part(part.items + len(items), position, is_done=position is None)
 
     def get(self, keys: Sequence[Key]) -> Changes:
-        """None for an item that is not there."""
+        """Read the items with these keys. An item that is not there is None."""
         found: Changes = dict.fromkeys(keys)
         for some in slices(keys, min(BATCH_GET_KEYS_MAX, int(self._request_units))):
             left, waits = [changes.attributes_of(key) for key in some], pauses()
@@ -84,13 +87,16 @@ class Reader:
     def _read(
         self, operation: str, request: dict[str, Any], expected: float
     ) -> tuple[dict[str, Any], float]:
-        """Pays the expected units first, so that threads do not all begin on the same ones."""
+        """Read within the rate, and return the answer and its units.
+
+        The expected units are paid first, so that threads do not all begin on the same ones.
+        """
         if self._bucket is None:
             return self.endpoint.call(operation, request), expected
         while (wait := self._take(self._bucket, expected)) > 0:
             if wait > SHOWN_WAIT_SECONDS:
                 self.endpoint.note_trouble("is read slowly, for --share or --read-units", 1)
-            self.endpoint.stop.sleep(min(wait, 0.1))  # Others may give some back.
+            self.endpoint.stop.sleep(min(wait, 0.1))  # Other threads may give units back.
         answer = self.endpoint.call(operation, request | {"ReturnConsumedCapacity": "TOTAL"})
         consumed = answer.get("ConsumedCapacity") or []
         listed = consumed if isinstance(consumed, list) else [consumed]
@@ -100,7 +106,7 @@ class Reader:
         return answer, units
 
     def _take(self, bucket: Bucket, units: float) -> float:
-        """The seconds to wait, or 0 when they are taken."""
+        """Take the units and return 0, or return the seconds to wait for them."""
         with self._lock:
             now = time.monotonic()
             if (level := bucket.level_at(now)) < 0:
@@ -110,7 +116,10 @@ class Reader:
 
 
 class Writer:
-    """`check` runs before each request, and raises if this run may no longer write."""
+    """Writes to the target.
+
+    `check` runs before each request, and raises if this run may no longer write.
+    """
 
     def __init__(
         self, endpoint: Endpoint, table: Description, pool: Executor, check: Callable[[], None]
@@ -122,7 +131,7 @@ class Writer:
         self._check = check
 
     def put(self, items: Sequence[Item]) -> None:
-        """Of different keys."""
+        """Put items, which must have different keys."""
         self._write([{"PutRequest": {"Item": item}} for item in items])
 
     def apply(self, changed: Changes) -> None:
@@ -154,7 +163,10 @@ class Writer:
             requests = left
 
     def _one_by_one(self, requests: Sequence[dict[str, Any]], error: Refused) -> None:
-        """Passes if the batch was only too large. Else it finds the item."""
+        """Write a refused batch item by item, which succeeds if the batch was only too large.
+
+        Otherwise raise NeedsDecision with the key of the refused item.
+        """
         if len(requests) > 1:
             for each in requests:
                 self._batch([each])

@@ -26,11 +26,14 @@ ANSWER_SECONDS: Final = 30
 
 
 class UnsendableKey(Exception):
-    """It fits no header. The error of `http.client` would quote it."""
+    """The access key or token fits no header. The error of `http.client` would quote it."""
 
 
 class JsonClient:
-    """Threads share it. `client` is boto3's for the same service; `session` is botocore's."""
+    """A client that threads share.
+
+    `client` is boto3's for the service, and `session` botocore's.
+    """
 
     def __init__(self, session: Any, client: Any, connections: int) -> None:
         self.url: str = client.meta.endpoint_url
@@ -52,7 +55,7 @@ class JsonClient:
         )
 
     def send(self, operation: str, body: bytes) -> tuple[dict[str, Any], str | None]:
-        """One try. Returns the answer and its `Date`."""
+        """Send a request once, and return the answer and its `Date`."""
         found = self._credentials.get_frozen_credentials()  # It renews them when they are to end.
         shown = found.access_key + (found.token or "")
         if not (shown.isascii() and shown.isprintable()):

@@ -26,7 +26,7 @@ class Listing(NamedTuple):
 
 
 class Lister:
-    """Only the thread that calls its methods touches the lineage."""
+    """Lists the stream's shards. Only the thread that calls its methods touches the lineage."""
 
     def __init__(
         self, endpoint: Endpoint, table: str, stream: str, lineage: Lineage, pool: Executor
@@ -41,7 +41,10 @@ class Lister:
         self._has_filter = True
 
     def list_all(self) -> Listing:
-        """Raises NeedsDecision unless the table still has the same stream, and that is on."""
+        """List all shards.
+
+        Raises NeedsDecision unless the table's stream is the same, and is on.
+        """
         began, began_at = time.monotonic(), self._endpoint.now()
         if definition.stream_of(self._endpoint.table(self._table)) != self._stream:
             raise NeedsDecision(
@@ -60,7 +63,7 @@ class Lister:
         return Listing(found, began_at, page["CreationRequestDateTime"])
 
     def take_answers(self) -> None:
-        """Raises what a listing has raised."""
+        """Give the finished listings to the lineage. Raises what a listing has raised."""
         if self._whole is not None and self._whole.done():
             listing, self._whole = self._whole.result(), None
             self._lineage.take_listing(listing.shards, listing.began_at)

@@ -36,7 +36,7 @@ def check_pair(source: Description, target: Description) -> None:
 
 
 def check_spares_source(source: Endpoint, table: Description, present: Description) -> None:
-    """Refuses a target whose writes would come back to the source, or that is the real source."""
+    """Refuse a target whose writes would come back to the source, or that is the real source."""
     name = present["TableName"]
     if definition.are_replicas(table, present):
         raise NeedsDecision(
@@ -65,7 +65,7 @@ def prepare(
     if present is not None and not settings.back and not settings.overwrite:
         _check_empty(target, names.target)
     switched_at = _switched_at(source, table, present) if settings.back else None
-    # Permissions that the switch needs should be missed now.
+    # If a permission that the switch needs is missing, that should show now.
     tables.expiry_attribute(source, names.source)
     tables.recovery(source, names.source)
     stream = tables.stream_that_is_on(source, names.source, settings.enable_stream)
@@ -116,7 +116,7 @@ def _check_empty(target: Endpoint, name: str) -> None:
 
 
 def _switched_at(source: Endpoint, table: Description, present: Description | None) -> float:
-    """When the migration in the other direction finished."""
+    """Return when the migration in the other direction finished. Raises NeedsDecision."""
     forward = _forward(source, table, present) if present else None
     if forward is None or forward.finished_at is None:
         raise NeedsDecision("--back needs a migration from the target's table into the source's")
@@ -124,7 +124,7 @@ def _switched_at(source: Endpoint, table: Description, present: Description | No
 
 
 def _forward(source: Endpoint, table: Description, present: Description) -> Progress | None:
-    """The migration in the other direction."""
+    """Return the progress of the migration in the other direction, if there is one."""
     forward = ProgressItem(source, table["TableName"]).read().progress()
     sides = definition.identity(present), definition.identity(table)
     return forward if forward and (forward.source, forward.target) == sides else None

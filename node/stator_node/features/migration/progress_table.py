@@ -44,14 +44,17 @@ class Entry(NamedTuple):
 
     @property
     def is_of_earlier_release(self) -> bool:
-        """A run that writes version 1 would finish without comparing."""
+        """Whether an older version wrote it. A run of format 1 would finish without comparing."""
         return self.stored is not None and self.stored[:1] == b"\x01"
 
     def progress(self) -> Progress | None:
         return None if self.stored is None else progress_format.decode(self.stored)
 
     def is_running(self, now: float) -> bool:
-        """For people. The lease does not rely on it."""
+        """Return whether a run seems to be at work.
+
+        This is for people: the lease does not use it.
+        """
         return self.holder is not None and now - self.saved_at < self.lease_seconds + 5
 
 
@@ -63,7 +66,7 @@ def create(endpoint: Endpoint) -> None:
 
 
 class ProgressItem:
-    """That of one target table."""
+    """The item that holds the progress of one target table."""
 
     def __init__(self, endpoint: Endpoint, table: str) -> None:
         self.endpoint = endpoint
@@ -75,11 +78,18 @@ class ProgressItem:
         return Entry() if answer is None else _entry(answer.get("Item", {}))
 
     def count_finish(self) -> None:
-        """Writers may have worked since an earlier `finish`, so what that one proved is void."""
+        """Count a new `finish`, which voids what an earlier one proved.
+
+        Writers may have worked since then.
+        """
         self.update("ADD finishes :one", "attribute_exists(progress)", {":one": 1})
 
     def ask_to_finish(self, is_asked: bool) -> None:
-        """It must be asked again and again, so a `finish` that is killed finishes nothing later."""
+        """Ask the run to finish, or withdraw that.
+
+        The request expires unless it is repeated, so a `finish` that is killed finishes nothing
+        later.
+        """
         until = round(self.endpoint.now() + FINISH_SECONDS) if is_asked else 0
         self.update("SET finish_until = :until", "attribute_exists(progress)", {":until": until})
 
@@ -87,7 +97,7 @@ class ProgressItem:
         self.endpoint.call("DeleteItem", self._where)
 
     def update(self, change: str, condition: str, values: dict[str, Any]) -> Entry | None:
-        """None: the condition does not hold."""
+        """Update the item and return it, or return None if the condition does not hold."""
         request = self._where | {
             "UpdateExpression": change,
             "ConditionExpression": condition,
@@ -101,7 +111,10 @@ class ProgressItem:
 
 
 class Lease:
-    """One thread at a time takes, saves and releases. Any may `check`."""
+    """A run's lease on one table.
+
+    One thread at a time takes, saves and releases it, and any thread may `check` it.
+    """
 
     def __init__(self, item: ProgressItem, seconds: float) -> None:
         self.item = item
@@ -112,7 +125,7 @@ class Lease:
         self._valid_until = 0.0
 
     def take(self, say: Callable[[str], None]) -> Entry:
-        """Raises MigrationFailed if another run is at work."""
+        """Take the lease, and return the item. Raises MigrationFailed if another run is at work."""
         seen = self.item.read()
         if seen.holder is not None:
             say(f"waiting up to {seen.lease_seconds:g} s to see whether {seen.holder} has ended")
@@ -141,10 +154,11 @@ class Lease:
         return entry
 
     def save_if_finish_is_asked(self, progress: Progress, finishes: int) -> bool:
-        """`finish` may have given up, and told its user to go on writing to the source.
+        """Save the progress only if `finish` still asks for that, and return whether it was saved.
 
-        If the answer to a try is lost, `finish` may have seen its effect and stopped asking. So
-        the save also passes where this very progress is stored already.
+        `finish` may have given up, and told its user to go on writing to the source. If the answer
+        to a try is lost, `finish` may have seen its effect and stopped asking. So the save also
+        passes where this very progress is stored already.
         """
         values = {":progress": progress_format.encode(progress), ":finishes": finishes}
         is_asked = (
@@ -154,13 +168,13 @@ class Lease:
         return self._renew(", progress = :progress", condition, values) is not None
 
     def release(self) -> None:
-        """If it fails, the next run waits for the lease to end."""
+        """Give the lease up. If that fails, the next run waits for the lease to end."""
         self.is_held, self._valid_until = False, 0.0
         with suppress(MigrationFailed):
             self.item.update("REMOVE holder", "holder = :me", {":me": self._holder})
 
     def check(self) -> None:
-        """Returns while the lease holds, and waits for its renewal otherwise."""
+        """Return at once while the lease holds, and otherwise wait for its renewal."""
         self.item.endpoint.stop.sleep(0)
         while SystemClock.monotonic() >= self._valid_until:
             self.item.endpoint.wait_because("has not confirmed this run's lease")
@@ -174,7 +188,7 @@ class Lease:
             condition,
             values | own | {":now": round(self.item.endpoint.now(), 3)},
         )
-        if entry is not None:  # The rest is for the writes that are under way.
+        if entry is not None:  # The last third is left for the writes that are under way.
             self._valid_until = began + self._seconds * 2 / 3
         return entry
 

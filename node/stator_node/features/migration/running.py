@@ -21,7 +21,7 @@ SAVES_PER_LEASE: Final = 10
 def run(
     source: Endpoint, target: Endpoint, settings: MigrateSettings, say: Callable[[str, str], None]
 ) -> list[TableMigration]:
-    """Returns when all are finished. `say` gets a table's name and a line.
+    """Run all migrations until they are finished. `say` gets a table's name and a line.
 
     Raises Stopped, or the first MigrationFailed, with the table's name in front.
     """

@@ -10,7 +10,10 @@ WAIT_SECONDS: Final = 300.0  # of `finish`, besides the time of its comparison
 
 
 class Address(NamedTuple):
-    """What is None is left to boto3: AWS, and the Region and credentials of its usual chain."""
+    """Where a side is.
+
+    What is None is left to boto3: AWS, and the Region and credentials of its usual chain.
+    """
 
     endpoint_url: str | None = None
     region: str | None = None

@@ -69,12 +69,19 @@ def source_reader(source: Endpoint, table: Description, settings: MigrateSetting
 
 
 def stream_readers(settings: MigrateSettings) -> int:
-    """Most calls of a large stream only wait for an empty page, so it gets more threads."""
+    """Return how many threads read the stream.
+
+    It gets more than the copy, because most calls of a large stream only wait for an empty page.
+    """
     return min(4 * settings.workers, 256)
 
 
 class TableMigration:
-    """One thread calls `run`, and another `save`. `are_all_safe` is about the command's tables."""
+    """The migration of one table.
+
+    One thread calls `run`, and another `save`. `are_all_safe` says whether all tables of the
+    command are safe to switch.
+    """
 
     def __init__(
         self,
@@ -118,13 +125,13 @@ class TableMigration:
                     self._request = _Request(entry.finishes, self._source.now())
 
     def release(self, failure: str | None) -> None:
-        """When no thread writes any more."""
+        """Save the progress and give the lease up. Call it only when no thread writes any more."""
         self.save(failure)
         if self._lease.is_held:
             self._lease.release()
 
     def run(self) -> None:
-        """Returns when it is finished. Raises MigrationFailed and Stopped."""
+        """Run the migration until it is finished. Raises MigrationFailed and Stopped."""
         settings, names = self._settings, self.names
         files = None
         if settings.export is not None:
@@ -217,7 +224,10 @@ class TableMigration:
     def _begin_comparison(
         self, progress: Progress, sides: _Sides, request: _Request | None
     ) -> None:
-        """The first one is also the proof, if the user has asked to finish already."""
+        """Begin a comparison.
+
+        The first is also the proof, if the user has asked to finish already.
+        """
         settings, is_first = self._settings, progress.comparison is None
         self._comparison = Comparison(
             sides.source,
@@ -236,7 +246,7 @@ class TableMigration:
             progress.last_comparison = self._comparison.tally
 
     def _compare(self, progress: Progress, comparison: Comparison) -> bool:
-        """Returns whether there is more to do at once."""
+        """Take a step of the comparison, and return whether there is more to do at once."""
         comparison.step(TURN_SECONDS, progress.read_until - self._settings.quiet_seconds)
         tally = comparison.tally
         if not tally.is_complete:
@@ -262,7 +272,11 @@ class TableMigration:
         return True
 
     def _finish_if_safe(self, progress: Progress, follower: Follower, proof: _Proof) -> None:
-        """The stream gets a last chance to show a write that was made during the comparison."""
+        """Finish the migration if all tables are safe to switch.
+
+        Before that, the stream gets a last chance to show a write that was made during the
+        comparison.
+        """
         assert proof.ended_at is not None, "a comparison that proved nothing is void"
         self.is_safe = follower.has_read(
             max(proof.ended_at, self._quiet_at(progress, proof.request))

@@ -24,14 +24,14 @@ def when_active(endpoint: Endpoint, name: str, *, with_indexes: bool = False) ->
 
 
 def when_described(endpoint: Endpoint, name: str) -> None:
-    """DynamoDB's DescribeTable may not know a table right after CreateTable."""
+    """Wait until DescribeTable knows a table, which DynamoDB's may not right after CreateTable."""
     until = time.monotonic() + SETTING_SECONDS
     while endpoint.describe(name) is None and time.monotonic() < until:
         endpoint.wait_because(f"does not show {name} yet")
 
 
 def stream_that_is_on(source: Endpoint, name: str, may_enable: bool) -> Description:
-    """The StreamDescription, once it records every change."""
+    """Return the StreamDescription of the source's stream, once that records every change."""
     if definition.stream_of(source.table(name)) is None:
         if not may_enable:
             raise NeedsDecision(
@@ -67,7 +67,7 @@ def expiry_attribute(endpoint: Endpoint, name: str) -> str | None:
 
 
 def recovery(endpoint: Endpoint, name: str) -> dict[str, Any] | None:
-    """The PointInTimeRecoverySpecification, where it is on."""
+    """Return the table's PointInTimeRecoverySpecification, or None if recovery is off."""
     answer = _if_known(endpoint, "DescribeContinuousBackups", {"TableName": name})
     shown = answer.get("ContinuousBackupsDescription", {}).get("PointInTimeRecoveryDescription", {})
     if shown.get("PointInTimeRecoveryStatus") != "ENABLED":
@@ -96,7 +96,10 @@ def copy_settings(source: Endpoint, source_name: str, target: Endpoint, name: st
 
 
 def late_writers(source: Description) -> list[str]:
-    """Nothing in a stream tells how far replication is behind."""
+    """Return a warning if the source has other Regions, whose writes may arrive late.
+
+    Nothing in a stream tells how far replication is behind.
+    """
     if not (regions := definition.other_regions(source)):
         return []
     warning = (
@@ -136,5 +139,5 @@ def _with_stream(name: str, view: str) -> dict[str, Any]:
 
 
 def _if_known(endpoint: Endpoint, operation: str, request: dict[str, Any]) -> dict[str, Any]:
-    """A server without the operation has no such setting."""
+    """Call an operation, or return {} if the server lacks it, and so has no such setting."""
     return endpoint.call_or_none(operation, request, "UnknownOperationException") or {}
