@@ -1,4 +1,7 @@
-"""Gateways answer both operations themselves, because there may be no supervisor to ask."""
+"""Adds the two operations of quorum recovery.
+
+Gateways answer both themselves, because there may be no supervisor to ask.
+"""
 
 from __future__ import annotations
 
