@@ -38,7 +38,10 @@ class Sighting:
 
 @dataclass(frozen=True, slots=True)
 class StoredRecord:
-    """`identity` and `created` are the UID and the creation time that the object first had."""
+    """The record of an object.
+
+    `identity` and `created` are the UID and the creation time that the object first had.
+    """
 
     identity: str
     created: str
@@ -54,7 +57,10 @@ class StoredRecord:
 
 @dataclass(frozen=True, slots=True)
 class Numbering:
-    """`forgotten` has the ranges that Kubernetes has lost, each without its first number."""
+    """The numbers that were given out.
+
+    `forgotten` has the ranges that Kubernetes has lost, each without its first number.
+    """
 
     newest: int = UNNUMBERED
     forgotten: tuple[tuple[int, int], ...] = ()
@@ -78,7 +84,10 @@ class Numbering:
 
 
 def fresh(sighting: Sighting) -> StoredRecord:
-    """An identity is never taken from an annotation, since anybody may have written that."""
+    """Return a new record for an object.
+
+    Its identity is never taken from an annotation, since anybody may have written that.
+    """
     return StoredRecord(
         identity=sighting.uid,
         created=sighting.created,
@@ -100,5 +109,8 @@ def following(record: StoredRecord, state: State, sighting: Sighting) -> StoredR
 
 
 def yields_to_archive(record: StoredRecord | None, archived: StoredRecord) -> bool:
-    """An object may have arrived before its pool was restored, and have done nothing yet."""
+    """Return whether an archived record should replace the present one.
+
+    An object may have arrived before its pool was restored, and have done nothing yet.
+    """
     return record is None or (not record.facts and (record.is_copy or bool(archived.facts)))

@@ -29,7 +29,10 @@ async def get_access(book: AccountStore, _: OperatorRequest, *, has_tls: bool) -
 
 
 async def put_access(book: AccountStore, request: OperatorRequest) -> Members:
-    """What of it does not hold. Raises Refused."""
+    """Store a declaration, and return the problems of the parts that do not hold.
+
+    Raises Refused.
+    """
     members = check_members(request.members, {"declared": dict}, frozenset({"declared"}))
     try:
         problems = book.declare(members["declared"], keep=True)

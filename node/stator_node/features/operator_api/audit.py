@@ -26,7 +26,10 @@ from stator_node.pending import Pending, Tasks
 
 @dataclass(frozen=True, slots=True)
 class OperatorAudit:
-    """`router` makes an executor of all operations: the audit may have to make its table."""
+    """Audits the operator's requests.
+
+    `router` makes an executor of all operations, because the audit may have to create its table.
+    """
 
     router: Callable[[], Executor]
     catalog: Catalog

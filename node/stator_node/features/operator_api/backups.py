@@ -25,24 +25,28 @@ from stator_node.pending import Pending, answer_to
 
 @dataclass(frozen=True, slots=True)
 class OperatorBackups:
-    """`operations`: those of `jobs/service.py`. `archive_manager` None: the pool has no archive."""
+    """The handlers for backups.
+
+    `operations` are those of `jobs/service.py`. `archive_manager` is None if the pool has no
+    archive.
+    """
 
     operations: Mapping[str, ApiOperation]
     archive_manager: ArchiveManager | None
     caller: Caller
 
     def facts(self) -> Members:
-        """What GET /v1/pool says of the archive."""
+        """Return what GET /v1/pool says of the archive."""
         return {} if self.archive_manager is None else {"archive": self.archive_manager.status()}
 
     def archive(self) -> ArchiveManager:
-        """Raises Refused if there is none."""
+        """Return the archive manager. Raises Refused if there is none."""
         if self.archive_manager is None:
             raise Refused(HTTPStatus.NOT_FOUND, "NotFound", "the supervisor has no archive")
         return self.archive_manager
 
     async def run(self, request: OperatorRequest) -> Members:
-        """One operation. Raises Refused."""
+        """Run the backup operation that the path names. Raises Refused."""
         name = request.path[1]
         self.archive()
         if name not in self.operations:

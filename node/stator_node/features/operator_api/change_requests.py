@@ -45,7 +45,7 @@ logger = logging.getLogger(__name__)
 PENDING_SECONDS_MAX = 6.0
 AWAY = "Tables cannot be changed at this moment: the operator, which keeps them, is unavailable."
 UNKNOWN_OUTCOME = "The request may or may not take effect: the operator did not say."
-# With what the operator may refuse a client's request.
+# The operator may refuse a client's request with these errors.
 REFUSALS: dict[str, type[DynamoDBError]] = {
     each.name(): each
     for each in (
@@ -59,7 +59,10 @@ REFUSALS: dict[str, type[DynamoDBError]] = {
 
 @dataclass(slots=True)
 class ChangeRequest:
-    """A request that waits. `before` None: there is no table; `after` None: it is to go."""
+    """A client's request that waits for the operator.
+
+    `before` is None if there is no table yet, and `after` is None if the table is to be deleted.
+    """
 
     change_request_id: str
     operation: str
@@ -72,7 +75,7 @@ class ChangeRequest:
     was_told: bool = False  # the operator may have begun to do something about it
 
     def members(self) -> Members:
-        """As it is sent to the operator."""
+        """Return the change request as it is sent to the operator."""
         return {
             "id": self.change_request_id,
             "operation": self.operation,
@@ -93,11 +96,14 @@ class ChangeRequests:
         self._more = asyncio.Event()
 
     def operations(self) -> dict[str, ApiOperation]:
-        """The table operations by name; those that change tables wait where they must."""
+        """Return the table operations by name.
+
+        Those that change an object wait for the operator.
+        """
         return {**self._operations, **{name: partial(self._ask, name) for name in CHANGES}}
 
     def is_open(self, name: str) -> bool:
-        """Whether a request for this table waits."""
+        """Return whether a request for this table waits."""
         return any(each.name == name for each in self._asks.values())
 
     def asked_for(self, name: str) -> Members | None:
@@ -105,7 +111,7 @@ class ChangeRequests:
         return next((each.after for each in self._asks.values() if each.name == name), None)
 
     async def waiting(self, seconds: float) -> list[ChangeRequest]:
-        """All that wait, as soon as there are any; none when the time is over."""
+        """Return all waiting requests as soon as there are any, or none after `seconds`."""
         try:
             async with asyncio.timeout(seconds):
                 while not self._asks:
@@ -118,7 +124,7 @@ class ChangeRequests:
         return list(self._asks.values())
 
     def accept(self, change_request_id: str) -> None:
-        """The object says it: carry the request out, and answer. Ignored once it is over."""
+        """Carry out and answer a request that its object has taken up, unless it is over."""
         ask = self._asks.pop(change_request_id, None)
         if ask is None:
             return
@@ -131,7 +137,7 @@ class ChangeRequests:
             ask.answer.fail(InternalServerError("Internal server error"))
 
     def refuse(self, change_request_id: str, error: str, message: str) -> None:
-        """No object will say it. `error`: one of REFUSALS. Ignored once it is over."""
+        """Refuse a request with one of the errors in REFUSALS, unless it is over already."""
         ask = self._asks.pop(change_request_id, None)
         if ask is not None:
             self._fail_undone(ask, REFUSALS[error](message))
@@ -176,7 +182,7 @@ class ChangeRequests:
 
 
 def _said(operation: str, body: Members, change: Change) -> tuple[Members | None, Members | None]:
-    """What an object says of the table before and after."""
+    """Return what an object says of the table before the change and after it."""
     updates = body.get("GlobalSecondaryIndexUpdates") if operation == "UpdateTable" else None
     parts = [body, *(action for each in updates or () for action in each.values())]
     with_warm = operation == "CreateTable" or any(

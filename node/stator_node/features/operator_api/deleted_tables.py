@@ -36,7 +36,10 @@ class OperatorDeletedTables:
         keeping.pool_seconds = self._settings.get(PERIOD, {}).get("seconds")
 
     def reconcile(self, rewind: Rewind) -> None:
-        """An outdated period may be too short, so the default holds until the operator speaks."""
+        """Forget the period after a quorum recovery, since an outdated one may be too short.
+
+        The default holds until the operator sends it again.
+        """
         if rewind.includes_records:
             self._set_period(None)
 

@@ -13,7 +13,7 @@ CHARACTERS_MAX: Final = 400
 
 
 async def note_volume(deletions: DeletionLog, request: OperatorRequest) -> Members:
-    """Raises Refused and StorageFailed."""
+    """Log and audit the deletion of a volume. Raises Refused and StorageFailed."""
     members = check_members(request.members, _MEMBERS, frozenset(_MEMBERS))
     volume, uid, evidence, reason = (members[name][:CHARACTERS_MAX] for name in _MEMBERS)
     deletions.note("VolumeDropped", {"VolumeName": volume, "VolumeId": uid}, evidence, reason)

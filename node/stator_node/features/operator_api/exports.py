@@ -33,7 +33,10 @@ class OperatorExports:
     clock: Clock
 
     async def get(self, request: OperatorRequest) -> Members:
-        """A token is found as long as its export is listed: the operator may be away for days."""
+        """Return how far back a table can be exported, and the export that has the query's token.
+
+        A token is found as long as its export is listed, because the operator may be away for days.
+        """
         archive_manager, token = self.backups.archive(), request.query.get("token")
         with refusing():
             (table,) = self.catalog.selected(request.path[1])

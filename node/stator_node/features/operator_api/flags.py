@@ -13,7 +13,7 @@ from stator_node.roles.topics import add_port, group
 
 @dataclass(frozen=True, slots=True)
 class OperatorSettings:
-    """A server without these has no operator."""
+    """The settings of the operator's API. A server without them has no operator."""
 
     port: int
     defines_tables: bool  # `Table` objects are the truth, and clients' changes go through them.

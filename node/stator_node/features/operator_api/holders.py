@@ -24,12 +24,12 @@ DELETED_MAX: Final = 1_000
 
 
 class Holders:
-    """Every change raises StorageFailed."""
+    """The holders of all tables. Every change raises StorageFailed."""
 
     def __init__(
         self, records: Records, catalog: Catalog, clock: Clock, uids: Mapping[str, str]
     ) -> None:
-        """`uids` are those of the stored specs, which an earlier release may have replaced."""
+        """`uids` are those of the stored specs, which an older version may have replaced."""
         self._records, self._catalog, self._clock = records, catalog, clock
         self._outdated = {
             name

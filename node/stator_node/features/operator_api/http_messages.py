@@ -37,7 +37,7 @@ class Refused(Exception):
 
 @dataclass(frozen=True, slots=True)
 class OperatorRequest:
-    """`path` without the leading `/v1`, segment by segment."""
+    """A parsed request. `path` has the segments after the leading `/v1`."""
 
     method: str
     path: tuple[str, ...]
@@ -46,7 +46,7 @@ class OperatorRequest:
 
 
 def malformed(message: str) -> Refused:
-    """The request is not what this server takes."""
+    """Return the refusal of a request that this server cannot understand."""
     return Refused(HTTPStatus.BAD_REQUEST, "Malformed", message)
 
 
@@ -60,7 +60,7 @@ def refusing() -> Iterator[None]:
 
 
 def parse_head(head: bytes) -> tuple[OperatorRequest, int]:
-    """A request without its members, and the size of its body. Raises Refused."""
+    """Parse a head into a request without members, and the size of its body. Raises Refused."""
     lines = head.decode("latin-1").removesuffix("\r\n\r\n").split("\r\n")
     words = lines[0].split(" ")
     if len(words) != 3 or words[2] not in ("HTTP/1.1", "HTTP/1.0"):
@@ -75,7 +75,7 @@ def parse_head(head: bytes) -> tuple[OperatorRequest, int]:
 
 
 def parse_body(body: bytes) -> Members:
-    """A JSON object; nothing at all is one without members. Raises Refused."""
+    """Parse a body as a JSON object. An empty body has no members. Raises Refused."""
     if not body:
         return {}
     try:
@@ -88,23 +88,26 @@ def parse_body(body: bytes) -> Members:
 
 
 def answer_bytes(status: HTTPStatus, members: Members) -> bytes:
-    """An answer, after which the connection is closed."""
+    """Encode an answer, after which the connection is closed."""
     return last_answer(status, JSON, orjson.dumps(members))
 
 
 def refusal_bytes(refused: Refused) -> bytes:
-    """The answer to a request that is not carried out."""
+    """Encode the answer to a request that is refused."""
     return answer_bytes(refused.status, {"reason": refused.reason, "message": refused.message})
 
 
 def check_members(
     members: Members, known: Mapping[str, type], required: frozenset[str] = frozenset()
 ) -> Members:
-    """The members, each known and of its type. Raises Refused, which names all that is wrong."""
+    """Return the members if each is known and of its type, and none that is required is missing.
+
+    Otherwise raise Refused, which names all that is wrong.
+    """
     wrong = [f"{name} is not known here" for name in sorted(set(members) - set(known))]
     wrong += [f"{name} is missing" for name in sorted(required - set(members))]
     for name in sorted(set(members) & set(known)):
-        # To Python a bool is an int; here a number is no yes or no.
+        # The types are compared exactly, because to Python a bool is an int.
         if type(members[name]) is not known[name]:
             wrong.append(f"{name} is no {_TYPE_WORDS[known[name]]}")
     if wrong:

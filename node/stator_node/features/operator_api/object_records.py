@@ -47,7 +47,7 @@ _SIGHTING: Final = {"uid": str, "created": str, "subject": str, "claimed": str, 
 
 @dataclass(frozen=True, slots=True)
 class Room:
-    """The most bytes of records."""
+    """The most bytes that one record, a namespace's records and a pool's records may take."""
 
     record: int = 16 << 10
     namespace: int = 4 << 20
@@ -58,7 +58,7 @@ ROOM: Final = Room()
 
 
 class OperatorObjects:
-    """Every change raises StorageFailed."""
+    """The records of all objects, and their handlers. Every change raises StorageFailed."""
 
     def __init__(
         self, store: ItemStore, life: TableLifecycle, clock: Clock, room: Room = ROOM
@@ -93,7 +93,7 @@ class OperatorObjects:
         return {"records": [self._shown(key, request) for key in living if key.startswith(prefix)]}
 
     async def _list_all(self, request: OperatorRequest) -> Members:
-        """Also name the namespaces, or the pool, in which the next record may find no room."""
+        """List all records, and the namespaces or the pool in which the next may find no room."""
         used, room = Counter[str](), self._room
         for key, record in self._records.items():
             if record.deleted_at is None:
@@ -132,7 +132,10 @@ class OperatorObjects:
         return {}
 
     async def _note_deletion(self, request: OperatorRequest) -> Members:
-        """The operator has found the object missing, which counts only if Kubernetes knew it."""
+        """Record that the operator found an object missing.
+
+        That counts only if Kubernetes knew it.
+        """
         check_members(request.members, {"uid": str}, frozenset({"uid"}))
         record, now = self._of_uid(request), self._clock.now()
         if record is not None and self._numbering.state(record, _seen(request)) is State.KNOWN:
@@ -154,7 +157,7 @@ class OperatorObjects:
         return sorted((it.deleted_at, key) for key, it in records if it.deleted_at is not None)
 
     def _make_room(self, key: str, record: StoredRecord) -> None:
-        """Raises Refused."""
+        """Drop the oldest records of deleted objects until this one fits, or raise Refused."""
         size, namespace = _size(key, record), key.split("/")[1]
         if size > self._room.record:
             raise _no_room(f"a record has at most {self._room.record} bytes")
@@ -182,7 +185,10 @@ class OperatorObjects:
                 self._records[key], self._sizes[key] = record, _size(key, record)
 
     def _offer(self) -> ByName:
-        """The numbers mean nothing to the Kubernetes of another pool."""
+        """Return the records to archive.
+
+        Their numbers are left out, because they mean nothing to the Kubernetes of another pool.
+        """
         if self._offered is None:
             self._offered = {
                 key: self._stored[key] | {"number": UNNUMBERED, "uid": each.identity}
@@ -210,7 +216,10 @@ def _seen(request: OperatorRequest) -> int:
 
 
 def _size(key: str, record: StoredRecord) -> int:
-    """Leaves out the two numbers, so that a full pool can still rebind or delete a record."""
+    """Return a record's bytes without its two numbers.
+
+    A full pool can therefore still rebind or delete a record.
+    """
     return len(key) + len(orjson.dumps(replace(record, number=UNNUMBERED, deleted_at=None)))
 
 

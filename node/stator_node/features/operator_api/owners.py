@@ -18,7 +18,7 @@ SHAPE = Structure("StatorDescribeOwnersInput", {"TableName": STRING})
 
 
 class Owners:
-    """Without an operator, nothing belongs to an object."""
+    """Says which settings belong to objects. Without an operator, none do."""
 
     def __init__(self) -> None:
         self.desired: Callable[[str], DesiredTable | None] = lambda _: None

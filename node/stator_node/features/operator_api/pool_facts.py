@@ -28,9 +28,9 @@ SERVING_STATES = frozenset({"ALIVE", "DRAINING"})
 
 
 def is_lacking(partition: StatusRow, states: dict[str, str]) -> bool:
-    """Whether a partition is without a leader, or without three voters that serve and keep up.
+    """Return whether a partition lacks a leader, or three voters that serve and keep up.
 
-    `states`: of each node, its `NodeState` by name.
+    `states` has the name of each node's `NodeState`.
     """
     if partition["leader"] is None:
         return True
@@ -39,20 +39,23 @@ def is_lacking(partition: StatusRow, states: dict[str, str]) -> bool:
 
 
 def _is_good(replica: StatusRow, states: dict[str, str]) -> bool:
-    """Whether a voter serves and keeps up."""
+    """Return whether a voter serves and keeps up."""
     serves = states.get(replica["node_id"]) in SERVING_STATES
     return serves and replica["lag"] is not None and replica["lag"] <= LAG_ENTRIES_MAX
 
 
 def is_needed(node_id: str, partition: StatusRow, states: dict[str, str]) -> bool:
-    """Whether, without this node, a partition would have no majority of good copies."""
+    """Return whether a partition would have no majority of good copies without this node."""
     voters = [each for each in partition["replicas"] if each["role"] == "VOTER"]
     others = [each for each in voters if each["node_id"] != node_id and _is_good(each, states)]
     return len(others) < majority(len(voters))
 
 
 def _needed_without_key(partition: StatusRow, states: dict[str, str]) -> list[str]:
-    """No leader tells the lag of such a partition, so each voter whose node serves is a copy."""
+    """Return the nodes that a partition without its key or a leader cannot do without.
+
+    No leader tells the lag of such a partition, so each voter whose node serves counts as a copy.
+    """
     voters = {each["node_id"] for each in partition["replicas"] if each["role"] == "VOTER"}
     serving = {each for each in voters if states.get(each) in SERVING_STATES}
     return [each for each in voters if len(serving - {each}) < majority(len(voters))]
@@ -67,17 +70,20 @@ def pool_facts(
     problems: Sequence[PartProblem] = (),
     unseen_kept: Sequence[list[StatusRow]] = (),
 ) -> StatusRow:
-    """The whole of GET /v1/pool.
+    """Return what GET /v1/pool says of the nodes and partitions.
 
-    `nodes`: those that are known; partitions may name others, which are added as REMOVED. Of each
-    node: `named`, how many partitions it is a member of; `needed`, how many of them would have no
-    majority of good copies without it. `moving`: how many partitions are being copied.
-    `tables`: the names of all tables and global indexes that are to be whole. Hashes of one that no
-    partition is seen to hold count as a partition without a leader. The system partition is not
+    `nodes` are those that are known. Partitions may name others, which are added as REMOVED. Each
+    node gets `named`, the number of partitions of which it is a member, and `needed`, the number of
+    those that would have no majority of good copies without it. `moving` counts the partitions that
+    are being copied.
+
+    `tables` has the names of all tables and global indexes that should be whole. Hashes of one that
+    no partition is seen to hold count as a partition without a leader. The system partition is not
     in the total, and counts only where no other does: it too must be whole before a pod goes.
+
     A node whose disk hangs has no good copy. One with a damaged file may have, but no other volume
-    is taken away in reliance on that.
-    `unseen_kept` has the partitions of each kept table or index that lacks its key or a leader.
+    is taken away in reliance on that. `unseen_kept` has the partitions of each kept table or index
+    that lacks its key or a leader.
     """
 
     def having(cause: Cause) -> dict[str, str]:
@@ -154,7 +160,7 @@ def _without_merged(partitions: list[StatusRow]) -> list[StatusRow]:
 
 
 def _unmet(node_id: str) -> StatusRow:
-    """A node that partitions name and nobody has met."""
+    """Return the line for a node that partitions name, but that has never reported."""
     return {
         "node_id": node_id,
         "zone": "",
@@ -169,7 +175,7 @@ def _unmet(node_id: str) -> StatusRow:
 
 
 def is_all_seen(partitions: list[StatusRow]) -> bool:
-    """Whether each key of these partitions' table is in one that has a leader."""
+    """Return whether each key of these partitions' table is in a partition with a leader."""
     return _is_covered([line for line in partitions if line["leader"] is not None])
 
 
@@ -178,7 +184,7 @@ def _is_covered(of_table: list[StatusRow]) -> bool:
 
 
 def _uncovered(partitions: list[StatusRow], tables: Iterable[str]) -> list[str]:
-    """The tables that have keys which no partition is seen to hold."""
+    """Return the tables that have keys which no partition is seen to hold."""
     ranges: dict[str, list[tuple[Place, Place]]] = {}
     for line in partitions:
         (start, end), (first_cut, last_cut) = line["range"], line.get("cuts", (0, 0))
@@ -188,7 +194,7 @@ def _uncovered(partitions: list[StatusRow], tables: Iterable[str]) -> list[str]:
 
 
 def _covered(ranges: list[tuple[Place, Place]]) -> Place:
-    """Up to where these ranges follow each other without a gap."""
+    """Return the place up to which these ranges follow each other without a gap."""
     place = 0, 0
     for start, end in sorted(ranges):
         if start > place:

@@ -113,7 +113,10 @@ class OperatorRequests:
         of_features: Handlers | None = None,
         audit: OperatorAudit | None = None,
     ) -> None:
-        """`tables`: None where clients keep the tables themselves. `senders`: who has a link."""
+        """`tables` is None if clients keep the tables themselves.
+
+        `senders` returns the names of the processes that have a link.
+        """
         self.more_facts: Callable[[], Members] = dict  # of GET /v1/pool
         self._senders = senders
         self._tasks = Tasks()
@@ -164,12 +167,12 @@ class OperatorRequests:
             }
 
     async def answer(self, request: OperatorRequest) -> Members:
-        """The answer. Raises Refused."""
+        """Answer a request by its route. Raises Refused."""
         handler = self._handlers.get((request.method, request.path[0], len(request.path)))
         if handler is None:
             asked = f"{request.method} /v1/{'/'.join(request.path)}"
             raise Refused(HTTPStatus.NOT_FOUND, "NotFound", f"there is no {asked}")
-        # What is seen is told also on a bad day.
+        # These only tell what is seen, so they are answered even while the control store is away.
         if handler in (self._pool, self._problems, self._partitions):
             return await handler(request)
         try:
@@ -178,7 +181,10 @@ class OperatorRequests:
             raise Refused(HTTPStatus.SERVICE_UNAVAILABLE, "StoreAway", str(error)) from None
 
     async def _confirmed(self, handler: Handler, request: OperatorRequest) -> Members:
-        """A refusal too may follow from what is not committed. Raises StoreAway."""
+        """Run a handler, and answer only once the leadership is confirmed. Raises StoreAway.
+
+        That holds for a refusal too, because it may follow from what is not committed.
+        """
         confirm = self._supervisor.leadership.confirm
         try:
             answer = await handler(request)
@@ -286,7 +292,7 @@ class OperatorRequests:
         return next(self._marked(each) for each in self._nodes() if each["node_id"] == node_id)
 
     def _marked(self, line: Members) -> Members:
-        """With what is on record of the node, whether it is reachable or not."""
+        """Add to a node's line what is on record of it, whether it is reachable or not."""
         return line | {
             "draining": line["node_id"] in self._supervisor.membership.draining,
             "given_up": line["node_id"] in self._supervisor.membership.replaced,

@@ -2,8 +2,8 @@
 
 In: connections from the operator's pod; where pods speak by TLS, both sides show a certificate of
 the cluster's authority, as with frames. Out: requests for `requests.py`, and its answers.
-Opened by `supervisor.py`. Invariants: what one request may take is bounded (bytes, time,
-connections); a request that waits is given up when its asker hangs up.
+`wiring.py` opens it. Invariants: what one request may take is bounded (bytes, time, connections); a
+request that waits is given up when its asker hangs up.
 """
 
 from __future__ import annotations
@@ -99,7 +99,7 @@ class OperatorServer:
         task.add_done_callback(self._open.discard)
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """One request, one answer."""
+        """Answer the one request of a connection."""
         async with one_request(writer):
             strange = name_mismatch(writer.get_extra_info("ssl_object"))
             if strange is None:
@@ -113,9 +113,9 @@ class OperatorServer:
                     await writer.drain()
 
     async def _answer(self, reader: asyncio.StreamReader) -> bytes | None:
-        """The answer to the connection's request; None where nobody is left to receive it."""
+        """Return the answer to the connection's request, or None if it is to get none."""
         if len(self._open) > 2 * CONNECTIONS_MAX or not open_files.has_capacity():
-            return None  # Not even read.
+            return None  # The request is not even read.
         try:
             async with asyncio.timeout(READ_SECONDS_MAX):
                 request = await _read(reader)
@@ -143,13 +143,16 @@ class OperatorServer:
         except Refused as refused:
             return refusal_bytes(refused)
         except Exception:
-            # A bug must not end the care of everything else.
+            # A bug in one handler must not stop the others.
             logger.exception("%s /v1/%s failed", request.method, "/".join(request.path))
             return refusal_bytes(_FAILED)
 
 
 async def _read(reader: asyncio.StreamReader) -> OperatorRequest:
-    """Raises Refused; OSError or IncompleteReadError where the asker goes."""
+    """Read a request.
+
+    Raises Refused, and OSError or IncompleteReadError if the client goes away.
+    """
     try:
         request, body_bytes = parse_head(await reader.readuntil(b"\r\n\r\n"))
     except asyncio.LimitOverrunError as error:

@@ -37,7 +37,7 @@ from stator_node.interfaces import Clock, ItemStore, StorageFailed
 from stator_node.scheduler import running_scheduler
 
 LOOK_SECONDS: Final = 2.0
-# Partitions report no size for a moment after a start. So long, that lifts no refusal.
+# Partitions report no size for a moment after a start. For this long, that lifts no refusal.
 UNCOUNTED_SECONDS: Final = 60.0
 STORAGE: Final = "storage"
 _PUT: Final = {"bytes": dict, "exempt": list}
@@ -69,7 +69,10 @@ class StorageQuotas:
         return {"bytes": stored.get("bytes", {}), "exempt": stored.get("exempt", [])}
 
     async def put(self, request: OperatorRequest) -> Members:
-        """`exempt` names the pool's own tables, whatever their prefix. Raises StorageFailed."""
+        """Store the teams' quotas.
+
+        `exempt` names the pool's own tables, whatever their prefix. Raises StorageFailed.
+        """
         members = check_members(request.members, _PUT, frozenset(_PUT))
         if not all(type(each) is int and each >= 0 for each in members["bytes"].values()):
             raise malformed("bytes has a whole number from 0 for each namespace")

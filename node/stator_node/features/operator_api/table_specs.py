@@ -77,9 +77,10 @@ OBJECTS_APPLY = (
 
 @dataclass(frozen=True, slots=True)
 class TableSpec:
-    """An object's spec. `body` is what `desired_table.parse` takes; None: of an object unknown.
+    """An object's spec. `body` is what `desired_table.parse` takes, or None if it is unknown.
 
-    `deleting`: the table shall go. Of `body` then only counts that it is protected no more.
+    With `deleting`, the table is to be deleted. Then `body` only says whether it is still
+    protected.
     """
 
     uid: str
@@ -114,9 +115,9 @@ class TableSpecs:
         asks: ChangeRequests,
         backups: Mapping[str, ApiOperation] | None = None,
     ) -> None:
-        """Read what is on record. Raises log_format.LogDamaged.
+        """Load the stored specs. Raises log_format.LogDamaged.
 
-        `caller` is who asks for the steps. `backups`: the operations of `jobs/service.py`.
+        The steps are requested as `caller`. `backups` has the operations of `jobs/service.py`.
         """
         self._catalog = catalog
         self._operations: dict[str, ApiOperation] = {**tables.operations(), **(backups or {})}
@@ -138,12 +139,15 @@ class TableSpecs:
         self.holders = Holders(records, catalog, clock, uids)
 
     def scale_by(self, scaling: ObjectScaling) -> None:
-        """Specs get their auto scaling, and leave alone the units that it sets."""
+        """Give specs their auto scaling, and have them leave alone the units that it sets."""
         self._scaling = scaling
         scaling.on_released(self._look_again)
 
     def reconcile(self, rewind: Rewind) -> None:
-        """An old spec would delete newer indexes, or a newer table of its name."""
+        """Pause all specs after a quorum recovery, until the operator sends them again.
+
+        An old spec would delete newer indexes, or a newer table of its name.
+        """
         for name, spec in list(self._wanted.items()) if rewind.includes_records else ():
             table = self._catalog.tables.get(name)
             if not spec.deleting:
@@ -188,10 +192,10 @@ class TableSpecs:
     def put(
         self, name: str, wanted: TableSpec, replaces: str | None, claim: Claim | None = None
     ) -> None:
-        """An object wants this table to be so. A request that another has overtaken is passed over.
+        """Store an object's spec for a table, unless a later request has overtaken this one.
 
-        `replaces`: the object before, which is gone. An operator up to 0.4.0 sends no `claim`.
-        Raises Refused, and StorageFailed.
+        `replaces` is the UID of the object before, which is gone. An operator of 0.4.0 or earlier
+        sends no `claim`. Raises Refused and StorageFailed.
         """
         assert wanted.body is not None
         desired = _parsed(wanted.body)
@@ -199,7 +203,7 @@ class TableSpecs:
             raise malformed(f"the path says {name}, TableName says {desired.name}")
         present = self._catalog.visible(name)
         if name in self._wanted and self._wanted[name].deleting:
-            if present is None:  # Gone a moment ago, and made again at once.
+            if present is None:  # It was deleted a moment ago, and is made again at once.
                 self._forget(name)
             elif present.shown_status == "DELETING":
                 raise _is_going(name)
@@ -233,9 +237,12 @@ class TableSpecs:
         self._write(name, wanted, holder)
 
     def delete(self, name: str, wanted: TableSpec, *, is_final: bool = False) -> None:
-        """The object wants its table to go, with all items. Raises Refused, and StorageFailed.
+        """Store an object's wish to delete its table, with all items.
 
-        `is_final`: the deletion cannot be part of a rename, so the name is free for an empty table.
+        Raises Refused, StorageFailed.
+
+        `is_final` says that the deletion cannot be part of a rename, so the name is free for an
+        empty table.
         """
         assert wanted.deleting
         known, present = self._wanted.get(name), self._catalog.tables.get(name)
@@ -252,7 +259,7 @@ class TableSpecs:
         self._delete_until[name] = self._clock.monotonic() + DELETION_SECONDS
 
     def retain(self, name: str, uid: str, *, releases: bool) -> None:
-        """The object goes without its table. Raises StorageFailed.
+        """Keep the table of an object that is being deleted. Raises StorageFailed.
 
         The new revision outdates every copy of it. If it `releases` the table, that goes with its
         prefix from now on.
@@ -267,22 +274,22 @@ class TableSpecs:
         self.holders.save(name, replace(holder, namespace=None) if releases else holder)
 
     def object_of(self, name: str) -> TableSpec | None:
-        """The spec for this table, if an object has spoken of it."""
+        """Return the spec for this table, if an object has sent one."""
         return self._wanted.get(name)
 
     def desired(self, name: str) -> DesiredTable | None:
         return self._desired.get(name)
 
     def names(self) -> list[str]:
-        """The tables that are wanted, those too that are not there yet."""
+        """Return the names of the tables that have a spec, including those not created yet."""
         return list(self._wanted)
 
     def progress(self, name: str) -> Progress:
-        """How far a table's spec is reconciled."""
+        """Return how far a table's spec is reconciled."""
         return self._progress.get(name, SETTLED)
 
     def scaling_of(self, name: str) -> tuple[str, str] | None:
-        """A reason and a message about a table's auto scaling, where there is any."""
+        """Return a reason and a message about a table's auto scaling, if there are any."""
         desired = self._desired.get(name)
         return self._scaling.state(desired) if self._scaling and desired else None
 
@@ -308,7 +315,7 @@ class TableSpecs:
         }
 
     def update_continuous_backups(self, body: Members, caller: Caller) -> bytes | Pending[bytes]:
-        """A client's request. It is refused where the table's object says otherwise."""
+        """Answer a client's UpdateContinuousBackups, unless the table's object says otherwise."""
         name, days = recovery.parse_update(body)
         desired = self._desired.get(name)
         differs = desired is not None and desired.recovery_days not in (None, days)
@@ -323,7 +330,7 @@ class TableSpecs:
     # Steps.
 
     def _advance(self, name: str) -> None:
-        """One step for a table, unless it must wait."""
+        """Take one step for a table, unless it must wait."""
         if self._wanted[name].generation == UNCONFIRMED and not self._wanted[name].deleting:
             self._pause(name, "the spec may be outdated, and the operator has not sent it again")
             return
@@ -367,7 +374,7 @@ class TableSpecs:
             self._take(name, step)
 
     def _take(self, name: str, step: Step, answer: Pending[bytes] | None = None) -> None:
-        """`answer`: of a step that an earlier look has begun."""
+        """Take a step. `answer` is set if an earlier look has begun the step already."""
         try:
             if answer is None:
                 logger.info("table %s: %s, as its object wants it", name, step.operation)
@@ -377,7 +384,7 @@ class TableSpecs:
             else:
                 self._unanswered[name] = step, answer
         except (ResourceInUseException, LimitExceededException, ServiceUnavailable) as error:
-            # What stands against it now passes by itself.
+            # These obstacles pass by themselves.
             self._rest(name, Progress(settled=False, waiting=str(error)), REFUSED_SECONDS)
         except DynamoDBError as error:
             refused = (error.name(), error.message or "")
@@ -414,7 +421,10 @@ class TableSpecs:
         return holder.table_id in ("", table_id)
 
     def _cancel_deletion(self, table: Table) -> None:
-        """The spec of a deletion was never checked, so the table's present state replaces it."""
+        """Cancel a deletion, and replace its spec by the table's present state.
+
+        The spec of a deletion was never checked.
+        """
         logger.warning("table %s stays: nobody asks for its deletion any more", table.name)
         spec = TableSpec(self._wanted[table.name].uid, UNCONFIRMED, desired_table.body_of(table))
         self._write(table.name, spec, replace(self.holders.get(table.name), deleted_at=None))
@@ -447,7 +457,10 @@ class TableSpecs:
         return body, withheld
 
     def _check_nothing_dropped(self, desired: DesiredTable, undeleted: Table) -> None:
-        """Clients' changes were written into the deleted object, so its manifest may lack them."""
+        """Refuse a spec that would drop indexes or tags of an undeleted table.
+
+        Clients' changes were written into the deleted object, so its manifest may lack them.
+        """
         body = self._asks.asked_for(undeleted.name) or desired_table.body_of(undeleted)
         if dropped := table_steps.dropped_parts(desired, _parsed(body)):
             message = (
@@ -479,7 +492,7 @@ class TableSpecs:
         try:
             desired = None if wanted.body is None else desired_table.parse(wanted.body)
         except DynamoDBError as error:
-            # On record, and not to be taken any more: what is there stays as it is.
+            # The stored spec is no longer valid, so the table stays as it is.
             logger.error("the spec of table %s cannot be carried out: %s", name, error)
             self._desired[name] = None
             refused = (error.name(), error.message or "")

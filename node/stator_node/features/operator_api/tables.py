@@ -55,7 +55,7 @@ class OperatorTables:
     note_deletion: Callable[[Table, str], None] = lambda _table, _namespace: None
 
     async def list_tables(self, request: OperatorRequest) -> Members:
-        """All that there are or that are wanted; or those alone of which no object has spoken."""
+        """List the tables that exist or have a spec, or only those that no object has named."""
         owner = request.query.get("owner", "")
         if owner not in ("", NOBODY) or set(request.query) - {"owner"}:
             raise malformed(f"the query is owner={NOBODY}, or there is none")
@@ -81,12 +81,12 @@ class OperatorTables:
         return unseen
 
     async def get(self, request: OperatorRequest) -> Members:
-        """One table. It need not be there."""
+        """Describe one table, which need not exist."""
         name = request.path[1]
         return self._entry(name, self._partition_counts(name))
 
     async def usage(self, request: OperatorRequest) -> Members:
-        """What a team's quota counts, of the tables that exist or are wanted."""
+        """Return what a team's quota counts of the tables that exist or have a spec."""
         if set(request.query) - {"prefix"}:
             raise malformed("the query is prefix=PREFIX, or there is none")
         prefix, tables = request.query.get("prefix", ""), {}
@@ -98,20 +98,20 @@ class OperatorTables:
         return {"tables": tables}
 
     async def put(self, request: OperatorRequest) -> Members:
-        """An object's spec."""
+        """Store an object's spec."""
         members = check_members(request.members, _PUT, frozenset({"uid", "generation", "table"}))
         spec = TableSpec(members["uid"], members["generation"], members["table"])
         try:
             claim = claim_of(request.query) if request.query else None
         except (KeyError, ValueError) as error:
             raise malformed(f"the query is no claim: {error}") from None
-        if "ask" in members:  # First: no spec is on record that has lost its request.
+        if "ask" in members:  # This comes first, so that no stored spec lacks its request.
             self.asks.creations.bind(members["ask"], spec.uid)
         self.wanted.put(request.path[1], spec, members.get("replaces"), claim)
         return self._accepted(request.path[1], members)
 
     async def delete(self, request: OperatorRequest) -> Members:
-        """An object asks that its table be deleted.
+        """Store an object's wish to delete its table.
 
         The query's `table_id` is of the table that the operator saw, and empty if it saw none. A
         request that was under way during an undeletion thus leaves the undeleted table alone.
@@ -145,7 +145,7 @@ class OperatorTables:
         return {}
 
     async def list_change_requests(self, request: OperatorRequest) -> Members:
-        """Clients' requests that wait for an object to take them up."""
+        """List the clients' requests that wait for an object to take them up."""
         more = set(request.query) - {"wait"}
         text = request.query.get("wait", "0")
         if more or not (text.isascii() and text.isdecimal() and int(text) <= WAIT_SECONDS_MAX):
@@ -153,7 +153,7 @@ class OperatorTables:
         return {"asks": [each.members() for each in await self.asks.waiting(int(text))]}
 
     async def refuse_change_request(self, request: OperatorRequest) -> Members:
-        """A client's request that no object takes up."""
+        """Refuse a client's request that no object takes up."""
         members = check_members(request.members, _REFUSAL, frozenset(_REFUSAL))
         if members["error"] not in REFUSALS:
             raise malformed(f"error is none of {', '.join(sorted(REFUSALS))}")
@@ -190,7 +190,11 @@ class OperatorTables:
         return description(table, self.shown(table), self.clock.now())
 
     def _partitions(self, name: str | None) -> list[Members]:
-        """The operator asks of every table each minute: one is found without a look at all."""
+        """Return the partitions of one table and its indexes, or of all tables.
+
+        The operator asks about every table each minute, so one table's are found without a look at
+        all the others.
+        """
         table = None if name is None else self.catalog.tables.get(name)
         if table is None:
             return cluster_status.partitions_of(self.view, self.clock.now(), name)
@@ -198,7 +202,10 @@ class OperatorTables:
         return cluster_status.partitions_with(self.view, self.clock.now(), identifiers)
 
     def _partition_counts(self, table: str | None) -> dict[str, Members]:
-        """Of a table, or of each, with its global indexes: how many partitions, what they lack."""
+        """Count the partitions of one table or of each, and how many lack a leader or a replica.
+
+        Those of its global indexes count too.
+        """
         states = {node: state.name for node, state in self.supervisor.membership.states().items()}
         counts: dict[str, Members] = {}
         for line in self._partitions(table):

@@ -25,7 +25,7 @@ PREFIXES: Final = "prefixes"
 
 
 class TeamTables:
-    """Every change raises StorageFailed."""
+    """The teams, and the team of each deleted table. Every change raises StorageFailed."""
 
     def __init__(self, store: ItemStore, catalog: Catalog, life: TableLifecycle) -> None:
         self._catalog = catalog
@@ -53,7 +53,10 @@ class TeamTables:
         self._deleted_by.save(changes)
 
     def before_undeletion(self, kept: Table, table: Table) -> list[str]:
-        """A withdrawn team's table counts as the pool's own. Raises ValidationException."""
+        """Raise ValidationException if the new name is not of the deleted table's team.
+
+        The table of a withdrawn team counts as the pool's own.
+        """
         recorded = self._deleted_by.get(kept.table_id)
         owner = self.team_of(kept.name) if recorded is None else recorded["namespace"]
         prefix = next((it for it, team in self.namespaces.items() if team == owner), None)
@@ -71,6 +74,9 @@ class TeamTables:
         return []
 
     def team_of(self, name: str) -> str | None:
-        """Dead letters go with their table."""
+        """Return the namespace whose prefix a table has, if any.
+
+        Dead letters go with their table.
+        """
         source = name.removesuffix(dead_letters.SUFFIX)
         return next((team for it, team in self.namespaces.items() if source.startswith(it)), None)

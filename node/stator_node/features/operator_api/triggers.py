@@ -39,7 +39,8 @@ from stator_node.features.triggers.targets import binding
 from stator_node.features.triggers.wiring import Control
 from stator_node.interfaces import Clock, StorageFailed
 
-REPORTED_SECONDS: Final = 5.0  # after a stream's end, all leaders have told of its last records
+# So long after a stream's end, all leaders have reported its last records.
+REPORTED_SECONDS: Final = 5.0
 _REQUIRED: Final = {"uid": str, "table": str, "mapping": dict}
 _PUT: Final = _REQUIRED | {"target": dict, "on_failure": dict, "limit": int}
 _WITH_SCHEME: Final = {"url": str, "secrets": dict, "timeout_seconds": int}
@@ -60,7 +61,10 @@ class OperatorTriggers:
         return {"owners": sorted(owners), "tables": tables}
 
     async def put(self, request: OperatorRequest) -> Members:
-        """How its mapping fares. Raises Refused."""
+        """Store an object's mapping and targets, and return the mapping's status.
+
+        Raises Refused.
+        """
         members = check_members(request.members, _PUT, frozenset(_REQUIRED))
         if not 1 <= members.get("limit", 1) <= CONCURRENCY_MAX:
             raise malformed(f"limit is from 1 to {CONCURRENCY_MAX}")
@@ -87,7 +91,10 @@ class OperatorTriggers:
         return {"uuid": trigger.uuid, "counts": dict(known.counts), **progress}
 
     async def delete(self, request: OperatorRequest) -> Members:
-        """Its function, and its mapping unless the path ends in /targets. Raises Refused."""
+        """Delete an object's function, and its mapping unless the path ends in /targets.
+
+        Raises Refused.
+        """
         owner, part = _owner_of(request), request.path[3:]
         if part not in ((), ("targets",)):
             raise malformed("a Trigger's only part is targets")
@@ -155,7 +162,10 @@ class OperatorTriggers:
         return mappings.place_of(old) != target.place and _is_own(old, members)
 
     def _is_over(self, trigger: Trigger, members: Members, target: Target | None) -> bool:
-        """That of a stream that has a successor stays until it has sent the last record."""
+        """Return whether a mapping should be deleted, so that a new one can take its place.
+
+        The mapping of a stream that has a successor stays until it has sent the last record.
+        """
         table, label = self._service.table_of(trigger), trigger.feed.stream_label or ""
         is_moved = self._is_moved(trigger.owner, members, target)
         if table is None or is_moved or not _is_own(trigger, members):
@@ -183,12 +193,15 @@ def _is_own(trigger: Trigger, members: Members) -> bool:
 
 
 def _uuid_of(uid: str, table_id: str, stream_label: str, place: str) -> str:
-    """Without a place it is that which release 0.2.0 gives."""
+    """Return a mapping's UUID. Without a place, it is the one that 0.2.0 gives."""
     return str(uuid.uuid5(uuid.NAMESPACE_URL, f"{uid}/{table_id}/{stream_label}{place}"))
 
 
 async def _targets_of(members: Members) -> tuple[Target | None, Target | None]:
-    """Those of the records and of failures. Raises Refused, or ValueError for a wrong spec."""
+    """Return the targets of the records and of failures.
+
+    Raises Refused, or ValueError for a wrong spec.
+    """
     target = on_failure = None
     if "secrets" in members.get("target", ()):
         target = await asyncio.to_thread(_with_scheme, "spec.target", members["target"])
@@ -202,7 +215,10 @@ async def _targets_of(members: Members) -> tuple[Target | None, Target | None]:
 
 
 def _with_scheme(field: str, members: Members) -> Target:
-    """It blocks while it imports. The target has only the object's credentials, none of ours."""
+    """Return the target of a URL with a scheme, which blocks while its protocol is imported.
+
+    The target has only the object's credentials, and none of this process's.
+    """
     check_members(members, _WITH_SCHEME, frozenset(_WITH_SCHEME))
     try:
         target = binding.target_of(members["url"], members["secrets"])
@@ -212,7 +228,7 @@ def _with_scheme(field: str, members: Members) -> Target:
 
 
 def _target_of(members: Members) -> Target:
-    """The operator has checked where it leads, and the headers."""
+    """Return a function's target. The operator has checked its URL and its headers."""
     check_members(members, _TARGET, frozenset(_TARGET))
     if members["protocol"] not in ("invoke", "cloudevents"):
         raise malformed("protocol is invoke or cloudevents")

@@ -105,7 +105,7 @@ def _quotas(
     role: ControlRole, data: ClusterData, teams: TeamTables, tables: OperatorTables | None
 ) -> StorageQuotas:
     def owner_of(name: str) -> str | None:
-        """A table stays with the namespace whose Table holds it, whatever its prefix."""
+        """Return the namespace whose Table holds a table, or else the one whose prefix it has."""
         source = name.removesuffix(dead_letters.SUFFIX)
         holder = None if tables is None else tables.wanted.holders.get(source).namespace
         return holder or teams.team_of(name)
@@ -124,7 +124,7 @@ def _tables(
     owners: Owners,
     teams: TeamTables,
 ) -> OperatorTables:
-    """`Table` objects are the truth, so clients' changes of tables go through them."""
+    """Make `Table` objects the truth, so that clients' changes of tables go through them."""
 
     changes = ChangeRequests(role.life, role.store)
     parts = role.store, role.catalog, role.life, role.clock, role.caller

@@ -54,7 +54,10 @@ MEMBERS = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class DesiredTable:
-    """What is wanted. `body` is that of CreateTable; `expires_by` None: nothing expires."""
+    """A table's desired state.
+
+    `body` is its CreateTable request. If `expires_by` is None, nothing expires.
+    """
 
     body: Members
     create: CreateTable
@@ -70,7 +73,11 @@ class DesiredTable:
 
 
 def parse(members: Members) -> DesiredTable:
-    """Raises SerializationException or ValidationException, CreateTable's or UpdateTimeToLive's."""
+    """Parse a table's desired state.
+
+    Raises the SerializationException or ValidationException that CreateTable or UpdateTimeToLive
+    would.
+    """
     unknown = sorted(set(members) - MEMBERS)
     if unknown:
         raise ValidationException(f"A table cannot be wanted with {', '.join(unknown)}")
@@ -91,7 +98,7 @@ def parse(members: Members) -> DesiredTable:
         asked = {"TableName": create.table_name, TIME_TO_LIVE: members[TIME_TO_LIVE]}
         setting = parse_update_time_to_live(asked)
         expires_by = setting.attribute_name if setting.enabled else None
-    if policy:  # The table is never there without it.
+    if policy:  # The table must never exist without its policy.
         body[settings.POLICY] = policy
     days = _recovery_days(members.get(RECOVERY))
     return DesiredTable(body, create, expires_by, days, scaling, policy, capacity)
@@ -100,7 +107,7 @@ def parse(members: Members) -> DesiredTable:
 def with_scaled_units(
     desired: DesiredTable, present: Table, scaled: Container[Key]
 ) -> DesiredTable:
-    """The spec, but for the units that auto scaling sets: those are wanted as they are."""
+    """Return the desired state, with the present values of the units that auto scaling sets."""
 
     def units(index: str, wanted: Units | None) -> Units | None:
         read, write = (Key(present.name, index, each) for each in DIRECTIONS)
@@ -121,7 +128,10 @@ def with_scaled_units(
 
 
 def _without_scaling(part: Any, body: Members, scaling: specs.ScalingSpecs) -> Any:
-    """A copy of the table or an index. Units that are left out begin at their minimums."""
+    """Return a copy of a table's or index's members, with its auto scaling moved to `scaling`.
+
+    Units that are left out begin at their minimums.
+    """
     if not isinstance(part, dict):
         return part
     part = dict(part)
@@ -148,9 +158,9 @@ def _recovery_days(wanted: object) -> int | None:
 
 
 def body_of(table: Table, *, with_warm: bool = False) -> Members:
-    """What `parse` takes for a table like this one, indexes that are going left out.
+    """Return what `parse` takes for a table like this one, without indexes that are being deleted.
 
-    Warm units rise with provisioned ones by themselves, so they are said only on request.
+    Warm units rise with provisioned ones by themselves, so they are included only on request.
     """
     indexes = [index for index in table.global_indexes if index.status != "DELETING"]
     body: Members = {
@@ -184,7 +194,7 @@ def body_of(table: Table, *, with_warm: bool = False) -> Members:
 
 
 def _definitions(table: Table, indexes: list[Index]) -> list[Members]:
-    """The attributes of the keys that stay: CreateTable takes no others."""
+    """Return the definitions of the key attributes that stay, since CreateTable takes no others."""
     used = {*table.key_names}
     for index in (*table.local_indexes, *indexes):
         used.update(each.name for each in index.defined_attributes)

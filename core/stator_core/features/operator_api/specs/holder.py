@@ -12,7 +12,10 @@ HOME: Final = ""  # the pool's own namespace, which may get another name in anot
 
 @dataclass(frozen=True, slots=True)
 class Holder:
-    """A stored format. The default stands for a table of which nothing is recorded."""
+    """The stored record of the object that holds a table.
+
+    The default stands for a table of which nothing is recorded.
+    """
 
     namespace: str | None = None  # None: the table goes with its prefix
     name: str = ""
@@ -26,7 +29,7 @@ class Holder:
     deletes: int = 0  # what may go with the object: 0 nothing, 1 the table, 2 its backups too
 
     def deletes_with(self, name: str) -> int:
-        """Nothing goes with an object that another has succeeded."""
+        """Return what may go with the object of this name, which is nothing if it was replaced."""
         return self.deletes if name == self.name else 0
 
 
@@ -41,7 +44,10 @@ class Origin(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """It accompanies a spec as the request's query, which supervisors up to 0.4.0 ignore."""
+    """What the operator claims for a spec.
+
+    It travels as the request's query, which supervisors of 0.4.0 and earlier ignore.
+    """
 
     namespace: str
     name: str
@@ -53,7 +59,7 @@ class Claim:
 
 
 def claim_of(query: Mapping[str, str]) -> Claim:
-    """Raises KeyError and ValueError."""
+    """Parse a claim from a request's query. Raises KeyError and ValueError."""
     names, revision = (query["namespace"], query["name"]), int(query["revision"])
     origin, deletes = Origin(query["origin"]), int(query["deletes"])
     return Claim(*names, revision, query["digest"], query["table_id"], origin, deletes)

@@ -43,7 +43,9 @@ _MEMBERS: Final = {
 def losses(
     desired: DesiredTable, present: DesiredTable, table: Table, *, is_restored: bool = False
 ) -> list[str]:
-    """`present` describes the table, with the change that a client is waiting for.
+    """Return what the desired state would destroy of a table.
+
+    `present` describes the table, with the change that a client is waiting for.
 
     A table's first time to live is no loss. A restored pool cannot tell whether it is the first.
     """

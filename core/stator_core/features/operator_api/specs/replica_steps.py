@@ -23,7 +23,7 @@ CAPS = {"max_read": "MaxReadRequestUnits", "max_write": "MaxWriteRequestUnits"}
 
 
 def creation(name: str, agreement: Agreement) -> Members:
-    """The body of this member's CreateTable."""
+    """Return the body of this member's CreateTable."""
     form, wanted = agreement.get("form"), desired_settings_of(agreement, agreement.own)
     body: Members = {
         "TableName": name,
@@ -59,7 +59,10 @@ def witness_creation(name: str, agreement: Agreement) -> Members:
 
 
 def next_step(table: Table, agreement: Agreement) -> Step | Waiting | None:
-    """Raises DynamoDBError where no table can have those settings."""
+    """Return the next step towards the agreed settings, or None if the replica has them.
+
+    Raises DynamoDBError if no table can have those settings.
+    """
     wanted, present = desired_settings_of(agreement, agreement.own), settings_of(table)
     if wanted == present:
         return None

@@ -2,7 +2,7 @@
 
 In: the members of a table or of a global index, and the table that there is. Out: what a body says
 of them, and the change that is still to be made. Invariant: what is not said stays as it is, so a
-spec of an earlier release takes nothing away. An empty policy or empty caps say that there is none.
+spec from an older version takes nothing away. An empty policy or empty caps say that there is none.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ MEMBERS: Final = (POLICY, KEY, CLASS, CAPS, WARM)
 
 @dataclass(frozen=True, slots=True)
 class Capacity:
-    """Of a table or a global index. None: not said."""
+    """The caps and warm units of a table or global index. None means that the spec does not say."""
 
     caps: Members | None = None
     warm: WarmUnits | None = None
@@ -63,7 +63,7 @@ def take_capacity(part: Members) -> Capacity:
 
 
 def members_of_table(table: Table) -> Members:
-    """Those of its policy, key and class that are set."""
+    """Return the members for those of a table's policy, key and class that are set."""
     members = {POLICY: table.policy_text(None), KEY: table.sse, CLASS: table.table_class}
     return {name: each for name, each in members.items() if each is not None}
 
@@ -78,7 +78,7 @@ def members_of_capacity(part: Table | Index, *, with_warm: bool) -> Members:
 
 
 def table_change(body: Members, present: Table) -> Members | None:
-    """The next change of class or key, as members of UpdateTable."""
+    """Return the next change of class or key as members of UpdateTable, or None."""
     if CLASS in body and body[CLASS] != (present.table_class or STANDARD):
         return {CLASS: body[CLASS]}
     if KEY in body and _key(present.changed(sse=encryption_of(body[KEY]))) != _key(present):
@@ -87,7 +87,7 @@ def table_change(body: Members, present: Table) -> Members | None:
 
 
 def capacity_change(wanted: Capacity, billing_mode: str, present: Table | Index) -> Members | None:
-    """The next change of caps or warm units, as members of UpdateTable or of an index's update."""
+    """Return the next change of caps or warm units, for UpdateTable or an index's update."""
     caps = on_demand_members(present.on_demand_throughput)
     if wanted.caps is not None and wanted.caps != caps:
         return {CAPS: dict.fromkeys(caps, REMOVE_CAP) | wanted.caps}
@@ -100,7 +100,10 @@ def capacity_change(wanted: Capacity, billing_mode: str, present: Table | Index)
 
 
 def _key(table: Table) -> str | None:
-    """An alias, an identifier and an ARN may name the same key."""
+    """Return a table's key in a form that can be compared.
+
+    An alias, an identifier and an ARN may name the same key.
+    """
     return None if table.sse is None else wanted_name(table)
 
 

@@ -20,7 +20,8 @@ OBJECT_NAME_CHARACTERS_MAX: Final = 63  # of a DNS label, which labels can carry
 _DIGEST_CHARACTERS = 16
 _DNS_LABEL = re.compile("[a-z0-9]([-a-z0-9]*[a-z0-9])?")
 
-# What a body and the spec both say; a spec says besides where the table lies and how it ends.
+# A body and a spec both have these members. A spec also says where the table is placed, and what
+# its deletion does.
 SHARED = (
     "tableName",
     "attributeDefinitions",
@@ -50,7 +51,7 @@ _OF_A_VECTOR_INDEX = {
     *("indexName", "vectorAttribute", "dimensions", "distanceFunction"),
     *("searchSchema", "projection"),
 }
-# Where more than the first letter differs.
+# These members differ from a body's in more than their first letter.
 _OTHERWISE = {
     "timeToLive": TIME_TO_LIVE,
     "sseSpecification": "SSESpecification",
@@ -59,7 +60,7 @@ _OTHERWISE = {
 }
 _AS_WRITTEN = ("resourcePolicy", "ResourcePolicy")  # in IAM's language, not in DynamoDB's
 _OTHERWISE_BACK = {word: name for name, word in _OTHERWISE.items()}
-# A stream that is not wanted, and protection that is off, are what is there without a word.
+# These values mean the same as leaving their member out.
 _UNSAID: dict[str, Any] = {
     "streamSpecification": {"streamEnabled": False},
     "deletionProtectionEnabled": False,
@@ -68,18 +69,18 @@ _UNSAID: dict[str, Any] = {
 
 
 class NotAnObject(ValueError):
-    """A body that no Table says in full; the text names what."""
+    """A body has something that a Table object cannot express. The text names it."""
 
 
 def desired_body(spec: dict[str, Any]) -> dict[str, Any]:
-    """What is asked for a table that is wanted like this."""
+    """Convert a Table's spec to the body that a supervisor takes."""
     said = {name: spec[name] for name in SHARED if name in spec and spec[name] != _UNSAID.get(name)}
     body: dict[str, Any] = _respelt(said, _capital)
     return body
 
 
 def spec_of_body(body: dict[str, Any]) -> dict[str, Any]:
-    """The spec, but for where the table lies and how it ends. Raises NotAnObject."""
+    """Convert a body to a Table's spec, without placement and deletion. Raises NotAnObject."""
     spec = _respelt(body, _small)
     more = sorted(_capital(name) for name in set(spec) - set(SHARED))
     if more:
@@ -92,10 +93,11 @@ def spec_of_body(body: dict[str, Any]) -> dict[str, Any]:
 
 
 def table_object_names(table_name: str) -> tuple[str, str]:
-    """The names that the object of a client's table may have: the first that is free.
+    """Return the two names that the object of a client's table may have, in order of preference.
 
-    The table's own, where that is a name for Kubernetes; else what of it is, with a digest of all
-    of it. The second is for where somebody else has the first.
+    The first is the table's own name if Kubernetes allows that, and else the second. The second has
+    the allowed characters and a digest of the whole name. It is used if another object has the
+    first.
     """
     digest = hashlib.sha256(table_name.encode()).hexdigest()[:_DIGEST_CHARACTERS]
     readable = re.sub("[^a-z0-9]+", "-", table_name.lower()).strip("-")
@@ -106,7 +108,7 @@ def table_object_names(table_name: str) -> tuple[str, str]:
 
 
 def used_definitions(spec: dict[str, Any]) -> list[dict[str, Any]]:
-    """The definitions of a spec, without those that an index has left behind."""
+    """Return a spec's attribute definitions, without those that a removed index has left behind."""
     used = set(_key_attributes(spec))
     return [each for each in spec["attributeDefinitions"] if each["attributeName"] in used]
 

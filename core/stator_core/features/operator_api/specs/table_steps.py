@@ -39,7 +39,7 @@ class Waiting:
 
 
 def contradiction(desired: DesiredTable, present: Table) -> str | None:
-    """What is wanted otherwise than it is and cannot be changed, as text; None: nothing is."""
+    """Return what the spec wants changed that cannot be changed, as text, or None."""
     wanted = desired.create
     if wanted.key_schema != present.key_schema:
         return "the key of a table cannot be changed: it is " + _spoken(present)
@@ -67,7 +67,7 @@ def dropped_parts(desired: DesiredTable, present: DesiredTable) -> list[str]:
 
 
 def next_step(desired: DesiredTable, present: Table | None) -> Step | Waiting | None:
-    """What to do next. `contradiction` has found nothing."""
+    """Return the next request, or why to wait, or None. `contradiction` must have found nothing."""
     if present is None:
         return Step("CreateTable", desired.body)
     if present.shown_status in ("CREATING", "DELETING"):
@@ -93,11 +93,14 @@ def next_step(desired: DesiredTable, present: Table | None) -> Step | Waiting | 
     return _recovery(desired, present) or _under_way(present)
 
 
-# Each of these: the request that brings the table one step nearer in this respect.
+# Each of these returns the request that brings the table one step nearer in one respect.
 
 
 def _recovery(desired: DesiredTable, present: Table) -> Step | None:
-    """Last, since a pool without an archive refuses it for good."""
+    """Return the step for recovery.
+
+    It comes last, since a pool without an archive refuses it for good.
+    """
     wanted = desired.recovery_days
     if wanted in (None, present.recovery_days):
         return None
@@ -109,7 +112,10 @@ def _recovery(desired: DesiredTable, present: Table) -> Step | None:
 
 
 def _policy(desired: DesiredTable, present: Table) -> Step | None:
-    """First: a Deny does not wait for an index to be filled."""
+    """Return the step for the policy.
+
+    It comes first, so that a Deny does not wait for an index to be filled.
+    """
     wanted = desired.policy
     if wanted is None or are_equivalent(wanted, present.policy_text(None) or ""):
         return None
@@ -236,7 +242,7 @@ def _created_index(desired: DesiredTable, present: Table) -> Step | None:
 
 
 def _under_way(present: Table) -> Waiting | None:
-    """What keeps DynamoDB from taking another change, by name."""
+    """Return what keeps DynamoDB from taking another change of the table, or None."""
     for index in present.global_indexes:
         if index.status != "ACTIVE":
             return Waiting(f"index {index.name} is {index.status}")
@@ -256,12 +262,12 @@ def _units_of(throughput: Throughput) -> Units:
 
 
 def _shape(index: Index | IndexDefinition) -> tuple[object, ...]:
-    """What of an index cannot be changed."""
+    """Return the parts of an index that cannot be changed."""
     return index.name, index.vector or index.key_schema, _projected(index.projection)
 
 
 def _kind(index: Index | IndexDefinition) -> str:
-    """How the members of requests begin that have such indexes."""
+    """Return how the names of a request's members begin for this kind of index."""
     return "GlobalSecondary" if index.vector is None else "Vector"
 
 
