@@ -69,7 +69,7 @@ ANY_ENTRY: Final = Joined("AND", ())
 
 
 def parse(text: str, substitutions: Substitutions) -> Condition:
-    """Raises ValidationException for what no index would take."""
+    """Parse a condition. Raises ValidationException for what no index would accept."""
     parsed = _parsed(text)
     for leaf in parsed.leaves:
         check_leaf(leaf, PARAMETER, substitutions.names, substitutions.values)
@@ -133,7 +133,7 @@ def matches(condition: Condition, entry: Item) -> bool:
 
 
 def equalities_of(condition: Condition) -> Item | None:
-    """The value that each attribute must have, if the condition says no more than that."""
+    """Return the value that each attribute must have, or None if the condition says more."""
     equalities: Item = {}
     for each in _required(condition):
         if not isinstance(each, Test) or each.operator != "=" or each.name in equalities:
@@ -143,7 +143,10 @@ def equalities_of(condition: Condition) -> Item | None:
 
 
 def to_json(condition: Condition) -> Any:
-    """An object of equalities, which every release with vectors reads. Else nested lists."""
+    """Encode a condition as nested lists, or as an object if it has only equalities.
+
+    Every version with vectors reads such an object.
+    """
     equalities = equalities_of(condition)
     return _as_lists(condition) if equalities is None else equalities
 
@@ -177,7 +180,8 @@ def _condition(tree: ConditionTree, substitutions: Substitutions) -> Condition:
             parts = tuple([_condition(each, substitutions) for each in trees])
             return Joined("AND" if isinstance(tree, And) else "OR", parts)
     kind, operands = operator_of(tree), operands_of(resolved_leaf(tree, substitutions.names))
-    if kind == "=" and isinstance(operands[0], Value):  # A release has taken `:value = name`.
+    # An older version has accepted `:value = name`.
+    if kind == "=" and isinstance(operands[0], Value):
         operands = operands[::-1]
     values = [substitutions.values[it.placeholder] for it in operands[1:] if isinstance(it, Value)]
     match operands[0]:
@@ -187,7 +191,10 @@ def _condition(tree: ConditionTree, substitutions: Substitutions) -> Condition:
 
 
 def _outside_grammar(reason: str = "") -> ValidationException:
-    """UNCONFIRMED: the text is the one that DynamoDB had while it took only `=` and AND."""
+    """Return the error for a condition outside the grammar.
+
+    Its text is UNCONFIRMED: it is the one that DynamoDB had while it took only `=` and AND.
+    """
     return invalid(PARAMETER, f"Invalid comparator used in {PARAMETER}{reason}")
 
 
@@ -200,7 +207,7 @@ def _tests(condition: Condition) -> Iterator[Test]:
 
 
 def _required(condition: Condition) -> list[Condition]:
-    """The conditions that are joined by AND at the top."""
+    """Return the conditions that are joined by AND at the top."""
     if isinstance(condition, Joined) and condition.operator == "AND":
         return [each for part in condition.parts for each in _required(part)]
     return [condition]

@@ -61,7 +61,7 @@ class WrongType(SerializationException):
 
 
 def checked(body: Body) -> tuple[Body, bytes]:
-    """The known members that are not null, and the packed SearchVector.
+    """Return the known members that are not null, and the packed SearchVector.
 
     Raises SerializationException and ValidationException.
     """
@@ -89,12 +89,12 @@ def checked(body: Body) -> tuple[Body, bytes]:
 
 
 def _at(body: Body, last: str | None) -> str:
-    """Where the member `last` ends; None: the body."""
+    """Return an error's position: where the member `last` ends, or for None the whole body."""
     names = list(body)
     before = names if last is None else names[: names.index(last) + 1]
     try:
         column = len(orjson.dumps({name: body[name] for name in before})) - (last is not None)
-    except orjson.JSONEncodeError:  # It reads deeper values than it writes.
+    except orjson.JSONEncodeError:  # orjson reads deeper values than it writes.
         column = 1
     return f"at line 1 column {column}"
 
@@ -143,7 +143,7 @@ def _check_constraints(body: Body) -> None:
 
 
 def _usual_vector(elements: list[Any]) -> bytes | None:
-    """The fast path: each element has only a number, written as JSON would have it."""
+    """Pack a vector quickly if each element has only a number as JSON writes it, or return None."""
     if len(elements) <= VECTOR_DIMENSIONS_MAX:
         with suppress(LookupError, TypeError, ValueError, OverflowError, struct.error):
             digits = ",".join([each["N"] for each in elements])

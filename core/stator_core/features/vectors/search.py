@@ -30,7 +30,7 @@ TOO_LARGE: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Search:
-    """Of the entries with hashes in [start, end) that meet the `condition`."""
+    """A search among the entries with hashes in [start, end) that meet the `condition`."""
 
     vector: bytes  # packed
     top_k: int
@@ -54,7 +54,7 @@ class Search:
     def found(
         self, vector: VectorDefinition, scored: list[tuple[float, Item]], examined: int
     ) -> bytes:
-        """One partition's results, of its nearest entries. Raises ValidationException."""
+        """Encode one partition's results from its nearest entries. Raises ValidationException."""
         text, name = self.projection, vector.attribute
         wanted = None if text is None else compile_projection(text, Substitutions(self.names, {}))
         results = []

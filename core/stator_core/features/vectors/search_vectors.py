@@ -39,7 +39,10 @@ class SearchVectors:
     reports_capacity: bool
 
     def bind(self, table: Table) -> tuple[Index, Search]:
-        """Raises ValidationException."""
+        """Check the request against a table, and return the index and the search.
+
+        Raises ValidationException.
+        """
         index = self._index(table)
         assert index.vector is not None
         dimensions = len(self.vector) // ELEMENT_BYTES
@@ -67,7 +70,10 @@ class SearchVectors:
 
 
 def parse(sent: Body) -> SearchVectors:
-    """Raises SerializationException, then ValidationException, before any table is looked up."""
+    """Parse a request, before any table is looked up.
+
+    Raises SerializationException, then ValidationException.
+    """
     body, vector = checked(sent)
     for placeholders, users in ((NAMES, (PARAMETER, PROJECTION)), (VALUES, (PARAMETER,))):
         if placeholders in body and body.keys().isdisjoint(users):

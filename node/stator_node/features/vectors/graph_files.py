@@ -40,7 +40,10 @@ def unlimited_room() -> int:
 
 
 class GraphFiles:
-    """Without a `folder` nothing is saved. A disk's refusal is logged, and costs only a build."""
+    """The files of saved graphs.
+
+    Without a `folder` nothing is saved. A disk's refusal is logged, and costs only a build.
+    """
 
     def __init__(self, folder: Path | None, room_bytes: Callable[[], int] = unlimited_room) -> None:
         self._folder = None if folder is None else folder / VECTOR_GRAPHS

@@ -37,7 +37,10 @@ SPARE_CANDIDATES: Final = 6  # for those that are deleted while a search runs
 
 
 class HeldIndex:
-    """Its owner tells it of every write to its entries, or else closes it."""
+    """A replica's vectors in memory.
+
+    Its owner must tell it of every write to its entries, or else close it.
+    """
 
     def __init__(
         self, memory: VectorMemory, store: ItemStore, index: Index, start: int, end: int
@@ -59,7 +62,7 @@ class HeldIndex:
             self._range_at(self.hashes.start)
 
     def take_from(self, whole: HeldIndex) -> None:
-        """What that one has loaded of these hashes. Its partition has just been split."""
+        """Take over what `whole` has loaded of these hashes. Its partition has just been split."""
         for start, loaded in whole._ranges.items():
             if not self._is_hashed or self.hashes.covers(loaded.hashes):
                 own = self._new_range(start if self._is_hashed else self.hashes.start)
@@ -67,7 +70,7 @@ class HeldIndex:
                     own.close()
 
     def stored(self, operations: Iterable[Operation]) -> None:
-        """Of the family `items`, these are all entries of this index."""
+        """Note stored writes. Those of the family `items` must all be entries of this index."""
         ranges, start = self._ranges, self.hashes.start
         for family, key, value in operations if ranges else ():
             if family == "items":
@@ -80,10 +83,11 @@ class HeldIndex:
             loaded.close()
 
     async def search(self, search: Search, *, has_peers: bool = False) -> Callable[[], bytes]:
-        """What reads its results from the store. Call it only while this is not closed.
+        """Search, and return a function that reads the results from the store.
 
-        `has_peers`: another replica may be asked, so it waits only at the beginning of a loading.
-        Both raise DynamoDBError, Damaged and StorageFailed.
+        Call that only while this index is not closed. With `has_peers` another replica may be
+        asked, so the search waits only at the beginning of a loading. Both raise DynamoDBError,
+        Damaged and StorageFailed.
         """
         start = search.start if self._is_hashed else self.hashes.start
         loaded = await self._loaded(start, has_peers=has_peers)
@@ -111,7 +115,10 @@ class HeldIndex:
     def _entries(
         self, search: Search, candidates: list[Candidate], *, is_current: bool
     ) -> list[tuple[float, Item]]:
-        """With their scores. Unless the candidates are current, some may have another vector."""
+        """Read the candidates' entries, and return them with their scores.
+
+        Unless the candidates are current, some may have another vector by now.
+        """
         from stator_node.features.vectors.arrays.parts import score_of
 
         definition, unchanged = self._definition, 0

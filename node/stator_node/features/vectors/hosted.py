@@ -73,7 +73,7 @@ class HostedIndexes:
         return {OperationCode.SEARCH_VECTORS: search}
 
     def _holding(self, hosted: HostedReplica, search: Search) -> HeldIndex:
-        """Raises OutsideRange."""
+        """Return the held index that covers a search's hashes. Raises OutsideRange."""
         held = self._held.get(hosted.partition_id)
         if held is None or held.hosted is not hosted or not self._is_current(held):
             raise OutsideRange
@@ -122,13 +122,16 @@ class HostedIndexes:
         self._look_soon()
 
     def _is_current(self, held: Held) -> bool:
-        """Whether its replica is here, and has stored nothing but what it has applied."""
+        """Return whether the replica is here, and has stored nothing but what it has applied."""
         hosted = held.hosted
         is_here = self._host.partitions.get(hosted.partition_id) is hosted
         return is_here and hosted.raft is held.raft and not (hosted.rebuilding or hosted.stopped)
 
     def _is_just_split(self, whole: Held, half: Hashes) -> bool:
-        """It is so only in the turn that applies the split: new halves are told of first."""
+        """Return whether `half` has just been split off `whole`.
+
+        That is so only in the turn that applies the split, because new halves are announced first.
+        """
         state = whole.hosted.state
         if state is None or not self._is_current(whole):
             return False
@@ -149,7 +152,7 @@ class HostedIndexes:
         self._look = None
         for held in [each for each in self._held.values() if not self._is_current(each)]:
             self._release(held)
-        # Also of a replica that waits for its key, a snapshot or an undeletion.
+        # Graphs are also kept for a replica that waits for its key, a snapshot or an undeletion.
         kept = [it for each in self._host.partitions.values() if (it := _hashes(each))]
         if kept != self._kept:
             self._kept = kept
@@ -175,7 +178,7 @@ def _hashes(hosted: HostedReplica) -> Hashes | None:
 
 
 def _vector_index(hosted: HostedReplica) -> Index | None:
-    """The one whose entries a replica has."""
+    """Return the vector index whose entries a replica has, if there is one."""
     state = hosted.state
     if state is None:
         return None

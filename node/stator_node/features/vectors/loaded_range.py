@@ -32,12 +32,12 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger(__name__)
 
-CHANGES_MAX: Final = 64  # are noted before they become a part
-PAGE_ENTRIES: Final = 8  # are read without a pause
+CHANGES_MAX: Final = 64  # So many changes are noted before they become a part.
+PAGE_ENTRIES: Final = 8  # So many entries are read without a pause.
 OWN_BYTES: Final = 4_096  # of a range without vectors
 REST_SECONDS: Final = 1.0  # without a write
 SEARCHED_SECONDS: Final = 10.0  # so long after a search, more are expected
-UNSAVED_SHARE: Final = 0.1  # of a graph's nodes: it is saved again
+UNSAVED_SHARE: Final = 0.1  # A graph is saved again when this share of its nodes is new.
 
 
 class NoMemory(Exception):
@@ -49,7 +49,10 @@ class GivenUp(Exception):
 
 
 class LoadedRange:
-    """`settled` is set once it is loaded or closed. `failure` says why it closed by itself."""
+    """The vectors of one range.
+
+    `settled` is set once it is loaded or closed. `failure` says why it closed by itself.
+    """
 
     def __init__(
         self,
@@ -78,11 +81,14 @@ class LoadedRange:
         self._unsaved = 0  # rows of the graph
 
     def load(self, store: ItemStore) -> None:
-        """Begin to. From this turn on, all writes of its entries must be noted."""
+        """Begin to load the range. From this turn on, all writes of its entries must be noted."""
         self._start("load", self._load(store))
 
     def take_from(self, whole: LoadedRange) -> bool:
-        """Instead of loading, after a split. False: that one has not all its rows."""
+        """Take this range's rows from `whole` after a split, instead of loading them.
+
+        Return False if `whole` is not fully loaded.
+        """
         if whole._written is not None:
             return False
         self._parts = [each.within(*self.hashes[1:]) for each in whole._parts]
@@ -94,7 +100,7 @@ class LoadedRange:
         return True
 
     def note(self, key: bytes, stored: bytes | None) -> None:
-        """An entry was written or removed."""
+        """Note that an entry was written or removed."""
         try:
             row = None if stored is None else row_of(self._definition, key, entry_of(key, stored))
         except Exception as error:  # noqa: BLE001  # It must not stop the replica that applies.
@@ -110,7 +116,10 @@ class LoadedRange:
             self._rest = asyncio.get_running_loop().call_later(REST_SECONDS, self._at_rest)
 
     def parts(self) -> list[Part]:
-        """With all writes in them. It may close for want of memory."""
+        """Return the parts with all noted writes in them.
+
+        The range may close for want of memory.
+        """
         if self._changes:
             from stator_node.features.vectors.arrays.parts import changed
 
@@ -168,7 +177,7 @@ class LoadedRange:
             self._hold(self.parts())
 
     def _hold(self, parts: list[Part]) -> None:
-        """These are its parts now. Begin the merges that they need."""
+        """Make these the range's parts, and begin the merges that they need."""
         from stator_node.features.vectors.arrays import merging
 
         if self.is_closed:
@@ -205,7 +214,10 @@ class LoadedRange:
             await threads.build(partial(self._save, part))
 
     def _run_step(self, step: Callable[[], None]) -> None:
-        """In the build's thread. It is urgent while searches score many rows one by one."""
+        """Run a step in the build's thread, or on an idle core unless it is urgent.
+
+        It is urgent while searches score many rows one by one.
+        """
         from stator_node.features.vectors.arrays.parts import exact_rows
 
         if self.is_closed:

@@ -19,12 +19,12 @@ NEVER: Final = -math.inf
 
 
 class Loaded(Protocol):
-    """`loaded_range.LoadedRange`."""
+    """What the memory needs to know of a `loaded_range.LoadedRange`."""
 
     searched_at: float
 
     def counts(self) -> tuple[int, int]:
-        """Its vectors, and how many of them wait for a graph."""
+        """Return the number of its vectors, and how many of them wait for a graph."""
 
     def close(self) -> None: ...
 
@@ -50,7 +50,10 @@ class VectorMemory:
         self._sizes[loaded] = self._sizes.pop(loaded, 0)
 
     def resize(self, loaded: Loaded, size: int) -> bool:
-        """Others are closed to make room, unless it was never searched. False: there is none."""
+        """Set a range's size, and return whether it fits.
+
+        Other ranges are closed to make room, unless this one was never searched.
+        """
         growth = size - self._sizes.get(loaded, 0)
         self._sizes[loaded] = size
         self._bytes += growth

@@ -26,7 +26,7 @@ class Row(NamedTuple):
 
 
 def entry_of(key: bytes, stored: bytes) -> Item:
-    """Raises Damaged."""
+    """Decode a stored entry. Raises Damaged."""
     entry: Item = orjson.loads(payload_of(key, stored))
     return entry
 
@@ -39,7 +39,7 @@ def row_of(definition: VectorDefinition, key: bytes, entry: Item) -> Row:
 
 
 def fingerprint(definition: VectorDefinition, key: bytes, entry: Item) -> int:
-    """It stays while the key, the vector and the SearchSchema's values do. Saved graphs have it."""
+    """Return a digest of an entry's key, vector and SearchSchema values. Saved graphs have it."""
     values = orjson.dumps([entry.get(each.name) for each in definition.schema])
     return xxh3_64_intdigest(key + values + entry[definition.attribute]["S"].encode())
 
@@ -49,7 +49,10 @@ def key_digest(key: bytes) -> int:
 
 
 def code_of(value: AttributeValue | None, defined_type: str) -> int:
-    """64 bits that stand for a value. The codes of numbers are ordered as their floats are."""
+    """Return 64 bits that stand for a value.
+
+    The codes of numbers are ordered as their floats are.
+    """
     if value is None:
         return ABSENT
     if defined_type not in value:

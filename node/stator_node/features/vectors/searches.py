@@ -30,7 +30,7 @@ Find = Callable[[Table, Index, Search], Awaitable[list[bytes]]]
 
 
 class Searches:
-    """The operation."""
+    """The operation SearchVectors."""
 
     def __init__(self, serving: Callable[[str], Table], find: Find) -> None:
         self._serving = serving

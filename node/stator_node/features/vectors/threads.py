@@ -37,7 +37,10 @@ class Threads:
         self._has_libraries = False
 
     async def import_libraries(self) -> None:
-        """Before anything of `arrays/` is imported: that would hold the event loop for long."""
+        """Import NumPy and FAISS in a thread.
+
+        Call it before anything of `arrays/` is imported, which would hold the event loop for long.
+        """
         if not self._has_libraries:
             await self.run(lambda: importlib.import_module(f"{__package__}.arrays.merging"))
             from stator_node.features.vectors.arrays.graph import HAS_FAISS
@@ -47,7 +50,7 @@ class Threads:
             self._has_libraries = True
 
     async def search(self, work: Callable[[], T]) -> T:
-        """Raises ThrottlingException."""
+        """Run a search in a thread. Raises ThrottlingException if too many wait."""
         if self._searches >= SEARCHES_WAITING_MAX:
             raise ThrottlingException(TOO_MANY)
         self._searches += 1
@@ -60,15 +63,15 @@ class Threads:
         return await asyncio.get_running_loop().run_in_executor(self._quick, work)
 
     async def build(self, work: Callable[[], T]) -> T:
-        """One after the other."""
+        """Run a build in the builds' thread, after those before it."""
         return await asyncio.get_running_loop().run_in_executor(self._slow, work)
 
     def when_idle(self, work: Callable[[], None]) -> None:
-        """From a build's thread. Returns when it is done."""
+        """Run work on an idle core, and wait until it is done. Call it from a build's thread."""
         self._idle.submit(work).result()
 
     def later(self, work: Callable[[], None]) -> None:
-        """In turn with the builds."""
+        """Run work in turn with the builds, without waiting for it."""
         asyncio.get_running_loop().run_in_executor(self._slow, work)
 
     def close(self) -> None:
@@ -77,6 +80,6 @@ class Threads:
 
 
 def _run_on_idle_cores() -> None:
-    if sys.platform == "linux":  # Only there a thread has a policy of its own.
+    if sys.platform == "linux":  # Only there does a thread have a policy of its own.
         with suppress(OSError):
             os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))

@@ -18,7 +18,7 @@ from stator_node.features.vectors.rows import ABSENT, OF_OTHER_TYPE, SCHEMA, cod
 def meeting(
     condition: Condition, definition: VectorDefinition, facts: NDArray[np.uint64]
 ) -> NDArray[np.bool_]:
-    """For each row of `facts`, whether it meets a condition that is not empty."""
+    """Return for each row of `facts` whether it meets a condition, which must not be empty."""
     if isinstance(condition, Joined):
         masks = (meeting(each, definition, facts) for each in condition.parts)
         joined = reduce(np.logical_and if condition.operator == "AND" else np.logical_or, masks)

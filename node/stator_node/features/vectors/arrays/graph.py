@@ -44,7 +44,7 @@ RunStep = Callable[[Callable[[], None]], None]
 
 class Graph:
     def __init__(self, definition: VectorDefinition, nodes: int, lost: int = 0) -> None:
-        """Empty, with room for so many nodes. `lost` is as `Links` has it."""
+        """Make an empty graph with room for so many nodes. `Links` explains `lost`."""
         is_distance = definition.distance == "EUCLIDEAN"
         metric = faiss.METRIC_L2 if is_distance else faiss.METRIC_INNER_PRODUCT
         index: Any = faiss.IndexHNSWFlat(definition.dimensions, WIDTH, metric)
@@ -63,7 +63,7 @@ class Graph:
     def of_links(
         definition: VectorDefinition, links: Links, vectors: Iterable[Vectors], nodes: int
     ) -> Graph:
-        """With a vector for each of their nodes, of which there is at least one."""
+        """Make a graph from saved links and a vector for each of their nodes, at least one."""
         graph = Graph(definition, nodes, links.lost)
         index, hnsw = graph._index, graph._index.hnsw
         for some in vectors:
@@ -77,7 +77,7 @@ class Graph:
         return graph
 
     def links(self, fingerprints: NDArray[np.uint64], alive: NDArray[np.bool_]) -> Links:
-        """Of the nodes that are alive and no copies."""
+        """Return the links of the nodes that are alive and are not copies."""
         hnsw = self._index.hnsw
         neighbours = faiss.vector_to_array(hnsw.neighbors).reshape(-1, WIDTH)
         kept = alive.copy()
@@ -87,7 +87,7 @@ class Graph:
         return replace(links, lost=links.lost - len(self._copies))
 
     def vectors(self) -> Vectors:
-        """FAISS's own memory: keep the graph for as long as these are used."""
+        """Return the vectors in FAISS's own memory. Keep the graph for as long as they are used."""
         storage = faiss.downcast_index(self._index.storage)
         elements: Vectors = faiss.rev_swig_ptr(storage.get_xb(), storage.ntotal * storage.d)
         return elements.reshape(-1, storage.d)
@@ -100,7 +100,7 @@ class Graph:
         return graph
 
     def add(self, vectors: Vectors, rows: Numbers, run_step: RunStep) -> None:
-        """Only while nobody searches it."""
+        """Add and link these rows. Call it only while nobody searches the graph."""
 
         def step(some: Numbers) -> None:
             faiss.omp_set_num_threads(1)  # It holds for the calling thread.
@@ -110,7 +110,10 @@ class Graph:
             run_step(partial(step, rows[at : at + ADDED_AT_ONCE]))
 
     def add_unlinked(self, vectors: Vectors, rows: Numbers) -> None:
-        """Likewise. `note_copies` must follow."""
+        """Add these rows without links, while nobody searches the graph.
+
+        `note_copies` must follow.
+        """
         for at in range(0, len(rows), ADDED_AT_ONCE):
             some = self._as_held(vectors[rows[at : at + ADDED_AT_ONCE]])
             self._index.storage.add(some)
@@ -118,7 +121,7 @@ class Graph:
             self._index.ntotal += len(some)
 
     def note_copies(self, originals: Numbers) -> None:
-        """For each node, the first that has its vector."""
+        """Note which nodes are copies. `originals` has for each node the first with its vector."""
         copies = (originals != np.arange(len(originals))).nonzero()[0]
         self._copies = copies[originals[copies].argsort(kind="stable")]
         self._originals = originals[self._copies]
@@ -126,7 +129,9 @@ class Graph:
     def candidates(
         self, query: Vectors, count: int, breadth: int, selected: NDArray[np.bool_] | None
     ) -> Numbers:
-        """At least `count` of the `selected` nodes, or else none. None selects all.
+        """Return at least `count` candidates among the `selected` nodes, or else none.
+
+        If `selected` is None, all nodes count.
 
         `breadth` is efSearch.
         """
@@ -149,7 +154,10 @@ class Graph:
     def _nearest(
         self, query: Vectors, count: int, breadth: int, selected: NDArray[np.bool_] | None
     ) -> Numbers:
-        """-1 for each that is missing. The query's length changes no order, so it is not scaled."""
+        """Return the nearest nodes, with -1 for each that is missing.
+
+        The query's length changes no order, so it is not scaled.
+        """
         faiss.omp_set_num_threads(1)
         parameters = _parameters(breadth)
         if selected is not None:

@@ -31,7 +31,10 @@ class LinksDamaged(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Links:
-    """`lost` counts the nodes that were cut out since the graph was built, with their links."""
+    """A graph's links.
+
+    `lost` counts the nodes that were cut out since the graph was built, with their links.
+    """
 
     fingerprints: NDArray[np.uint64]
     levels: NDArray[np.int32]
@@ -39,11 +42,11 @@ class Links:
     lost: int = 0
 
     def only(self, kept: NDArray[np.bool_]) -> Links:
-        """Without the other nodes."""
+        """Return the links without the nodes that are not `kept`."""
         if kept.all():
             return self
         numbers = np.where(kept, kept.cumsum() - 1, -1).astype(np.int32)
-        numbers = np.append(numbers, np.int32(-1))  # So -1 stays.
+        numbers = np.append(numbers, np.int32(-1))  # This maps -1 to itself.
         levels = self.levels[kept]
         neighbours = numbers[self.neighbours[kept.repeat(self.levels + 1)]]
         firsts = (levels + 1).cumsum() - (levels + 1)
@@ -62,7 +65,10 @@ def encode(links: Links) -> bytes:
 
 
 def decode(data: bytes) -> Links:
-    """Raises LinksDamaged. FAISS would follow a wrong link out of its memory."""
+    """Decode and check saved links, because FAISS would follow a wrong one out of its memory.
+
+    Raises LinksDamaged.
+    """
     body = memoryview(data)[_CHECKSUM_BYTES:]
     if len(body) < _HEADER.size or xxh3_64_digest(body) != data[:_CHECKSUM_BYTES]:
         raise LinksDamaged("the checksum does not match")
@@ -81,7 +87,7 @@ def decode(data: bytes) -> Links:
 
 
 def _is_graph(levels: NDArray[np.int32], neighbours: NDArray[np.int32]) -> bool:
-    """Whether each link leads to a node that has the link's level."""
+    """Return whether each link leads to a node that has the link's level."""
     if not len(levels) or levels.min() < 1 or levels.max() > LEVELS_MAX:
         return False
     rows = levels + 1

@@ -21,7 +21,7 @@ from stator_node.features.vectors.arrays.scores import Numbers, Vectors
 from stator_node.features.vectors.rows import FINGERPRINT, VECTOR
 
 PLAIN_PARTS_MAX: Final = 3  # without a graph
-WORN_SHARE: Final = 0.25  # of a graph's nodes, dead or lost: it is rebuilt
+WORN_SHARE: Final = 0.25  # A graph is rebuilt if this share of its nodes is dead or lost.
 # So many rows are worth a copy of the graph: while writes go on, and once they have paused.
 GROWTH_ROWS: Final = 256
 GROWTH_SHARE: Final = 0.01
@@ -30,7 +30,9 @@ GROWTH_ROWS_AT_REST: Final = 32
 
 @dataclass(frozen=True, slots=True)
 class Merged:
-    """`sources`: for each row of `part`, its number among all rows of the parts `before`.
+    """The result of a merge.
+
+    `sources` has, for each row of `part`, its number among all rows of the parts `before`.
 
     `linked` rows were added to a graph.
     """
@@ -41,7 +43,7 @@ class Merged:
     linked: int = 0
 
     def as_now(self, parts: Sequence[Part]) -> list[Part]:
-        """The present `parts`, with this one in place of those that it was made of."""
+        """Return the present `parts`, with the merged one in place of those that it was made of."""
         present = {id(each.keys): each for each in parts}
         taken = [present.pop(id(each.keys)) for each in self.before]
         part = self.part
@@ -53,9 +55,10 @@ class Merged:
 
 
 def to_join(parts: Sequence[Part]) -> list[Part]:
-    """Of these, the newest without a graph, and older ones that are not much larger or half dead.
+    """Return the parts without a graph that should be joined now, if any.
 
-    So a row is copied a logarithmic number of times.
+    They are the newest, and older ones that are not much larger or are half dead. So a row is
+    copied a logarithmic number of times.
     """
     plain = [each for each in parts if each.graph is None]
     chosen: list[Part] = []
@@ -68,7 +71,7 @@ def to_join(parts: Sequence[Part]) -> list[Part]:
 
 
 def joined(parts: Sequence[Part]) -> Merged:
-    """The rows that are alive, without a graph."""
+    """Join the rows that are alive into one part without a graph."""
     sources = np.concatenate([each.alive for each in parts]).nonzero()[0]
     keys = np.concatenate([each.keys[each.alive] for each in parts])
     facts = np.concatenate([each.facts[each.alive] for each in parts])
@@ -81,7 +84,7 @@ def joined(parts: Sequence[Part]) -> Merged:
 
 
 def needs_graph(definition: VectorDefinition, parts: Sequence[Part], *, is_at_rest: bool) -> bool:
-    """Whether `with_graph` has work."""
+    """Return whether `with_graph` has work."""
     graphed = next((each for each in parts if each.graph is not None), None)
     others = sum(each.alive_count for each in parts if each is not graphed)
     if graphed is None:
@@ -96,7 +99,7 @@ def with_graph(
     saved: Callable[[], Links | None],
     run_step: RunStep,
 ) -> Merged:
-    """All parts as one, with a graph unless few rows are left.
+    """Merge all parts into one, with a graph unless few rows are left.
 
     It grows from the graph that there is, or else from the `saved` links, unless those are worn.
     """
@@ -139,7 +142,7 @@ def links_of(part: Part) -> Links:
 
 
 def _originals(digests: NDArray[np.uint64]) -> Numbers:
-    """For each, where the first that is equal stands."""
+    """Return for each digest the position of the first that is equal to it."""
     _, firsts, which = np.unique(digests, return_index=True, return_inverse=True)
     return firsts[which]
 
@@ -156,7 +159,7 @@ def _is_worn(part: Part) -> bool:
 def _restored(
     definition: VectorDefinition, parts: Sequence[Part], links: Links
 ) -> tuple[Graph | None, Numbers]:
-    """The saved graph with the nodes that are still there, and which rows those are."""
+    """Return the saved graph with the nodes that are still there, and which rows those are."""
     rows = np.concatenate([each.alive for each in parts]).nonzero()[0]
     prints = np.concatenate([each.facts[:, FINGERPRINT] for each in parts])[rows]
     _, nodes, found = np.intersect1d(links.fingerprints, prints, return_indices=True)

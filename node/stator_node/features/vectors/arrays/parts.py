@@ -45,7 +45,7 @@ class Candidate(NamedTuple):
 
 
 class Wanted(NamedTuple):
-    """`places`: [start, end), unless all will do."""
+    """What a search asks for. `places` limits it to the hashes [start, end)."""
 
     vector: bytes
     top_k: int
@@ -55,7 +55,10 @@ class Wanted(NamedTuple):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Part:
-    """Its versions differ in `alive` alone, and share the object `keys`."""
+    """Some rows as arrays.
+
+    The versions of a part differ only in `alive`, and share the object `keys`.
+    """
 
     keys: NDArray[np.object_]
     facts: NDArray[np.uint64]
@@ -85,7 +88,7 @@ class Part:
 
     @property
     def size_bytes(self) -> int:
-        """Of the rows that are alive. The others go soon, or are a split's other half."""
+        """The bytes of the rows that are alive. The others go soon, or are a split's other half."""
         overhead = ROW_OVERHEAD_BYTES + (0 if self.graph is None else LINK_BYTES)
         return self.alive_count * (self.vectors.strides[0] + self.facts.strides[0] + overhead)
 
@@ -93,7 +96,7 @@ class Part:
         return replace(self, alive=alive, alive_count=int(np.count_nonzero(alive)))
 
     def within(self, start: int, end: int) -> Part:
-        """With the rows of other hashes dead."""
+        """Return the part with the rows outside the hashes [start, end) marked as dead."""
         places = self.facts[:, PLACE]
         return self.having(self.alive & (places >= start) & (places <= end - 1))
 
@@ -107,7 +110,10 @@ def exact_rows(definition: VectorDefinition) -> int:
 def changed(
     definition: VectorDefinition, parts: Sequence[Part], changes: Mapping[bytes, Row | None]
 ) -> list[Part]:
-    """The parts after writes; None removes a key. A row that stays the same stays where it is."""
+    """Return the parts after these writes, of which None removes a key.
+
+    A row that stays the same stays where it is.
+    """
     keys, rows = list(changes), list(changes.values())
     digests = np.array([key_digest(key) for key in keys], np.uint64)
     prints = np.array([row.facts[FINGERPRINT] if row else 0 for row in rows], np.uint64)
@@ -135,7 +141,7 @@ def changed(
 def search(
     definition: VectorDefinition, parts: Sequence[Part], wanted: Wanted
 ) -> tuple[list[Candidate], int]:
-    """The nearest rows, the nearest first, and how many were examined."""
+    """Return the nearest rows, the nearest first, and how many were examined."""
     query, distance = unpacked(wanted.vector, definition.dimensions), definition.distance
     found: list[Candidate] = []
     examined = 0
@@ -160,7 +166,7 @@ def score_of(definition: VectorDefinition, vector: bytes, query: bytes) -> float
 def _rows_to_score(
     definition: VectorDefinition, part: Part, wanted: Wanted, query: Vectors
 ) -> tuple[Numbers, int]:
-    """The graph's candidates and its breadth; or all that are selected, where they are few."""
+    """Return the graph's candidates and its breadth, or all selected rows and 0 if they are few."""
     if wanted.places is not None:
         part = part.within(*wanted.places)
     if wanted.condition != ANY_ENTRY:

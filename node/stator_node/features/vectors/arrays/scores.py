@@ -25,7 +25,7 @@ def unpacked(vectors: bytes, dimensions: int) -> Vectors:
 def scores_of(
     distance: DistanceFunction, vectors: Vectors, rows: Numbers, query: Vectors
 ) -> Scores:
-    """Of these rows. `query` has one."""
+    """Return the scores of these rows. `query` holds one vector."""
     wide, step = query[0].astype(np.float64), max(1, CHUNK_ELEMENTS // query.size)
     if len(rows) <= step:
         return _scores(distance, vectors.take(rows, 0).astype(np.float64), wide)
@@ -37,12 +37,12 @@ def scores_of(
 
 
 def nearest(distance: DistanceFunction, scores: Scores, count: int) -> Numbers:
-    """Where the nearest stand, in no order. There are more than `count`."""
+    """Return the positions of the `count` nearest scores, in no order. There must be more."""
     return np.argpartition(-scores if distance == "DOT_PRODUCT" else scores, count)[:count]
 
 
 def of_length_one(vectors: Vectors) -> Vectors:
-    """A zero vector stays."""
+    """Scale the vectors to length one. A zero vector stays as it is."""
     wide = vectors.astype(np.float64)
     lengths = np.sqrt(_squares(wide))
     lengths[lengths == 0] = 1
