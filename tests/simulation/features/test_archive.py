@@ -61,7 +61,9 @@ def the_store_stops_answering():
     with ending(run.world):
         run.bank.open()
         run.is_wanted, run.store.before = True, hang
-        run.archive_manager.pool_problems = partial(pool_problems, run.cluster.supervisor._view)
+        run.archive_manager.health.pool_problems = partial(
+            pool_problems, run.cluster.supervisor._view
+        )
         run.bank.admit({"g1": [({"transfer": 1}, 1.0)]})
         run.cluster.run(3.0)
         assert run.store.objects and not trouble()

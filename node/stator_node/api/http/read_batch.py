@@ -16,9 +16,13 @@ MEMBERS_MAX: Final = 64  # whose answers wait for each other
 
 
 class Member(Protocol):
-    """A connection. Neither method raises."""
+    """A connection that has received something. Its method never raises."""
 
     def parse_received(self) -> None: ...
+
+
+class Sender(Protocol):
+    """A connection that has an answer. Its method never raises."""
 
     def send(self, answer: bytes) -> None: ...
 
@@ -30,7 +34,7 @@ class ReadBatch:
 
     def __init__(self) -> None:
         self.received: list[Member] | None = None
-        self.answers: list[tuple[Member, bytes]] | None = None
+        self.answers: list[tuple[Sender, bytes]] | None = None
 
     def open(self) -> None:
         """Collect for the rest of this iteration of the loop."""
@@ -41,10 +45,10 @@ class ReadBatch:
     def _serve(self, members: list[Member]) -> None:
         self.received = None
         for first in range(0, len(members), MEMBERS_MAX):
-            answers: list[tuple[Member, bytes]] = []
+            answers: list[tuple[Sender, bytes]] = []
             self.answers = answers
             for member in members[first : first + MEMBERS_MAX]:
                 member.parse_received()
             self.answers = None
-            for member, answer in answers:
-                member.send(answer)
+            for sender, answer in answers:
+                sender.send(answer)

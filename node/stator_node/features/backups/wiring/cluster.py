@@ -35,7 +35,7 @@ def archive_and_service(
     partitions = ClusterPartitions(view, data.supervisor.descriptions.describe, clock)
     probes = objects is not None and data.probes_store
     manager = ArchiveManager(role.store, catalog, partitions, archive, clock, probes=probes)
-    manager.pool_problems = partial(pool_problems, view)
+    manager.health.pool_problems = partial(pool_problems, view)
     manager.shared.interval = _interval(role)
     if objects is not None:
         tell = data.supervisor.membership.note_peers_with_store

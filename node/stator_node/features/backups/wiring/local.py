@@ -29,7 +29,7 @@ def archive_and_service(
         catalog, data.commit, data.streams, archive, clock, data.volume.free_bytes, walker
     )
     manager = ArchiveManager(role.store, catalog, partitions, archive, clock)
-    manager.pool_problems = partial(of_process, "local", "", role.problems)
+    manager.health.pool_problems = partial(of_process, "local", "", role.problems)
     if role.settings.store is not None:
         manager.shared.interval = Interval(role.settings.store.interval_seconds)
     scan = ItemOperations(catalog.serving, data.executor).by_name()["Scan"]

@@ -96,7 +96,7 @@ def test_the_one_node_that_lacks_the_store_is_named_by_the_archives_status():
         async with cluster:
             await cluster.create_table()
             it, manager = ArchivedTable(cluster), cluster.archive_manager
-            manager.pool_problems = lambda: pool_problems(cluster.view)
+            manager.health.pool_problems = lambda: pool_problems(cluster.view)
             await manager.set_recovery(it.table, 35)
             await it.put("a", "first")
             leader, answers = cluster.leader(), asyncio.Event()

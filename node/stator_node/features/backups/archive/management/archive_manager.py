@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import defaultdict
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
+from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager, suppress
 from typing import Any
 
@@ -24,11 +24,11 @@ from stator_core.features.backups.evidence import PointEvidence, point_of_job
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
-from stator_core.problems import Cause, PartProblem
 from stator_node import machine, maintenance, periodic
-from stator_node.engine.object_store.bucket import Objects, StoreFailed
+from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive.management.compaction import Compaction
+from stator_node.features.backups.archive.management.health import ArchiveHealth
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.management.record_recovery import find_all
 from stator_node.features.backups.archive.management.removal import CLAIM_SECONDS, Claims
@@ -41,26 +41,21 @@ from stator_node.features.backups.archive.management.timeline_maintenance import
     TimelineMaintenance,
 )
 from stator_node.features.backups.archive.partitions import Partitions, Progress
-from stator_node.features.backups.archive.probes import PROBES, try_each_request
-from stator_node.features.backups.archive.problems import NoArchive, Problem
+from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.archive.writing.pool_watermark import PoolWatermark
 from stator_node.interfaces import Clock, ItemStore
-from stator_node.pending import Tasks, wait_until_set
+from stator_node.pending import Tasks
 
 logger = logging.getLogger(__name__)
 
 ROUND_SECONDS = 1.0
 HURRIED_SECONDS = 0.05
 IDLE_SECONDS = 60.0
-PROBE_SECONDS = 300.0
-PROBE_BESIDE_CLAIMS_SECONDS = 3600.0  # Claims already test the store every minute.
 ANSWER_SECONDS = 3.5
 # DynamoDB's latest restorable time stays at the moment of switching on for this long.
 FIRST_MOMENT_AGE_MAX = stamp_at(300_000)
 NO_ANSWER = "Not all partitions of the table have answered: try again."
 BEING_FOUND = "The record of backups is being read from the archive: try again."
-NOT_PROBED = "the object store has not answered the supervisor yet"
-NOT_REPORTED = "the storage nodes have not reported on the archive yet"
 NO_BASE = "the object store does not have the table's first full copy yet"
 UNCONFIRMED = "not all partitions have confirmed it since the server or supervisor started"
 GIVEN_UP = "the table's changes could not be kept for the archive without a gap"
@@ -94,7 +89,7 @@ class ArchiveManager:
         self.shared = shared
         self._catalog = catalog
         self._partitions = partitions
-        self._probes = probes
+        self.health = ArchiveHealth(shared, probes=probes)
         self._tasks = Tasks()
         self._works: dict[str, TimelineMaintenance] = {}
         self.watermark = PoolWatermark(shared, self._works)
@@ -102,10 +97,6 @@ class ArchiveManager:
         self._stored_windows = StoredWindows(shared, self.compaction, self._tasks)
         self._held: list[str] = []  # timelines that a request uses, which must not end
         self._passes_on = False  # an extra round tells partitions that a sibling has moved
-        self._reported_problem: Problem | None = None
-        self.pool_problems: Callable[[], list[PartProblem]] = list  # those of all processes
-        self._has_probed = False
-        self._has_reports = False  # whether some round had reports on all fed timelines
 
     # What backups, restores and exports ask.
 
@@ -168,7 +159,7 @@ class ArchiveManager:
     def why_not_stored(self, table: Table, window: Window) -> str:
         """Explain why a table with this window has no `stored_window`."""
         cause = UNCONFIRMED if self.is_latest_forgotten(window) else NO_BASE
-        more = f" ({trouble['message']})" if (trouble := self.trouble()) else ""
+        more = f" ({trouble['message']})" if (trouble := self.health.trouble()) else ""
         return f"The latest restorable time of table '{table.name}' is not known: {cause}{more}."
 
     def check_latest_known(self, table: Table, window: Window) -> None:
@@ -275,41 +266,14 @@ class ArchiveManager:
         "trouble" are null.
         """
         return {
-            "trouble": self.trouble(),
-            "awaited": self._awaited_evidence(),
+            "trouble": self.health.trouble(),
+            "awaited": self.health.awaited_evidence(),
             "tables": {
                 table.name: {"lag_seconds": round(work.lag_seconds, 3)}
                 for table in self._catalog.tables.values()
                 if (work := self._works.get(table.archive_timeline or ""))
             },
         }
-
-    def trouble(self) -> Problem | None:
-        failed = next(iter(self.shared.problems.present.values()), self._reported_problem)
-        return failed or self._silent_store()
-
-    def _silent_store(self) -> Problem | None:
-        """Return a problem if some process cannot use the store, though no work has failed yet."""
-        found = [it for it in self.pool_problems() if it.cause == Cause.OBJECT_STORE_FAILING.value]
-        if not found:
-            return None
-        more = f" and {len(found) - 1} more" if found[1:] else ""
-        message = f"at {found[0].where}{more}, {found[0].detail}"
-        return Problem(reason=StoreFailed.reason, message=message)
-
-    def _awaited_evidence(self) -> str | None:
-        """Return what must still answer before the lack of a problem means that all is well.
-
-        A store whose packets are dropped causes no problem until a request has timed out.
-        """
-        if self._probes and (not self._has_probed or self.shared.problems.outage.is_set()):
-            return NOT_PROBED
-        try:
-            self._partitions.check_able()
-        except ServiceUnavailable as unable:
-            return unable.message
-        is_fed = any(each.archive_timeline for each in self._catalog.tables.values())
-        return NOT_REPORTED if is_fed and not self._has_reports else None
 
     def families(self) -> Iterator[Family]:
         yield self.shared.problems.family()
@@ -472,8 +436,8 @@ class ArchiveManager:
         self._tasks.start(periodic.restarting(self.watermark.run))
         if not isinstance(shared.archive, NoArchive):
             self._tasks.start(periodic.restarting(self.compaction.run))
-        if self._probes:
-            self._tasks.start(periodic.restarting(self._probe))
+        if self.health.probes:
+            self._tasks.start(periodic.restarting(self.health.probe))
         try:
             while True:
                 pause = RETRY_SECONDS
@@ -521,11 +485,13 @@ class ArchiveManager:
         requests = {each.name: each.checkpoint(by_segments=by_segments) for each in works}
         interval = self.shared.interval.seconds
         reports = await self._partitions.progress(self._record.owner, requests, interval)
-        self._reported_problem = next((each.trouble for each in reports if each.trouble), None)
+        self.health.reported_problem = next(
+            (each.trouble for each in reports if each.trouble), None
+        )
         by_timeline = defaultdict(list)
         for each in reports:
             by_timeline[each.timeline].append(each)
-        self._has_reports |= all(by_timeline[work.name] for work in works)
+        self.health.has_reports |= all(by_timeline[work.name] for work in works)
         for work in works:
             self._look_after(work, by_timeline[work.name])
         self._stored_windows.confirm_unknown(works)
@@ -534,7 +500,7 @@ class ArchiveManager:
             and each.checkpoint(by_segments=by_segments) != requests[each.name]
             for each in works
         )
-        if self._reported_problem is None and (
+        if self.health.reported_problem is None and (
             self._passes_on or any(w.is_awaited() for w in works)
         ):
             return HURRIED_SECONDS
@@ -583,16 +549,3 @@ class ArchiveManager:
             for timeline in self._record.timelines if self._points.are_found else ():
                 # A timeline may have come with a retained point that another manager has left.
                 self._work(timeline)
-
-    async def _probe(self) -> None:
-        archive, problems, work = self.shared.archive, self.shared.problems, "trying the archive"
-        name = PROBES + machine.new_uuid().hex
-        while True:
-            with problems.noted(work):
-                await try_each_request(archive, name)
-                self._has_probed = True
-                problems.outage.clear()
-            seconds = PROBE_BESIDE_CLAIMS_SECONDS if self._record.timelines else PROBE_SECONDS
-            await asyncio.sleep(RETRY_SECONDS)
-            if work not in problems.present:
-                await wait_until_set(problems.outage, seconds - RETRY_SECONDS)

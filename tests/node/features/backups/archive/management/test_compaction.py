@@ -182,7 +182,8 @@ async def test_bundles_stay_once_a_copy_of_the_pool_is_known():
 @in_virtual_time
 async def test_a_pool_at_rest_makes_under_2000_requests_a_day_whatever_its_tables():
     pool = await ArchivedPool().make("One", "Two", "Three")
-    probing = asyncio.create_task(pool.process.archive_manager._probe())  # as a supervisor does
+    # A supervisor probes the store meanwhile.
+    probing = asyncio.create_task(pool.process.archive_manager.health.probe())
     for _ in range(40):
         await hours_pass(24)
     requests = requests_to(pool.archive)

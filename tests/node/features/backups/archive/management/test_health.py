@@ -6,7 +6,7 @@ from types import SimpleNamespace
 from stator_core.features.backups.archive import objects
 from stator_core.problems import Cause
 from stator_node.engine.object_store.retries import SAME_NAME_SECONDS
-from stator_node.features.backups.archive.management.archive_manager import (
+from stator_node.features.backups.archive.management.health import (
     NOT_PROBED,
     NOT_REPORTED,
     PROBE_SECONDS,
@@ -41,7 +41,7 @@ async def test_the_status_says_what_has_not_answered_yet_and_who_cannot_use_the_
     assert it.manager.status()["awaited"] is None
 
     cause, found = Cause.OBJECT_STORE_FAILING.value, [SimpleNamespace(cause="another")]
-    it.manager.pool_problems = lambda: found
+    it.manager.health.pool_problems = lambda: found
     for pod, message in (("a", "at a, silent"), ("b", "at a and 1 more, silent")):
         found.append(SimpleNamespace(cause=cause, where=pod, detail="silent"))
         assert it.manager.status()["trouble"] == {"reason": "StoreAway", "message": message}
