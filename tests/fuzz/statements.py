@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from fuzz.world import World, run
+from fuzz.world import InMemoryServer, run
 from stator_core.errors import DynamoDBError
 
 KEY = "WHERE pk = 'p' AND sk = 1"
@@ -56,7 +56,7 @@ async def _play(text: str) -> None:
 
 
 async def _outcome(text, parameters):
-    world, asked = World(), {"Statement": text, "Parameters": parameters}
+    world, asked = InMemoryServer(), {"Statement": text, "Parameters": parameters}
     try:
         answers = [
             await world.execute("ExecuteStatement", dict(asked)),

@@ -18,7 +18,7 @@ from google.protobuf.message import DecodeError
 
 from fuzz import dax, links, policies, seeds, statements, vectors
 from fuzz.mutation import mutate
-from fuzz.world import ACCOUNT, ITEMS, World, run
+from fuzz.world import ACCOUNT, ITEMS, InMemoryServer, run
 from stator_core.errors import DynamoDBError, InternalServerError, ValidationException
 from stator_core.limits import NESTING_LEVELS_MAX
 from stator_core.model.expressions.evaluate import compile_condition
@@ -265,7 +265,7 @@ def play(sequence: list[Any]) -> None:
 
 
 async def _play(sequence: list[Any]) -> None:
-    world = World()
+    world = InMemoryServer()
     try:
         for pair in sequence:
             match pair:

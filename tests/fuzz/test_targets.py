@@ -14,7 +14,7 @@ import pytest
 from hypothesis import strategies as st
 
 from fuzz import seeds, targets
-from fuzz.world import World, run
+from fuzz.world import InMemoryServer, run
 from stator_core.errors import DynamoDBError
 from stator_core.model.keys import keys
 
@@ -25,7 +25,7 @@ from stator_core.model.keys import keys
 )
 def test_every_seed_is_answered_with_success(operation: str, number: int) -> None:
     async def play() -> None:
-        world = World()
+        world = InMemoryServer()
         answer = await world.execute(operation, deepcopy(seeds.BODIES[operation][number]))
         await world.rest()
         await world.close()
@@ -36,7 +36,7 @@ def test_every_seed_is_answered_with_success(operation: str, number: int) -> Non
 
 def test_every_operation_has_a_seed() -> None:
     async def look() -> None:
-        world = World()
+        world = InMemoryServer()
         assert world.router.operations == seeds.BODIES.keys() | seeds.OF_REGIONS.keys()
         await world.close()
 
@@ -48,7 +48,7 @@ def test_the_world_sees_an_index_entry_that_is_missing(family: Literal["items", 
     """A check that cannot fail would make every fuzzer happy."""
 
     async def lose_one() -> None:
-        world = World()
+        world = InMemoryServer()
         world.check()
         table = world.catalog.tables["Music"]
         index = next(index for index in table.indexes if index.is_global == (family == "items"))

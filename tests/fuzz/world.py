@@ -1,10 +1,10 @@
 """A whole Stator without servers or disk, rebuilt for every input, and what must hold in it.
 
-Used by `targets.py`. `World.execute` does what a server does between parsing and answering: it
-hands a body to the router and takes bytes or a DynamoDBError. Anything else that comes out, an
-InternalServerError among it, is a finding. `check` looks at what the requests left behind: every
-stored item is canonical and of the size its header says, every index holds exactly the entries that
-follow from its table, and the size kept of each item collection is right.
+Used by `targets.py`. `InMemoryServer.execute` does what a server does between parsing and
+answering: it hands a body to the router and takes bytes or a DynamoDBError. Anything else that
+comes out, an InternalServerError among it, is a finding. `check` looks at what the requests left
+behind: every stored item is canonical and of the size its header says, every index holds exactly
+the entries that follow from its table, and the size kept of each item collection is right.
 """
 
 from __future__ import annotations
@@ -111,7 +111,7 @@ def run(work: Coroutine[Any, Any, None]) -> None:
     LOOP.run_until_complete(work)
 
 
-class World:
+class InMemoryServer:
     """One server: two tables, a few items, and nothing that survives the input."""
 
     def __init__(self) -> None:
@@ -253,7 +253,7 @@ async def _prepare() -> MemoryItemStore:
 
 async def _add_feed() -> dict[str, Any]:
     """Make FEED_TABLE with a record in its stream. Gives what a reader of the stream asks with."""
-    world = World()
+    world = InMemoryServer()
     await world.execute("CreateTable", copy.deepcopy(FEED_TABLE))
     await world.rest()
     await world.execute("PutItem", {"TableName": "Feed", "Item": {"pk": {"S": "k"}}})

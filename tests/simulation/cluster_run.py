@@ -30,7 +30,7 @@ from simulation.expiring_items import (
     is_enabled_late,
 )
 from simulation.machines.faults import EVERYTHING, Faults, Rhythm
-from simulation.machines.world import SimulationFailed, World
+from simulation.machines.world import SimulationFailed, Simulator
 from simulation.promise import PromiseBroken
 from simulation.stream_consumer import StreamConsumers
 from simulation.workloads import (
@@ -378,7 +378,7 @@ def run(seed: int) -> Report:
 
 
 @contextmanager
-def ending(world: World) -> Iterator[None]:
+def ending(world: Simulator) -> Iterator[None]:
     """The world ends with this block, and what fails in it tells the seed."""
     try:
         yield

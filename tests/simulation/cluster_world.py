@@ -24,7 +24,7 @@ from simulation.invariants.durability_checker import check_durable
 from simulation.machines.disk import HangingSyncs
 from simulation.machines.encrypted_disk import EncryptedDisk, is_sealed, seal_name
 from simulation.machines.network import LinkSettings
-from simulation.machines.world import Node, World
+from simulation.machines.world import Node, Simulator
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, new_partition
 from stator_core.engine.placement.types import Configuration
 from stator_core.model.keys.key_format import HASH_SPACE
@@ -101,10 +101,10 @@ class ClusterWorld:
     """Nodes n1, n2, … in as many zones, gateways g1, …, perhaps a supervisor, and a console."""
 
     def __init__(
-        self, seed: int, shape: Shape, tables: tuple[Table, ...], beside: World | None = None
+        self, seed: int, shape: Shape, tables: tuple[Table, ...], beside: Simulator | None = None
     ) -> None:
         """A cluster `beside` others has no console, and its names begin with x, or then y."""
-        self.world = beside or World(seed, links=LinkSettings())
+        self.world = beside or Simulator(seed, links=LinkSettings())
         x = ("y" if "xn1" in beside.nodes else "x") if beside else ""
         self.shape = shape
         self.tables = tables
@@ -351,7 +351,7 @@ async def _poll(view: ClusterView, seconds: float) -> None:
 class _Tracebacks(logging.Handler):
     """Ends the run where the product logs a bug that it survived."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: Simulator) -> None:
         super().__init__(logging.WARNING)
         self._world = world
 

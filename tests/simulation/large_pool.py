@@ -19,7 +19,7 @@ from simulation.cluster_world import CLUSTER_ID, PORT, Gateway
 from simulation.control.control_world import ACCOUNT
 from simulation.machines.clocks import NANOSECONDS
 from simulation.machines.virtual_loop import NodeLoop
-from simulation.machines.world import World
+from simulation.machines.world import Simulator
 from simulation.promise import PromiseBroken
 from simulation.workloads import HASH, RANGE, execute_until_done, make_table
 from stator_core.engine.partitions.changes import begun, first_configuration
@@ -81,7 +81,7 @@ def loop_of_turn(args: tuple) -> NodeLoop | None:
     return args[0].__self__ if is_turn else None
 
 
-class MeasuredWorld(World):
+class MeasuredWorld(Simulator):
     """Counts each node's processor time and messages. With `is_timed` that time passes too."""
 
     def __init__(self, seed: int) -> None:

@@ -66,7 +66,7 @@ class Disk:
         return Disk(replicas, dict(self.items), set(self.gone), dict(self.logged))
 
 
-class World:
+class MergeModel:
     """The groups, the nodes, and the requests that were ever sent."""
 
     def __init__(self, chance: random.Random, rules: Rules) -> None:
@@ -383,7 +383,7 @@ class World:
 
 def walk(seed: int, rules: Rules | None = None, steps: int = 250) -> dict[str, int]:
     """A random history, then calm. Raises AssertionError; gives how often each thing happened."""
-    world = World(random.Random(seed), rules or Rules())
+    world = MergeModel(random.Random(seed), rules or Rules())
     for _ in range(steps):
         world.step()
     for _ in range(6_000):

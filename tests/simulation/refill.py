@@ -15,7 +15,7 @@ from dataclasses import dataclass
 
 from stator_core.engine.placement.types import Action
 from support.engine.placement_invariants import leader_node
-from support.engine.placement_world import GIB, Group, Machine, World
+from support.engine.placement_world import GIB, Group, Machine, PlannedCluster
 from support.engine.plans import plan
 
 ZONES = ("z1", "z2", "z3")
@@ -38,9 +38,9 @@ class Refill:
         return self.replicas * COPY_SECONDS / 4 / self.seconds
 
 
-def pool(pods: int, partitions: int) -> World:
+def pool(pods: int, partitions: int) -> PlannedCluster:
     """Replicas and leaders lie evenly, but not always with the same peers."""
-    world, chance = World({f"n{n}": ZONES[n % 3] for n in range(pods)}), random.Random(1)
+    world, chance = PlannedCluster({f"n{n}": ZONES[n % 3] for n in range(pods)}), random.Random(1)
     zones = [[name for name, it in world.machines.items() if it.zone == zone] for zone in ZONES]
     turns = [
         itertools.chain.from_iterable(chance.sample(of, len(of)) for of in itertools.repeat(it))
@@ -58,7 +58,7 @@ def pool(pods: int, partitions: int) -> World:
     return world
 
 
-def replace_pods(world: World, lost: list[str]) -> None:
+def replace_pods(world: PlannedCluster, lost: list[str]) -> None:
     """Each gets an empty volume, as the operator gives it: it is a new node in the same zone."""
     for name in lost:
         machine = world.machines[name]
@@ -67,17 +67,17 @@ def replace_pods(world: World, lost: list[str]) -> None:
     world.tick()
 
 
-def last_zone(world: World) -> list[str]:
+def last_zone(world: PlannedCluster) -> list[str]:
     return [name for name, machine in world.machines.items() if machine.zone == ZONES[-1]]
 
 
-def timed_plan(world: World) -> tuple[tuple[Action, ...], float]:
+def timed_plan(world: PlannedCluster) -> tuple[tuple[Action, ...], float]:
     """The actions, and the processor time that the planner took."""
     given, began = (world.specification(), world.observation(), world.now), time.thread_time()
     return plan(*given), time.thread_time() - began
 
 
-def refill(world: World, lost: list[str], *, is_shared: bool = False) -> Refill:
+def refill(world: PlannedCluster, lost: list[str], *, is_shared: bool = False) -> Refill:
     """Until no partition names a lost pod any more."""
     replace_pods(world, lost)
     lacking = [group for group in world.groups.values() if group.descriptor.node_ids & set(lost)]
@@ -101,13 +101,13 @@ def refill(world: World, lost: list[str], *, is_shared: bool = False) -> Refill:
     return Refill(len(lacking), world.now - began, senders, longest)
 
 
-def _receiver(world: World, group: Group) -> str | None:
+def _receiver(world: PlannedCluster, group: Group) -> str | None:
     behind = (each for each in group.descriptor.learners if not world.is_good(group, each))
     return next((each.node_id for each in behind), None)
 
 
 def _copy_for_a_round(
-    world: World, copying: list[Group], copied: Counter[int], is_shared: bool
+    world: PlannedCluster, copying: list[Group], copied: Counter[int], is_shared: bool
 ) -> bool:
     """Returns whether any copy has ended."""
     world.now += ROUND_SECONDS

@@ -18,7 +18,7 @@ import orjson
 
 from simulation.cluster_world import Gateway
 from simulation.histories.stream_checker import PartitionFeed, records_of
-from simulation.machines.world import World
+from simulation.machines.world import Simulator
 from simulation.promise import PromiseBroken
 from simulation.workloads import execute
 from stator_core.errors import (
@@ -62,7 +62,7 @@ class ShardReader:
 class StreamConsumer:
     """One of them, with what it remembers through all lives of its gateway."""
 
-    def __init__(self, world: World, table: Table) -> None:
+    def __init__(self, world: Simulator, table: Table) -> None:
         self.shards: dict[str, ShardReader] = {}
         self._world = world
         self._table = table
@@ -180,7 +180,7 @@ class StreamConsumer:
 class StreamConsumers:
     """Those of all gateways."""
 
-    def __init__(self, world: World, table: Table) -> None:
+    def __init__(self, world: Simulator, table: Table) -> None:
         self._world = world
         self._table = table
         self._begun = False

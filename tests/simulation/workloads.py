@@ -18,7 +18,7 @@ import orjson
 
 from simulation.cluster_world import CONSOLE, Gateway
 from simulation.histories.history import Event
-from simulation.machines.world import World
+from simulation.machines.world import Simulator
 from stator_core.errors import (
     ConditionalCheckFailedException,
     DynamoDBError,
@@ -125,7 +125,7 @@ class Workload:
     """The clients of all gateways. `events` is the history; `outcomes` counts what came of it."""
 
     def __init__(
-        self, world: World, keys: list[Key], *, clients: int, pause_seconds: float
+        self, world: Simulator, keys: list[Key], *, clients: int, pause_seconds: float
     ) -> None:
         """`clients` for each gateway, each with a mean pause between two operations."""
         self.world = world

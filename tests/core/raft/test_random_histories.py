@@ -9,7 +9,7 @@ import os
 
 import pytest
 
-from support.raft.world import World
+from support.raft.world import RaftSimulator
 
 SEEDS = int(os.environ.get("RAFT_SEEDS", "24"))
 ONLY = os.environ.get("RAFT_SEED")
@@ -21,7 +21,7 @@ EACH = [pytest.param(n, marks=() if n < QUICK_SEEDS else pytest.mark.long) for n
 @pytest.mark.parametrize("seed", [int(ONLY)] if ONLY else EACH)
 def test_no_history_breaks_a_promise_and_calm_brings_back_service(seed: int) -> None:
     """Ongaro and Ousterhout 2014, figure 3, and linearizable reads (thesis 6.4), under faults."""
-    world = World(seed, replicas=5 if seed % 3 == 2 else 3)
+    world = RaftSimulator(seed, replicas=5 if seed % 3 == 2 else 3)
     world.run(STEPS)
     world.settle()
 
@@ -33,7 +33,7 @@ def test_no_history_breaks_a_promise_and_calm_brings_back_service(seed: int) -> 
 def test_histories_are_rich_enough_to_prove_something() -> None:
     totals: dict[str, int] = {}
     for seed in range(1_000, 1_012):
-        world = World(seed, replicas=3)
+        world = RaftSimulator(seed, replicas=3)
         world.run(STEPS)
         for name, count in world.counts.items():
             totals[name] = totals.get(name, 0) + count

@@ -176,6 +176,6 @@ class SavingRaft(Raft):
 )
 def test_random_histories_stay_safe_and_live(seed, monkeypatch):
     monkeypatch.setattr(world, "Raft", SavingRaft)
-    history = world.World(seed, replicas=3)
+    history = world.RaftSimulator(seed, replicas=3)
     history.run(3_000)
     history.settle()

@@ -39,7 +39,7 @@ def pod(name: str, component: str = naming.GATEWAY, pool: str = POOL, **status: 
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "status": status}
 
 
-class World:
+class PoolWithGateways:
     """A pool with four gateways, and an operator that may be another one any time."""
 
     def __init__(self, server: FakeApi) -> None:
@@ -78,10 +78,10 @@ class World:
         return dict.fromkeys(GATEWAYS, version) | others
 
 
-def play(scene: Callable[[World], Awaitable[None]]) -> None:
+def play(scene: Callable[[PoolWithGateways], Awaitable[None]]) -> None:
     async def played() -> None:
         async with FakeApi() as server:
-            world = World(server)
+            world = PoolWithGateways(server)
             try:
                 await asyncio.wait_for(scene(world), 60)
             finally:
@@ -105,7 +105,7 @@ def test_pods_that_run_and_bear_another_version_are_behind() -> None:
 
 
 def test_a_changed_key_is_told_to_every_gateway_of_the_pool_and_to_nobody_else() -> None:
-    async def scene(world: World) -> None:
+    async def scene(world: PoolWithGateways) -> None:
         await world.once()
         version = world.put_keys("AKIAFIRST first\nAKIASECOND second\n")
         await world.once()
@@ -118,7 +118,7 @@ def test_a_changed_key_is_told_to_every_gateway_of_the_pool_and_to_nobody_else()
 
 
 def test_nothing_is_written_or_listed_while_the_keys_stay_as_they_are() -> None:
-    async def scene(world: World) -> None:
+    async def scene(world: PoolWithGateways) -> None:
         await world.once()
         world.server.asked.clear()
         for _ in range(3):
@@ -134,7 +134,7 @@ def test_nothing_is_written_or_listed_while_the_keys_stay_as_they_are() -> None:
 def test_a_pod_that_is_made_later_is_told_of_the_next_change() -> None:
     """It begins with the Secret as it is then."""
 
-    async def scene(world: World) -> None:
+    async def scene(world: PoolWithGateways) -> None:
         await world.once()
         world.server.put(pod("gateway-e"))
         await world.once()
@@ -148,7 +148,7 @@ def test_a_pod_that_is_made_later_is_told_of_the_next_change() -> None:
 
 
 def test_an_operator_that_begins_finds_whom_nobody_has_told() -> None:
-    async def scene(world: World) -> None:
+    async def scene(world: PoolWithGateways) -> None:
         await world.once()
         version = world.put_keys("AKIASECOND second\n")
         world.begin()
@@ -168,7 +168,7 @@ def test_an_operator_that_begins_finds_whom_nobody_has_told() -> None:
 def test_killed_at_any_write_the_next_operator_tells_the_rest_once(
     number: int, after: bool
 ) -> None:
-    async def scene(world: World) -> None:
+    async def scene(world: PoolWithGateways) -> None:
         await world.once()
         version = world.put_keys("AKIASECOND second\n")
         world.server.asked.clear()
@@ -201,7 +201,7 @@ def test_killed_at_any_write_the_next_operator_tells_the_rest_once(
 
 
 def test_what_one_pod_refuses_holds_up_no_other_and_is_tried_again() -> None:
-    async def scene(world: World) -> None:
+    async def scene(world: PoolWithGateways) -> None:
         def refuse_one(asked: Asked) -> web.Response | None:
             is_it = asked.is_write and asked.name == GATEWAYS[0]
             return refusal(403, "Forbidden") if is_it else None
@@ -222,7 +222,7 @@ def test_what_one_pod_refuses_holds_up_no_other_and_is_tried_again() -> None:
 
 
 def test_a_pod_that_is_gone_or_another_by_now_needs_nothing() -> None:
-    async def scene(world: World) -> None:
+    async def scene(world: PoolWithGateways) -> None:
         def just_before(asked: Asked) -> web.Response | None:
             if asked.is_write and asked.name == GATEWAYS[0]:
                 world.server.remove("pods", NAMESPACE, asked.name)
@@ -242,7 +242,7 @@ def test_a_pod_that_is_gone_or_another_by_now_needs_nothing() -> None:
 
 
 def test_without_the_secret_nothing_is_told_and_its_successor_is() -> None:
-    async def scene(world: World) -> None:
+    async def scene(world: PoolWithGateways) -> None:
         await world.once()
         world.server.remove("secrets", NAMESPACE, "default-access-keys")
         world.server.asked.clear()
@@ -257,7 +257,7 @@ def test_without_the_secret_nothing_is_told_and_its_successor_is() -> None:
 
 
 def test_an_api_server_that_does_not_answer_is_asked_again() -> None:
-    async def scene(world: World) -> None:
+    async def scene(world: PoolWithGateways) -> None:
         version = world.put_keys("AKIASECOND second\n")
         for plural in ("secrets", "pods"):
             world.server.answers = lambda asked, plural=plural: (  # type: ignore[misc]
@@ -273,7 +273,7 @@ def test_an_api_server_that_does_not_answer_is_asked_again() -> None:
 
 
 def test_keys_are_neither_read_nor_shown() -> None:
-    async def scene(world: World) -> None:
+    async def scene(world: PoolWithGateways) -> None:
         await world.once()
         world.put_keys("AKIASECOND second-secret\n")
         await world.once()
@@ -290,7 +290,7 @@ def test_keys_are_neither_read_nor_shown() -> None:
 
 
 def test_what_is_written_is_among_the_metrics() -> None:
-    async def scene(world: World) -> None:
+    async def scene(world: PoolWithGateways) -> None:
         await world.once()
         assert f'kind="Pod"}} {len(GATEWAYS)}' in world.metrics.text()
 

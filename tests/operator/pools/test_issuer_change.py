@@ -26,7 +26,7 @@ ISSUERS = {name: (pair, pair.certificate) for name, pair in AUTHORITIES.items()}
 }
 
 
-class World:
+class PoolWithIssuer:
     """`owns_secrets`: cert-manager runs with --enable-certificate-owner-ref."""
 
     def __init__(self, source, owns_secrets=False):
@@ -112,7 +112,7 @@ class World:
     "old, new", [("Operator", "first"), ("first", "Operator"), ("first", "second")]
 )
 def test_pods_accept_each_other_throughout_a_change(old, new, owns_secrets):
-    world = World(old, owns_secrets)
+    world = PoolWithIssuer(old, owns_secrets)
     assert [each.reason for each in world.run(new, 4)] == ["IssuerChanges"]
     world.assert_at_rest_with(new)
     assert STAGED not in world.objects
@@ -122,7 +122,7 @@ def test_pods_accept_each_other_throughout_a_change(old, new, owns_secrets):
 @pytest.mark.parametrize("seed", range(6))
 def test_the_spec_may_change_and_the_operator_may_die_at_any_step(seed):
     chance = random.Random(seed)
-    world = World(chance.choice(SOURCES), owns_secrets=seed % 2)
+    world = PoolWithIssuer(chance.choice(SOURCES), owns_secrets=seed % 2)
     for source in chance.choices([*SOURCES, *SOURCES, "absent", "acme"], k=5):
         for _ in range(chance.randint(1, 9)):
             world.run(source, 1, writes=chance.choice([None, None, 1, 2, 3]))
@@ -139,7 +139,7 @@ def test_the_spec_may_change_and_the_operator_may_die_at_any_step(seed):
     ],
 )
 def test_an_issuer_that_does_not_work_never_reaches_the_pods(old, issuer, reason, words):
-    world = World(old)
+    world = PoolWithIssuer(old)
     before = world.mounted()
     (waiting,) = world.run(issuer, 6)
     assert (waiting.reason, world.mounted()) == (reason, before)
@@ -148,13 +148,13 @@ def test_an_issuer_that_does_not_work_never_reaches_the_pods(old, issuer, reason
 
 
 def test_the_operator_renews_until_the_new_issuer_works():
-    world = World("Operator")
+    world = PoolWithIssuer("Operator")
     world.run("absent", 6, seconds=20 * 24 * HOUR)
     assert world.mounted().made_at > START
 
 
 def test_somebody_elses_secret_is_not_given_to_cert_manager():
-    world = World("Operator")
+    world = PoolWithIssuer("Operator")
     world.objects[STAGED] = {"kind": "Secret", "metadata": {"name": STAGED[1]}}
     assert [each.reason for each in world.run("first", 2)] == ["SecretTaken"]
     assert "data" not in world.objects[STAGED]

@@ -31,7 +31,7 @@ HOUR = 3_600.0
 
 
 @dataclass
-class World:
+class RenewedSecrets:
     """A pool's two Secrets, and every version of what pods were ever given."""
 
     kept: list[KeptAuthority] = field(default_factory=list)
@@ -72,7 +72,7 @@ class World:
         return [*before[-1:], *current]
 
 
-def assert_all_accept_each_other(world: World, now: float) -> None:
+def assert_all_accept_each_other(world: RenewedSecrets, now: float) -> None:
     seen = world.seen(now)
     for one in seen:
         assert one.ends_at > now, "nobody shows what has ended"
@@ -84,7 +84,7 @@ def assert_all_accept_each_other(world: World, now: float) -> None:
 def test_pods_accept_each_other_whatever_happens_to_the_operator(seed: int) -> None:
     """It is away for days, is killed between two steps, people ask for rotations, keys are lost."""
     random = Random(seed)
-    world, now, word = World(), 1_000_000.0, ""
+    world, now, word = RenewedSecrets(), 1_000_000.0, ""
     for _ in range(300):
         if random.random() < 0.02:
             word = f"word-{now}"
@@ -103,7 +103,7 @@ def test_pods_accept_each_other_whatever_happens_to_the_operator(seed: int) -> N
                 assert_all_accept_each_other(world, moment)
 
 
-def run_until_rest(world: World, wanted: Wanted, now: float) -> float:
+def run_until_rest(world: RenewedSecrets, wanted: Wanted, now: float) -> float:
     """An operator that looks every minute. Returns when it did something for the last time."""
     last = now
     while now <= last + 2 * SPREAD:
@@ -115,7 +115,7 @@ def run_until_rest(world: World, wanted: Wanted, now: float) -> float:
 
 
 def test_a_new_pool_has_all_it_needs_at_once() -> None:
-    world = World()
+    world = RenewedSecrets()
 
     assert run_until_rest(world, WANTED, 0.0) == 0.0
 
@@ -124,7 +124,7 @@ def test_a_new_pool_has_all_it_needs_at_once() -> None:
 
 
 def test_a_certificate_is_renewed_when_a_third_is_left_by_the_same_authority() -> None:
-    world = World()
+    world = RenewedSecrets()
     run_until_rest(world, WANTED, 0.0)
 
     assert next_step(WANTED, world.observed(), LIFETIME * 2 / 3 - 1) is None
@@ -132,7 +132,7 @@ def test_a_certificate_is_renewed_when_a_third_is_left_by_the_same_authority() -
 
 
 def test_a_shorter_lifetime_counts_for_what_there_is() -> None:
-    world = World()
+    world = RenewedSecrets()
     run_until_rest(world, WANTED, 0.0)
     shorter = replace(WANTED, lifetime_seconds=LIFETIME / 3)
 
@@ -140,7 +140,7 @@ def test_a_shorter_lifetime_counts_for_what_there_is() -> None:
 
 
 def test_other_names_are_signed_at_once() -> None:
-    world = World()
+    world = RenewedSecrets()
     run_until_rest(world, WANTED, 0.0)
     wanted = replace(WANTED, names=("gateway", "other"))
 
@@ -148,7 +148,7 @@ def test_other_names_are_signed_at_once() -> None:
 
 
 def test_an_authority_is_replaced_before_it_ends() -> None:
-    world = World()
+    world = RenewedSecrets()
     now = AUTHORITY_SECONDS * 2 / 3 + 1
     world.kept = [KeptAuthority("old", 0.0, AUTHORITY_SECONDS)]
     world.given = ObservedCertificate("old", now, now + LIFETIME, ("old",), 0.0, NAMES)
@@ -161,7 +161,7 @@ def test_an_authority_is_replaced_before_it_ends() -> None:
 
 
 def test_a_word_asks_for_one_new_authority_and_not_for_two() -> None:
-    world = World()
+    world = RenewedSecrets()
     now = run_until_rest(world, WANTED, 0.0)
     wanted = replace(WANTED, rotation="2026-11")
 

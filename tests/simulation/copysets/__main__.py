@@ -14,7 +14,7 @@ from simulation.copysets import placements
 from simulation.copysets.write_counts import counts_for_a_write
 from simulation.large_pool import ZONES, Size
 from simulation.measure import report
-from support.engine.placement_world import World
+from support.engine.placement_world import PlannedCluster
 
 PLACEMENTS = {
     "restored": placements.restored,
@@ -41,7 +41,7 @@ def measure(name: str, pods: int, rate: float, seconds: float) -> dict[str, str]
     }
 
 
-def repair_seconds(world: World, *, is_shared: bool) -> float:
+def repair_seconds(world: PlannedCluster, *, is_shared: bool) -> float:
     """Any pod of the zone may receive a copy. A repair that kept the copysets would be slower."""
     names = list(world.machines)
     return fmean(

@@ -9,7 +9,7 @@ from simulation.large_pool import ZONES, Placement
 from simulation.promise import PromiseBroken
 from stator_core.engine.placement.types import TableSpecification
 from support.engine.placement_invariants import leader_node
-from support.engine.placement_world import GIB, Machine, World
+from support.engine.placement_world import GIB, Machine, PlannedCluster
 from support.engine.plans import plan
 
 TABLES = 4
@@ -18,12 +18,12 @@ PARTITION_BYTES = 8 * GIB
 ROUNDS_MAX = 1_000
 
 
-def restored(pods: int) -> World:
+def restored(pods: int) -> PlannedCluster:
     """The tables are created with all their partitions, as by a restore or an import."""
     return _with_tables(pods, PARTITIONS_EACH)
 
 
-def grown(pods: int) -> World:
+def grown(pods: int) -> PlannedCluster:
     """The tables begin with one partition on three pods. Data and pods then double together."""
     world, partitions = _with_tables(len(ZONES), 1), 1
     while partitions < PARTITIONS_EACH:
@@ -35,9 +35,9 @@ def grown(pods: int) -> World:
     return world
 
 
-def in_copysets(pods: int, sets_of_a_pod: int = 1) -> World:
+def in_copysets(pods: int, sets_of_a_pod: int = 1) -> PlannedCluster:
     """All partitions lie on a few fixed sets of three pods, which lead in turns."""
-    world = World({})
+    world = PlannedCluster({})
     _add_pods(world, pods)
     zones = [[name for name, it in world.machines.items() if it.zone == zone] for zone in ZONES]
     placed = []
@@ -52,7 +52,7 @@ def in_copysets(pods: int, sets_of_a_pod: int = 1) -> World:
     return world
 
 
-def placement_of(world: World) -> Placement:
+def placement_of(world: PlannedCluster) -> Placement:
     return [
         (leader_node(group), *sorted(group.descriptor.node_ids - {leader_node(group)}))
         for group in world.groups.values()
@@ -69,8 +69,8 @@ def mean_peers(placement: Placement) -> float:
     return fmean(map(len, peers.values()))
 
 
-def _with_tables(pods: int, partitions: int) -> World:
-    world = World({})
+def _with_tables(pods: int, partitions: int) -> PlannedCluster:
+    world = PlannedCluster({})
     _add_pods(world, pods)
     for number in range(1, TABLES + 1):
         world.tables[number] = TableSpecification(
@@ -84,13 +84,13 @@ def _with_tables(pods: int, partitions: int) -> World:
     return world
 
 
-def _add_pods(world: World, total: int) -> None:
+def _add_pods(world: PlannedCluster, total: int) -> None:
     for number in range(len(world.machines), total):
         zone = ZONES[number % len(ZONES)]
         world.machines[f"n{number + 1}"] = Machine(zone, capacity_bytes=2_000 * GIB)
 
 
-def _settle(world: World) -> None:
+def _settle(world: PlannedCluster) -> None:
     for _ in range(ROUNDS_MAX):
         world.tick(world.configuration.split_rest_seconds)
         if not (actions := plan(world.specification(), world.observation(), world.now)):

@@ -74,8 +74,8 @@ class Operation:
 class HistoryWriter:
     """Appends events to a text file. Safe for the threads of one process.
 
-    `clock` must never go back. The simulator gives `World.stamp`, which no two events share; real
-    processes give `time.monotonic_ns`, which all processes of one machine share.
+    `clock` must never go back. The simulator gives `Simulator.stamp`, which no two events share;
+    real processes give `time.monotonic_ns`, which all processes of one machine share.
     """
 
     def __init__(self, sink: TextIO, clock: Callable[[], int]) -> None:

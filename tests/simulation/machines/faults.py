@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from simulation.gray_failures.wrong_clocks import WrongClocks
 from simulation.machines.firewalls import Firewalls
 from simulation.machines.network import LinkSettings
-from simulation.machines.world import Node, World
+from simulation.machines.world import Node, Simulator
 
 # fault -> how often, beside the others. A scenario hands in its own choice of them.
 EVERYTHING: Mapping[str, float] = {
@@ -54,7 +54,7 @@ class Faults:
 
     def __init__(
         self,
-        world: World,
+        world: Simulator,
         kinds: Mapping[str, float] = EVERYTHING,
         *,
         rhythm: Rhythm | None = None,

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import random
 
-from simulation.machines.world import World
+from simulation.machines.world import Simulator
 
 
 class Firewalls:
     """Half of the seeds have none. It draws from a chance of its own."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: Simulator) -> None:
         self._network = world.network
         self._chance = random.Random(f"firewalls {world.seed}")
         self._share = self._chance.choice((0.0, 0.7))

@@ -18,7 +18,7 @@ from zlib import crc32
 from simulation.machines.streams import Streams
 
 if TYPE_CHECKING:
-    from simulation.machines.world import World
+    from simulation.machines.world import Simulator
 
 Receive = Callable[[str, bytes], None]  # source, payload
 
@@ -42,7 +42,7 @@ class LinkSettings:
 class Network:
     """All links of a world. A node that is down neither sends nor receives."""
 
-    def __init__(self, world: World, settings: LinkSettings | None = None) -> None:
+    def __init__(self, world: Simulator, settings: LinkSettings | None = None) -> None:
         self.world = world
         self.settings = settings or LinkSettings()
         self.streams = Streams(self)

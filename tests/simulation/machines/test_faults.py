@@ -6,16 +6,16 @@ import pytest
 
 from simulation.machines.faults import EVERYTHING, Faults, Rhythm
 from simulation.machines.test_world import NAMES, Gossip
-from simulation.machines.world import World
+from simulation.machines.world import Simulator
 
 pytestmark = pytest.mark.long
 
 FAST = Rhythm(pause_seconds=0.05, fault_seconds=0.2)
 
 
-def harassed(seed: int, down_max: int = 1, seconds: float = 10.0) -> tuple[World, Faults, int]:
+def harassed(seed: int, down_max: int = 1, seconds: float = 10.0) -> tuple[Simulator, Faults, int]:
     """(world, faults, the most nodes that were down at once)."""
-    world = World(seed)
+    world = Simulator(seed)
     for name in NAMES:
         world.add_node(name, Gossip)
     faults = Faults(world, rhythm=FAST, down_max=down_max)
@@ -60,7 +60,7 @@ def test_faults_are_part_of_the_seed() -> None:
 
 
 def test_a_scenario_chooses_its_faults() -> None:
-    world = World(1)
+    world = Simulator(1)
     world.add_node("n1", lambda _: None)
     faults = Faults(world, {"clock jump": 1}, rhythm=FAST)
     faults.begin()

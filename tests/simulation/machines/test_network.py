@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 
 from simulation.machines.network import LinkSettings
-from simulation.machines.world import World
+from simulation.machines.world import Simulator
 
 
-def world_of(seed: int = 1, **settings: Any) -> tuple[World, list[tuple[str, str, bytes]]]:
+def world_of(seed: int = 1, **settings: Any) -> tuple[Simulator, list[tuple[str, str, bytes]]]:
     """Three nodes that write down what they receive: (target, source, payload)."""
-    world = World(seed, links=LinkSettings(**settings))
+    world = Simulator(seed, links=LinkSettings(**settings))
     received: list[tuple[str, str, bytes]] = []
     for name in ("a", "b", "c"):
         boot = lambda node: world.network.listen(
@@ -24,7 +24,7 @@ def world_of(seed: int = 1, **settings: Any) -> tuple[World, list[tuple[str, str
     return world, received
 
 
-def send_all(world: World, payload: bytes = b"x") -> None:
+def send_all(world: Simulator, payload: bytes = b"x") -> None:
     for source in "abc":
         for target in "abc":
             if source != target:

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from simulation.machines.network import LinkSettings
-from simulation.machines.world import Node, World
+from simulation.machines.world import Node, Simulator
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Links
 from stator_node.engine.transport.server import FrameServer, Request
@@ -47,7 +47,7 @@ class Pair:
     """Node "server" listens, node "client" has connected to it."""
 
     def __init__(self, seed: int = 1, **settings: Any) -> None:
-        self.world = World(seed, links=LinkSettings(**settings))
+        self.world = Simulator(seed, links=LinkSettings(**settings))
         self.served: list[Talker] = []
         self.client = Talker()
         self.errors: list[str] = []
@@ -214,7 +214,7 @@ class Echo:
 
 
 def test_the_products_own_transport_runs_in_the_world_and_finds_its_way_back() -> None:
-    world = World(5)
+    world = Simulator(5)
     names = ["n1", "n2", "n3"]
     for name in names:
         world.add_node(name, lambda node: Echo(node, [one for one in names if one != node.name]))

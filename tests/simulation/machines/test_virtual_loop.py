@@ -11,11 +11,11 @@ from typing import Any
 import pytest
 
 from simulation.machines.disk import DiskSettings
-from simulation.machines.world import Node, SimulationFailed, World
+from simulation.machines.world import Node, SimulationFailed, Simulator
 
 
-def one_node(boot: Any, seed: int = 1, disk: DiskSettings | None = None) -> tuple[World, Node]:
-    world = World(seed)
+def one_node(boot: Any, seed: int = 1, disk: DiskSettings | None = None) -> tuple[Simulator, Node]:
+    world = Simulator(seed)
     return world, world.add_node("n", boot, disk=disk)
 
 

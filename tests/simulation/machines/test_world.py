@@ -17,7 +17,7 @@ from simulation.histories.history import HistoryWriter, operations_of
 from simulation.histories.linearizability import check
 from simulation.histories.no_lost_write_checker import NoLostWriteChecker
 from simulation.machines.network import LinkSettings
-from simulation.machines.world import Node, SimulationFailed, World
+from simulation.machines.world import Node, SimulationFailed, Simulator
 from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.interfaces import StorageFailed
 from support.virtual_hosts import ExecutorSyncs
@@ -47,9 +47,9 @@ class Gossip:
         self.node.loop.call_later(chance.uniform(0.005, 0.03), self.tell)
 
 
-def gossip(seed: int, seconds: float = 5.0) -> World:
+def gossip(seed: int, seconds: float = 5.0) -> Simulator:
     """A run with every kind of fault."""
-    world = World(seed, links=HOSTILE)
+    world = Simulator(seed, links=HOSTILE)
     for name in NAMES:
         world.add_node(name, Gossip, zone=name)
     nodes, chance = world.nodes, world.random
@@ -103,7 +103,7 @@ def test_no_order_of_hashing_leaks_into_a_run() -> None:
 
 def test_one_differing_byte_on_a_disk_makes_another_trace() -> None:
     def run(value: bytes) -> str:
-        world = World(1)
+        world = Simulator(1)
         world.add_node("n", lambda node: node.disk.write([("items", b"k", value)], sync=True))
         world.run()
         return world.trace_hash()
@@ -112,7 +112,7 @@ def test_one_differing_byte_on_a_disk_makes_another_trace() -> None:
 
 
 def test_a_run_until_something_holds_stops_there() -> None:
-    world = World(1)
+    world = Simulator(1)
     seen: list[int] = []
     for second in range(10):
         world.after(second, seen.append, second)
@@ -123,7 +123,7 @@ def test_a_run_until_something_holds_stops_there() -> None:
 
 
 def test_a_world_that_goes_in_circles_ends() -> None:
-    world = World(9)
+    world = Simulator(9)
 
     def again() -> None:
         world.after(0, again)
@@ -135,7 +135,7 @@ def test_a_world_that_goes_in_circles_ends() -> None:
 
 
 def test_stamps_grow_though_time_stands_still() -> None:
-    world = World(1)
+    world = Simulator(1)
 
     assert [world.stamp() for _ in range(3)] == [1, 2, 3]
 
@@ -170,7 +170,7 @@ class Register:
 
 def crash_run(seed: int, *, early: bool) -> tuple[list[Any], dict[str, Any]]:
     """Writes, five power cuts, and what is there at the end: (history, items)."""
-    world = World(seed)
+    world = Simulator(seed)
     sink = io.StringIO()
     history = HistoryWriter(sink, world.stamp)
     node = world.add_node("n", lambda node: Register(node, history, early))
@@ -236,7 +236,7 @@ def test_a_disk_that_refuses_reaches_the_product_as_its_own_error() -> None:
         except StorageFailed as error:
             seen.append(str(error))
 
-    world = World(1)
+    world = Simulator(1)
     world.add_node("n", boot)
     world.run()
 
@@ -244,7 +244,7 @@ def test_a_disk_that_refuses_reaches_the_product_as_its_own_error() -> None:
 
 
 def test_faults_are_scheduled_in_true_time() -> None:
-    world = World(1)
+    world = Simulator(1)
     lives: list[float] = []
     node = world.add_node("n", lambda _: lives.append(world.now / 1e9))
     kill: Callable[[], None] = node.kill

@@ -1,12 +1,12 @@
 """The deterministic world: one seed, one thread, virtual time, nodes that fail on purpose.
 
-A test makes a `World(seed)`, adds nodes with a `boot` that builds the product in them, schedules
-faults and workloads, and runs. All chance comes from `world.random`, all order from one heap of
-(time, number), so a seed gives the same run, event for event: `trace_hash` proves it. What goes
-wrong in a node's callback ends the run with `SimulationFailed`, which tells the seed, the time and
-the last events.
+A test makes a `Simulator(seed)`, adds nodes with a `boot` that builds the product in them,
+schedules faults and workloads, and runs. All chance comes from `world.random`, all order from one
+heap of (time, number), so a seed gives the same run, event for event: `trace_hash` proves it. What
+goes wrong in a node's callback ends the run with `SimulationFailed`, which tells the seed, the time
+and the last events.
 
-    world = World(seed)
+    world = Simulator(seed)
     for name in ("n1", "n2", "n3"):
         world.add_node(name, boot, zone=name)
     world.after(2.0, world.nodes["n1"].cut_power)
@@ -42,7 +42,7 @@ class SimulationFailed(AssertionError):
     """Something that must not happen has happened in the simulated world."""
 
 
-class World:
+class Simulator:
     """See the module. `now` is true time in nanoseconds since the beginning."""
 
     def __init__(
@@ -185,7 +185,7 @@ class Node:
     """A machine: a clock and a disk that stay, and one life of the process after the other."""
 
     def __init__(
-        self, world: World, name: str, boot: Boot, zone: str, disk: DiskSettings | None
+        self, world: Simulator, name: str, boot: Boot, zone: str, disk: DiskSettings | None
     ) -> None:
         self.world = world
         self.name = name

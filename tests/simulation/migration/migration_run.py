@@ -1,7 +1,7 @@
 """One seed of a migration: a hard source, writers, kills and long pauses, and then the switch.
 
-The run must end with "safe", and `World` checks each time that it is said. The only failure that a
-seed may meet is the trimming of records that it has not read for a day.
+The run must end with "safe", and `SimulatedMigration` checks each time that it is said. The only
+failure that a seed may meet is the trimming of records that it has not read for a day.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import random
 from collections import Counter
 
 from simulation.migration.hard_stream import DAY, HOUR, KEYS, Liberties
-from simulation.migration.migration_world import World
+from simulation.migration.migration_world import SimulatedMigration
 from stator_node.cli.migration import actions
 
 VIEWS = ("NEW_AND_OLD_IMAGES", "NEW_IMAGE", "OLD_IMAGE", "KEYS_ONLY")
@@ -22,7 +22,7 @@ def run(seed):
     """Returns how often each hard thing has happened."""
     print(f"seed {seed}")
     chance = random.Random(f"liberties {seed}")
-    world = World(seed, _liberties(chance), _liberties(chance))
+    world = SimulatedMigration(seed, _liberties(chance), _liberties(chance))
     return world.play(_Story(world).tell)
 
 

@@ -74,7 +74,7 @@ class _Stop:
             raise endpoint.Stopped
 
 
-class World:
+class SimulatedMigration:
     """`said` has the lines of all commands."""
 
     def __init__(self, seed=0, source=None, target=None):

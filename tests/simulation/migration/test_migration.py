@@ -6,7 +6,7 @@ import pytest
 
 from simulation.migration import migration_run
 from simulation.migration.hard_stream import DAY, HOUR, Liberties
-from simulation.migration.migration_world import World
+from simulation.migration.migration_world import SimulatedMigration
 
 
 def test_every_promise_holds_for_a_migration(migration_seed):
@@ -41,7 +41,7 @@ def test_two_thousand_shards_are_followed_through_their_rolls(days):
 
     It reads every shard all the same: it must catch up on each pause.
     """
-    world = World(source=Liberties(late_seconds=30, has_ordered_names=False))
+    world = SimulatedMigration(source=Liberties(late_seconds=30, has_ordered_names=False))
     flags = {"lease_seconds": 60, "report_seconds": 600}
     lag = lambda: world.source.now() - world.progress.read_until
 

@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 from simulation.machines.clocks import NANOSECONDS
 from simulation.machines.network import LinkSettings
-from simulation.machines.world import SimulationFailed, World
+from simulation.machines.world import SimulationFailed, Simulator
 from simulation.product import hardware, limits, moments, workload
 from simulation.product.client import ADMINISTRATOR, Client, Refused
 from simulation.product.deployment import REGIONS, Region
@@ -81,7 +81,7 @@ class _Chance(random.Random):
         return start + int(self.random() * (stop - start))
 
 
-class QuietWorld(World):
+class QuietWorld(Simulator):
     """Keeps no trace, which would take a tenth of the time.
 
     No timing depends on a message's length, which varies with the secrets that stay truly random.

@@ -9,7 +9,7 @@ import asyncio
 from functools import partial
 from types import SimpleNamespace
 
-from fuzz.world import ACCOUNT, World
+from fuzz.world import ACCOUNT, InMemoryServer
 from stator_core.features.cache.contents import Contents
 from stator_core.features.cache.rules import CacheNode, CacheRules
 from stator_node.api.access_keys import AccessKey, AccessKeys
@@ -59,7 +59,7 @@ class Gateway:
         self.do(self._assemble, DaxLimits(**limits))
 
     def _assemble(self, limits: DaxLimits) -> None:
-        self.world = world = World()
+        self.world = world = InMemoryServer()
         self.lists = StoredLists(Records(world.store, KIND, lambda _: None), self.clock)
         self.define = self.lists.define
         link = ControlLink(lambda _: lambda body, caller: self.define(body, caller))

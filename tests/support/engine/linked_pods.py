@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 
-from simulation.machines.world import World
+from simulation.machines.world import Simulator
 from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.contacts import Contacts
 from stator_node.engine.transport.frame_format import Hello, Status
@@ -58,7 +58,7 @@ class LinkedPods:
     """Each node's zone is the first letter of its name. Nodes that are `old` do not relay."""
 
     def __init__(self, names="a b c", old="", compressing=""):
-        self.world = World(1)
+        self.world = Simulator(1)
         self.network, self.run = self.world.network, self.world.run
         boot = lambda node: Pod(
             node,

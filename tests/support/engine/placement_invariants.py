@@ -23,17 +23,17 @@ from stator_core.engine.placement.types import (
     TransferLeader,
     partitions_of,
 )
-from support.engine.placement_world import GIB, Group, Machine, World
+from support.engine.placement_world import GIB, Group, Machine, PlannedCluster
 from support.engine.plans import explain, plan
 
 ROUNDS_MAX = 600
 
 
-def living_zones(world: World) -> set[str]:
+def living_zones(world: PlannedCluster) -> set[str]:
     return {m.zone for n, m in world.machines.items() if world.state_of(n) is NodeState.ALIVE}
 
 
-def check_action(world: World, action: Action) -> None:
+def check_action(world: PlannedCluster, action: Action) -> None:
     """What an action may do to the world as it really is, at the moment of planning."""
     match action:
         case AddLearner():
@@ -96,27 +96,27 @@ def check_action(world: World, action: Action) -> None:
             )
 
 
-def is_too_wide(world: World, group: Group) -> bool:
+def is_too_wide(world: PlannedCluster, group: Group) -> bool:
     table, hashes = world.tables[group.descriptor.table_identifier], group.descriptor.range
     share = (hashes.end - hashes.start) / 2**64
     return not table.pinned and share > 1.5 / table.partitions_for_units
 
 
-def led_group(world: World, partition_id: int) -> Group:
+def led_group(world: PlannedCluster, partition_id: int) -> Group:
     group = world.groups[partition_id]
     assert group.leader is not None, "nothing is done to a partition without a leader"
     assert group.descriptor.joint is None
     return group
 
 
-def check_good_copies(world: World, group: Group, staying: list[Replica]) -> None:
+def check_good_copies(world: PlannedCluster, group: Group, staying: list[Replica]) -> None:
     good = [voter for voter in staying if world.is_good(group, voter)]
     before = [voter for voter in group.descriptor.voters if world.is_good(group, voter)]
     assert 2 * len(good) > len(staying), "the majority holds good copies"
     assert len(good) >= min(len(before), 3), "no good copy is given up"
 
 
-def can_come_without_doubling(world: World, group: Group, node_id: str) -> bool:
+def can_come_without_doubling(world: PlannedCluster, group: Group, node_id: str) -> bool:
     zone = world.machines[node_id].zone
     voters = group.descriptor.voters
     leaving = [None] if len(voters) < 3 else list(voters)
@@ -126,7 +126,7 @@ def can_come_without_doubling(world: World, group: Group, node_id: str) -> bool:
     )
 
 
-def check_plan(world: World, actions: tuple[Action, ...]) -> None:
+def check_plan(world: PlannedCluster, actions: tuple[Action, ...]) -> None:
     fresh = [f.action for f in world.pending if world.now - f.started < 300]
     touched = Counter(key for action in (*fresh, *actions) for key in set(partitions_of(action)))
     new = {key for action in actions for key in partitions_of(action)}
@@ -141,7 +141,9 @@ def check_plan(world: World, actions: tuple[Action, ...]) -> None:
         check_action(world, action)
 
 
-def check_moves_per_node(world: World, fresh: list[Action], actions: tuple[Action, ...]) -> None:
+def check_moves_per_node(
+    world: PlannedCluster, fresh: list[Action], actions: tuple[Action, ...]
+) -> None:
     """No move begins at a node that would then send or receive more than it may."""
     copying = {
         (key, learner.node_id)
@@ -164,7 +166,7 @@ def check_moves_per_node(world: World, fresh: list[Action], actions: tuple[Actio
         assert receiving[node_id] <= world.configuration.moves_per_node_max
 
 
-def check_world(world: World) -> None:
+def check_world(world: PlannedCluster) -> None:
     """What must hold at every moment, whatever came late or twice."""
     by_table: dict[int, list[Group]] = {}
     for group in world.groups.values():
@@ -181,7 +183,7 @@ def check_world(world: World) -> None:
             assert sum(range_.end - range_.start for range_ in ranges) == 2**64
 
 
-def machine_of(world: World, group: Group, replica_id: int) -> Machine:
+def machine_of(world: PlannedCluster, group: Group, replica_id: int) -> Machine:
     replica = group.descriptor.replica(replica_id)
     assert replica is not None
     return world.machines[replica.node_id]
@@ -190,7 +192,7 @@ def machine_of(world: World, group: Group, replica_id: int) -> Machine:
 # -------------------------------------------------------------------------------------- convergence
 
 
-def converge(world: World, order: random.Random, rest_seconds: float = 4_000.0) -> int:
+def converge(world: PlannedCluster, order: random.Random, rest_seconds: float = 4_000.0) -> int:
     """Faults stop, time goes on, every action succeeds: rounds until there is nothing to do."""
     for machine in world.machines.values():
         machine.ballast_bytes = 0
@@ -218,7 +220,7 @@ def converge(world: World, order: random.Random, rest_seconds: float = 4_000.0) 
     raise AssertionError(f"still busy after {ROUNDS_MAX} rounds: {actions}, {reasons}")
 
 
-def check_settled(world: World) -> None:
+def check_settled(world: PlannedCluster) -> None:
     alive = [n for n in world.machines if world.state_of(n) is NodeState.ALIVE]
     zones = {world.machines[node_id].zone for node_id in alive}
     assert all(table.status == "ACTIVE" or len(alive) < 2 for table in world.tables.values())
@@ -236,7 +238,7 @@ def check_settled(world: World) -> None:
     check_leaders(world)
 
 
-def check_group_settled(world: World, group: Group, alive: int, zones: int) -> None:
+def check_group_settled(world: PlannedCluster, group: Group, alive: int, zones: int) -> None:
     assert group.descriptor.joint is None
     assert not group.descriptor.learners
     assert group.leader is not None
@@ -251,14 +253,14 @@ def check_group_settled(world: World, group: Group, alive: int, zones: int) -> N
         assert group.size_bytes < 10 * GIB
 
 
-def check_even(world: World, alive: list[str]) -> None:
+def check_even(world: PlannedCluster, alive: list[str]) -> None:
     count = Counter(v.node_id for g in world.groups.values() for v in g.descriptor.voters)
     for zone in {world.machines[node_id].zone for node_id in alive}:
         here = [count[node_id] for node_id in alive if world.machines[node_id].zone == zone]
         assert max(here) - min(here) <= 1, "a zone's nodes hold about as many replicas"
 
 
-def check_leaders(world: World) -> None:
+def check_leaders(world: PlannedCluster) -> None:
     led = Counter(leader_node(group) for group in world.groups.values())
     for group in world.groups.values():
         for voter in group.descriptor.voters:

@@ -95,7 +95,7 @@ class Refused(Exception):
     """An action that no longer fits."""
 
 
-class World:
+class PlannedCluster:
     def __init__(
         self, machines: dict[str, str], configuration: Configuration | None = None
     ) -> None:
@@ -460,16 +460,16 @@ class World:
 
 _NO_TABLE = TableSpecification("", 0)
 _EXECUTE: dict[type, Callable[..., None]] = {
-    CreatePartition: World.create,
-    AddLearner: World.add,
-    PromoteLearner: World.promote,
-    RemoveReplica: World.remove,
-    TransferLeader: World.transfer,
-    SplitPartition: World.split,
-    MergePartitions: World.merge,
-    DeletePartition: World.delete,
-    DeleteStray: World.clear,
-    MarkTableActive: World.activate,
-    MarkTableDeleted: World.forget,
-    RemoveNode: World.let_go,
+    CreatePartition: PlannedCluster.create,
+    AddLearner: PlannedCluster.add,
+    PromoteLearner: PlannedCluster.promote,
+    RemoveReplica: PlannedCluster.remove,
+    TransferLeader: PlannedCluster.transfer,
+    SplitPartition: PlannedCluster.split,
+    MergePartitions: PlannedCluster.merge,
+    DeletePartition: PlannedCluster.delete,
+    DeleteStray: PlannedCluster.clear,
+    MarkTableActive: PlannedCluster.activate,
+    MarkTableDeleted: PlannedCluster.forget,
+    RemoveNode: PlannedCluster.let_go,
 }

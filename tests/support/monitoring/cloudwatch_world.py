@@ -18,7 +18,7 @@ from support.virtual_time import run
 CALLER = Caller("key", "111122223333", "eu-west-2")
 
 
-class World:
+class InMemoryCloudWatch:
     def __init__(self):
         self.store, self.clock, self.failures = MemoryItemStore(), ManualClock(BEGIN), []
         self.start()

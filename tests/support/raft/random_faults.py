@@ -14,7 +14,7 @@ from stator_core.raft.messages import Configuration
 from stator_core.raft.raft import Raft
 
 if TYPE_CHECKING:
-    from support.raft.world import Machine, World
+    from support.raft.world import Machine, RaftSimulator
 
 REPLICAS_EVER_MAX = 9
 
@@ -22,7 +22,7 @@ REPLICAS_EVER_MAX = 9
 class RandomFaults:
     """The faults of one history."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: RaftSimulator) -> None:
         self.world = world
         # A history of few kinds of faults goes deeper into them than one of all kinds.
         self.chosen = self.kinds_of_mischief()

@@ -85,7 +85,7 @@ class Machine:
     ready_reads: list[tuple[int, int]] = field(default_factory=list)  # index, context
 
 
-class World:
+class RaftSimulator:
     """See the module."""
 
     def __init__(self, seed: int, replicas: int) -> None:

@@ -22,7 +22,7 @@ from stator_core.engine.placement.types import (
     TableSpecification,
 )
 from support.engine.placement_invariants import check_plan, check_settled, check_world, converge
-from support.engine.placement_world import GIB, Group, Machine, World
+from support.engine.placement_world import GIB, Group, Machine, PlannedCluster
 from support.engine.plans import plan
 
 picks = st.integers(0, 1_000)
@@ -39,7 +39,7 @@ class PlannerInTheWorld(RuleBasedStateMachine):
     )
     def begin(self, zones: int, nodes: int, moves: int, seed: int) -> None:
         machines = {f"n{i}": "abcd"[i % zones] for i in range(max(nodes, zones))}
-        self.world = World(machines, Configuration(moves_per_node_max=moves))
+        self.world = PlannedCluster(machines, Configuration(moves_per_node_max=moves))
         self.order = random.Random(seed)
         self.table_identifiers = 0
         self.old: tuple[Specification, Observation] | None = None

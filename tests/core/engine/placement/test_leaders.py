@@ -7,18 +7,18 @@ from dataclasses import replace
 import pytest
 
 from stator_core.engine.placement.types import Action, InFlight, TransferLeader
-from support.engine.placement_world import World
+from support.engine.placement_world import PlannedCluster
 from support.engine.plans import explain, plan
 
 THREE = {"a1": "a", "b1": "b", "c1": "c"}
 
 
-def planned(world: World) -> tuple[Action, ...]:
+def planned(world: PlannedCluster) -> tuple[Action, ...]:
     return plan(world.specification(), world.observation(), world.now)
 
 
-def led_by_a1(tables: int) -> World:
-    world = World(THREE)
+def led_by_a1(tables: int) -> PlannedCluster:
+    world = PlannedCluster(THREE)
     for identifier in range(1, tables + 1):
         world.table("a1 b1 c1", identifier=identifier)
     return world
@@ -54,7 +54,7 @@ def test_a_node_that_has_just_come_back_gets_no_leaders_yet() -> None:
 
 
 def test_one_table_transfers_one_leader_at_a_time() -> None:
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     world.table(*["a1 b1 c1"] * 6, partitions_on_creation=6)
 
     assert len(planned(world)) == 1

@@ -16,18 +16,18 @@ from stator_core.engine.placement.types import (
     TransferLeader,
 )
 from stator_core.engine.placement.view import ClusterView
-from support.engine.placement_world import GIB, World
+from support.engine.placement_world import GIB, PlannedCluster
 
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 EPOCHS = Epochs(1, 1)
 
 
-def view_of(world: World) -> ClusterView:
+def view_of(world: PlannedCluster) -> ClusterView:
     return ClusterView(world.specification(), world.observation(), world.now)
 
 
-def two_partitions() -> World:
-    world = World(SIX)
+def two_partitions() -> PlannedCluster:
+    world = PlannedCluster(SIX)
     for group in world.table("a1 b1 c1", "a1 b1 c1"):
         group.size_bytes = 5 * GIB
     return world
@@ -85,14 +85,14 @@ def test_planned_transfers_and_creations_count_at_once() -> None:
     ledger.decide(TransferLeader(1, 1, 1, "a1", "b1"))
     assert (ledger.leader_count["a1"], ledger.leader_count["b1"]) == (1, 1)
 
-    other = World(SIX)
+    other = PlannedCluster(SIX)
     (group,) = other.table("a2 b2 c2", identifier=9)
     ledger.decide(CreatePartition(replace(group.descriptor, partition_id=77)))
     assert (ledger.replica_count["a2"], ledger.leader_count["a2"]) == (1, 1)
 
 
 def test_moves_of_choice_leave_room_for_repairs() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     for identifier in (1, 2, 3):
         world.table("a1 b1 c1", identifier=identifier)
     for identifier in (1, 2):

@@ -13,15 +13,15 @@ from stator_core.engine.placement.types import (
     TableSpecification,
     TransferLeader,
 )
-from support.engine.placement_world import GIB, World
+from support.engine.placement_world import GIB, PlannedCluster
 from support.engine.plans import explain, plan
 
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 
 
-def busy_world() -> World:
+def busy_world() -> PlannedCluster:
     """A table to make, one that lost a replica and is too big, one that is led unevenly."""
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.tables[1] = TableSpecification("Table1", 1, "CREATING", partitions_on_creation=2)
     (group,) = world.table("a1 b1 c1", identifier=2)
     group.size_bytes = 20 * GIB
@@ -32,7 +32,7 @@ def busy_world() -> World:
 
 
 def test_an_empty_world_needs_nothing() -> None:
-    world = World({})
+    world = PlannedCluster({})
 
     assert plan(world.specification(), world.observation(), world.now) == ()
     assert explain(world.specification(), world.observation(), world.now) == ()
@@ -66,7 +66,7 @@ def test_tables_do_not_wait_for_each_other() -> None:
 
 
 def test_new_ids_are_above_all_that_is_seen_in_flight_or_on_record() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     first, second = world.table("a1 b1 c1", identifier=1), world.table("a2 b2 c2", identifier=2)
     for group in (*first, *second):
         group.size_bytes = 20 * GIB
@@ -95,7 +95,7 @@ def test_a_plan_tells_whether_any_partition_lacks_a_good_copy() -> None:
     def lacks() -> bool:
         return decide(world.specification(), world.observation(), world.now).lacks_copies
 
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     (group,) = world.table("a1 b1 c1")
     world.tables[2] = TableSpecification("New", 2, "CREATING")
     world.fail("c2")
@@ -111,7 +111,7 @@ def test_a_plan_tells_whether_any_partition_lacks_a_good_copy() -> None:
 
 
 def test_a_living_table_is_repaired_before_a_kept_one() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.table("a1 b1", is_deleted=True)
     world.table("a1 b1", identifier=2)
 
@@ -120,7 +120,7 @@ def test_a_living_table_is_repaired_before_a_kept_one() -> None:
     assert [each.table_identifier for each in actions if isinstance(each, AddLearner)] == [2, 1]
 
 
-def without_key(world: World, identifier: int):
+def without_key(world: PlannedCluster, identifier: int):
     """Return the decision while this deleted table lacks its key."""
     others = tuple(each for key, each in world.tables.items() if key != identifier)
     wanted = replace(world.specification(), tables=others, keyless_tables=frozenset({identifier}))
@@ -128,7 +128,7 @@ def without_key(world: World, identifier: int):
 
 
 def test_the_leader_of_a_keyless_table_holds_up_no_other_tables_drain() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.table("a1 b1 c1")
     world.table("b1 a1 c1", identifier=2)
     world.machines["a1"].is_draining = True
@@ -140,7 +140,7 @@ def test_the_leader_of_a_keyless_table_holds_up_no_other_tables_drain() -> None:
 
 
 def test_the_unfinished_copy_of_a_keyless_table_holds_up_no_repair() -> None:
-    world = World(SIX, Configuration(moves_per_node_max=1))
+    world = PlannedCluster(SIX, Configuration(moves_per_node_max=1))
     world.table("a1 b1")
     (copy,) = plan(world.specification(), world.observation(), world.now)
     world.add(copy)
@@ -152,7 +152,7 @@ def test_the_unfinished_copy_of_a_keyless_table_holds_up_no_repair() -> None:
 
 
 def test_a_kept_table_without_a_majority_says_how_to_end_the_wait() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.table("a1 b1 c1", is_deleted=True)
     world.table("a1 b1 c1", identifier=2)
     world.fail("a1", seconds_ago=60)

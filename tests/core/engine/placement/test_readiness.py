@@ -13,18 +13,18 @@ from stator_core.engine.placement.tables import even_ranges
 from stator_core.engine.placement.types import Configuration, SplitPartition, TableSpecification
 from stator_core.model.tables.table import Throughput
 from support.engine.placement_invariants import converge, leader_node
-from support.engine.placement_world import World
+from support.engine.placement_world import PlannedCluster
 from support.engine.plans import plan
 from support.engine.scripted_links import music
 
 TWELVE = {f"{zone}{number}": zone for zone in "abc" for number in range(1, 5)}
 
 
-def planned(world: World):
+def planned(world: PlannedCluster):
     return plan(world.specification(), world.observation(), world.now)
 
 
-def ranges(world: World, identifier: int = 1):
+def ranges(world: PlannedCluster, identifier: int = 1):
     held = (each.descriptor for each in world.groups.values())
     return sorted(each.range for each in held if each.table_identifier == identifier)
 
@@ -68,7 +68,7 @@ def test_the_nodes_bound_one_table_and_all_together(needed, nodes, usable) -> No
 
 
 def test_a_new_table_begins_spread_though_one_node_is_much_emptier() -> None:
-    world = World(TWELVE)
+    world = PlannedCluster(TWELVE)
     world.table(*[f"a{n} b{n} c{n}" for n in (1, 2, 3)] * 9, identifier=2, has_shards=True)
     world.tables[1] = TableSpecification("Music", 1, "CREATING", partitions_for_units=8)
     made = [each.descriptor for each in planned(world) if each.table_identifier == 1]
@@ -80,7 +80,7 @@ def test_a_new_table_begins_spread_though_one_node_is_much_emptier() -> None:
 
 @pytest.mark.parametrize("size, units, partitions", [(0, 8, 0), (2, 8, 8), (8, 2, 8)])
 def test_a_restore_begins_with_what_its_size_or_its_units_need(size, units, partitions) -> None:
-    world = World(TWELVE)
+    world = PlannedCluster(TWELVE)
     world.tables[1] = TableSpecification(
         "Music", 1, "CREATING", partitions_on_creation=size, partitions_for_units=units
     )
@@ -89,7 +89,7 @@ def test_a_restore_begins_with_what_its_size_or_its_units_need(size, units, part
 
 
 def test_a_number_that_changes_amid_the_creation_leaves_no_gap() -> None:
-    world = World(TWELVE)
+    world = PlannedCluster(TWELVE)
     world.tables[1] = TableSpecification("Music", 1, "CREATING", partitions_for_units=4)
     world.run(planned(world)[1:2])
     world.tables[1] = replace(world.tables[1], partitions_for_units=2)
@@ -99,7 +99,7 @@ def test_a_number_that_changes_amid_the_creation_leaves_no_gap() -> None:
 
 
 def test_a_table_that_is_warmed_later_is_split_without_rests_spread_and_never_merged() -> None:
-    world = World(TWELVE)
+    world = PlannedCluster(TWELVE)
     world.table("a1 b1 c1", partitions_for_units=8)
     for _ in range(7):
         actions = planned(world)
@@ -118,7 +118,7 @@ def test_a_table_that_is_warmed_later_is_split_without_rests_spread_and_never_me
 
 
 def test_partitions_beyond_those_for_the_units_are_merged() -> None:
-    world = World({"a1": "a", "b1": "b", "c1": "c"})
+    world = PlannedCluster({"a1": "a", "b1": "b", "c1": "c"})
     world.table(*["a1 b1 c1"] * 8, partitions_for_units=2)
 
     converge(world, random.Random(1))
@@ -127,7 +127,7 @@ def test_partitions_beyond_those_for_the_units_are_merged() -> None:
 
 
 def test_hot_halves_move_apart_among_the_many_partitions_of_a_warm_table() -> None:
-    world = World({name: zone for name, zone in TWELVE.items() if name[1] in "12"})
+    world = PlannedCluster({name: zone for name, zone in TWELVE.items() if name[1] in "12"})
     first, *_ = world.table(*["a1 b1 c1", "a2 b2 c2"] * 4, partitions_for_units=8)
     first.read_units = 4_000
 

@@ -7,12 +7,12 @@ from stator_core.engine.placement.ledger import Ledger
 from stator_core.engine.placement.receivers import Receivers
 from stator_core.engine.placement.types import AddLearner, Configuration
 from stator_core.engine.placement.view import ClusterView
-from support.engine.placement_world import GIB, World
+from support.engine.placement_world import GIB, PlannedCluster
 
 
 def ledger_with_c2_busy() -> Ledger:
     machines = {"a1": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
-    world = World(machines, Configuration(moves_per_node_max=1))
+    world = PlannedCluster(machines, Configuration(moves_per_node_max=1))
     world.table(*["a1 b1 c1"] * 4)
     world.machines["b2"].ballast_bytes = 900 * GIB
     world.start((AddLearner(1, 1, Epochs(1, 1), "c2"),))

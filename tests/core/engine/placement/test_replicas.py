@@ -18,28 +18,28 @@ from stator_core.engine.placement.types import (
     Unplaced,
 )
 from support.engine.member_changes import entering_joint
-from support.engine.placement_world import GIB, World
+from support.engine.placement_world import GIB, PlannedCluster
 from support.engine.plans import explain, plan
 
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 
 
-def planned(world: World) -> tuple[Action, ...]:
+def planned(world: PlannedCluster) -> tuple[Action, ...]:
     return plan(world.specification(), world.observation(), world.now)
 
 
-def reasons(world: World) -> list[str]:
+def reasons(world: PlannedCluster) -> list[str]:
     found = explain(world.specification(), world.observation(), world.now)
     return [reason.text for reason in found]
 
 
-def the_only(world: World) -> Action:
+def the_only(world: PlannedCluster) -> Action:
     (action,) = planned(world)
     return action
 
 
 def test_a_whole_partition_is_left_alone() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.table("a1 b1 c1")
 
     assert planned(world) == ()
@@ -47,7 +47,7 @@ def test_a_whole_partition_is_left_alone() -> None:
 
 
 def test_a_dead_nodes_replica_is_replaced_in_its_zone_only_after_the_delay() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.table("a1 b1 c1")
     world.fail("c1", seconds_ago=599)
     assert planned(world) == ()
@@ -59,7 +59,7 @@ def test_a_dead_nodes_replica_is_replaced_in_its_zone_only_after_the_delay() -> 
 
 
 def test_a_person_may_ask_to_replace_a_dead_node_at_once() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.table("a1 b1 c1")
     world.fail("c1", seconds_ago=20)
     world.machines["c1"].replace_now = True
@@ -68,7 +68,7 @@ def test_a_person_may_ask_to_replace_a_dead_node_at_once() -> None:
 
 
 def test_a_replacement_is_learner_then_joint_change_once_it_has_caught_up() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     (group,) = world.table("a1 b1 c1")
     world.fail("c1", seconds_ago=700)
     world.start(planned(world))
@@ -88,7 +88,7 @@ def test_a_replacement_is_learner_then_joint_change_once_it_has_caught_up() -> N
 
 
 def test_a_learner_goes_when_the_lost_replica_is_back() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     (group,) = world.table("a1 b1 c1")
     world.fail("c1", seconds_ago=700)
     world.run(planned(world))
@@ -102,7 +102,7 @@ def test_a_learner_goes_when_the_lost_replica_is_back() -> None:
 
 
 def test_a_learner_on_a_node_that_died_makes_way_for_another() -> None:
-    world = World({**SIX, "c3": "c"})
+    world = PlannedCluster({**SIX, "c3": "c"})
     world.table("a1 b1 c1")
     world.fail("c1", seconds_ago=700)
     world.run(planned(world))
@@ -117,7 +117,7 @@ def test_a_learner_on_a_node_that_died_makes_way_for_another() -> None:
 
 
 def test_zones_are_never_doubled_while_three_are_in_service() -> None:
-    world = World({**SIX, "c2": "b"})
+    world = PlannedCluster({**SIX, "c2": "b"})
     world.table("a1 b1 c1")
     world.machines["c3"] = type(world.machines["c1"])("c")
     world.machines["c3"].ballast_bytes = 990 * GIB
@@ -128,7 +128,7 @@ def test_zones_are_never_doubled_while_three_are_in_service() -> None:
 
 
 def test_with_two_zones_left_a_lost_replica_goes_to_the_best_there_is() -> None:
-    world = World({"a1": "a", "a2": "a", "b1": "b", "c1": "c"})
+    world = PlannedCluster({"a1": "a", "a2": "a", "b1": "b", "c1": "c"})
     world.table("a1 b1 c1")
     world.fail("c1", seconds_ago=700)
 
@@ -138,7 +138,7 @@ def test_with_two_zones_left_a_lost_replica_goes_to_the_best_there_is() -> None:
 
 
 def test_two_replicas_in_one_zone_part_when_a_third_zone_comes() -> None:
-    world = World({"a1": "a", "a2": "a", "b1": "b"})
+    world = PlannedCluster({"a1": "a", "a2": "a", "b1": "b"})
     (group,) = world.table("a1 a2 b1")
     assert planned(world) == ()
 
@@ -149,7 +149,7 @@ def test_two_replicas_in_one_zone_part_when_a_third_zone_comes() -> None:
 
 
 def test_two_replicas_never_share_a_node_whatever_is_lost() -> None:
-    world = World({"a1": "a", "b1": "b", "c1": "c"})
+    world = PlannedCluster({"a1": "a", "b1": "b", "c1": "c"})
     world.table("a1 b1 c1")
     world.fail("c1", seconds_ago=700)
 
@@ -157,7 +157,7 @@ def test_two_replicas_never_share_a_node_whatever_is_lost() -> None:
 
 
 def test_a_partition_without_a_leader_is_left_alone() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.table("a1 b1 c1")
     world.fail("c1", seconds_ago=700)
     world.fail("b1", seconds_ago=700)
@@ -167,7 +167,7 @@ def test_a_partition_without_a_leader_is_left_alone() -> None:
 
 
 def test_a_voter_leaves_only_if_good_copies_stay_in_the_majority() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     (group,) = world.table("a1 b1 c1")
     world.fail("c1", seconds_ago=700)
     world.run(planned(world))
@@ -179,7 +179,7 @@ def test_a_voter_leaves_only_if_good_copies_stay_in_the_majority() -> None:
 
 
 def test_a_joint_configuration_is_waited_for() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     (group,) = world.table("a1 b1 c1")
     learning = with_learner(group.descriptor, "c2")
     world.change(group, entering_joint(learning, 4, 3))
@@ -190,7 +190,7 @@ def test_a_joint_configuration_is_waited_for() -> None:
 
 
 def test_a_drain_moves_leaders_then_replicas_then_lets_the_node_go() -> None:
-    world = World({"a1": "a", "a2": "a", "b1": "b", "c1": "c"})
+    world = PlannedCluster({"a1": "a", "a2": "a", "b1": "b", "c1": "c"})
     world.table("a1 b1 c1", identifier=1)
     world.table("b1 a1 c1", identifier=2)
     world.machines["a1"].is_draining = True
@@ -212,7 +212,7 @@ def test_a_drain_moves_leaders_then_replicas_then_lets_the_node_go() -> None:
 
 
 def test_a_leader_hands_over_before_its_replica_leaves() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     (group,) = world.table("a1 b1 c1")
     world.machines["a1"].is_draining = True
     world.run(planned(world))
@@ -223,7 +223,7 @@ def test_a_leader_hands_over_before_its_replica_leaves() -> None:
 
 
 def test_a_lone_copy_moves_by_voting_together_for_a_moment() -> None:
-    world = World({"a1": "a", "b1": "b"})
+    world = PlannedCluster({"a1": "a", "b1": "b"})
     (group,) = world.table("a1", replication=1)
     world.machines["a1"].is_draining = True
     kinds = []
@@ -237,7 +237,7 @@ def test_a_lone_copy_moves_by_voting_together_for_a_moment() -> None:
 
 
 def test_a_voter_too_many_goes_the_lost_one_first() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     (group,) = world.table("a1 b1 c1 c2")
     world.fail("c1", seconds_ago=20)
 
@@ -248,7 +248,7 @@ def test_a_voter_too_many_goes_the_lost_one_first() -> None:
 
 
 def test_a_missing_voter_is_added_without_another_leaving() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.table("a1 b1")
     world.run(planned(world))
 
@@ -258,7 +258,7 @@ def test_a_missing_voter_is_added_without_another_leaving() -> None:
 
 
 def test_a_full_node_gives_replicas_away_and_gets_none() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     (group,) = world.table("a1 b1 c1")
     group.size_bytes = GIB
     world.machines["a1"].ballast_bytes = 860 * GIB
@@ -272,7 +272,7 @@ def test_a_full_node_gives_replicas_away_and_gets_none() -> None:
 
 
 def test_a_repair_without_room_names_the_node_and_what_it_must_have_free() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     (group,) = world.table("a1 b1 c1")
     group.size_bytes = GIB
     world.machines["a2"].ballast_bytes = world.machines["c2"].ballast_bytes = 850 * GIB
@@ -283,7 +283,7 @@ def test_a_repair_without_room_names_the_node_and_what_it_must_have_free() -> No
 
 
 def test_room_counts_what_is_still_being_copied() -> None:
-    world = World({"a1": "a", "b1": "b", "c1": "c", "c2": "c"})
+    world = PlannedCluster({"a1": "a", "b1": "b", "c1": "c", "c2": "c"})
     for identifier in (1, 2):
         (group,) = world.table("a1 b1 c1", identifier=identifier)
         group.size_bytes = 300 * GIB
@@ -297,7 +297,7 @@ def test_room_counts_what_is_still_being_copied() -> None:
 
 @pytest.mark.parametrize("partitions, moves", [(1, 0), (2, 1), (3, 1)])
 def test_nodes_of_a_zone_even_out_only_from_a_difference_of_two(partitions: int, moves) -> None:
-    world = World({"a1": "a", "b1": "b", "c1": "c", "c2": "c"})
+    world = PlannedCluster({"a1": "a", "b1": "b", "c1": "c", "c2": "c"})
     for identifier in range(1, partitions + 1):
         world.table("a1 b1 c1", identifier=identifier)
 
@@ -306,7 +306,7 @@ def test_nodes_of_a_zone_even_out_only_from_a_difference_of_two(partitions: int,
 
 
 def test_a_node_that_has_just_come_back_is_not_filled_by_choice() -> None:
-    world = World({"a1": "a", "b1": "b", "c1": "c", "c2": "c"})
+    world = PlannedCluster({"a1": "a", "b1": "b", "c1": "c", "c2": "c"})
     for identifier in (1, 2):
         world.table("a1 b1 c1", identifier=identifier)
     world.machines["c2"].since = world.now - 10
@@ -314,12 +314,12 @@ def test_a_node_that_has_just_come_back_is_not_filled_by_choice() -> None:
     assert not any(isinstance(action, AddLearner) for action in planned(world))
 
 
-def learners(world: World) -> list[tuple[int, str]]:
+def learners(world: PlannedCluster) -> list[tuple[int, str]]:
     return [(a.partition_id, a.node_id) for a in planned(world) if isinstance(a, AddLearner)]
 
 
 def test_a_node_sends_only_so_many_replicas_at_a_time() -> None:
-    world = World({**SIX, "c3": "c"})
+    world = PlannedCluster({**SIX, "c3": "c"})
     world.table(*["a1 b1 c1"] * 8, has_shards=True)
     world.fail("c1", seconds_ago=700)
 
@@ -328,7 +328,7 @@ def test_a_node_sends_only_so_many_replicas_at_a_time() -> None:
 
 
 def test_a_node_receives_only_so_many_and_then_a_fuller_one_of_its_zone_helps() -> None:
-    world = World({**SIX, "c3": "c"}, Configuration(moves_per_node_max=2))
+    world = PlannedCluster({**SIX, "c3": "c"}, Configuration(moves_per_node_max=2))
     world.table("a1 b1 c1", "a2 b1 c1", "b1 a1 c1", "b2 a1 c1", "a1 b2 c1")
     world.table(*["a2 b2 c3"] * 9, identifier=2)
     world.fail("c1", seconds_ago=700)
@@ -337,7 +337,7 @@ def test_a_node_receives_only_so_many_and_then_a_fuller_one_of_its_zone_helps() 
 
 
 def test_the_partition_with_the_fewest_copies_is_repaired_first() -> None:
-    world = World(SIX, Configuration(moves_per_node_max=1))
+    world = PlannedCluster(SIX, Configuration(moves_per_node_max=1))
     world.table("a1 b1 c1")
     (behind,) = world.table("a1 b1", identifier=2)
     behind.applied[2] = 0
@@ -348,7 +348,7 @@ def test_the_partition_with_the_fewest_copies_is_repaired_first() -> None:
 
 @pytest.mark.parametrize("on_dead_node, receivers", [(1, ["c2", "a2"]), (2, ["c2"])])
 def test_nothing_is_evened_out_while_a_repair_waits(on_dead_node: int, receivers) -> None:
-    world = World(SIX, Configuration(moves_per_node_max=1))
+    world = PlannedCluster(SIX, Configuration(moves_per_node_max=1))
     world.table(*["a1 b1 c1"] * on_dead_node, has_shards=True)
     world.table(*["b1 a1 c2"] * 3, identifier=2, has_shards=True)
     world.fail("c1", seconds_ago=700)
@@ -357,7 +357,7 @@ def test_nothing_is_evened_out_while_a_repair_waits(on_dead_node: int, receivers
 
 
 def test_a_partition_whose_repair_waits_is_not_moved_for_a_drain() -> None:
-    world = World(SIX, Configuration(moves_per_node_max=1))
+    world = PlannedCluster(SIX, Configuration(moves_per_node_max=1))
     world.table("a1 b1 c1", "a2 b1 c1")
     world.machines["b1"].is_draining = True
     world.fail("c1", seconds_ago=700)
@@ -366,7 +366,7 @@ def test_a_partition_whose_repair_waits_is_not_moved_for_a_drain() -> None:
 
 
 def test_a_repair_waits_for_a_busy_node_rather_than_take_an_unfit_one() -> None:
-    world = World({**SIX, "c3": "c"}, Configuration(moves_per_node_max=1))
+    world = PlannedCluster({**SIX, "c3": "c"}, Configuration(moves_per_node_max=1))
     world.table("a1 b1 c1", "b1 a1 c1")
     world.fail("c1", seconds_ago=700)
     seen = world.observation()
@@ -377,7 +377,7 @@ def test_a_repair_waits_for_a_busy_node_rather_than_take_an_unfit_one() -> None:
 
 
 def test_balancing_gives_nothing_to_a_node_that_would_hand_it_on() -> None:
-    world = World({**SIX, "c3": "c"})
+    world = PlannedCluster({**SIX, "c3": "c"})
     leaders = ("a1 b1", "b2 a2", "a2 b2", "b1 a1")
     placements = [f"{each} {last}" for last in ("c1", "c1", "c1", "c2", "c2") for each in leaders]
     world.table(*placements, has_shards=True)
@@ -386,7 +386,7 @@ def test_balancing_gives_nothing_to_a_node_that_would_hand_it_on() -> None:
 
 
 def test_a_learner_that_still_gets_its_snapshot_is_not_promoted_however_short_the_log() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     (group,) = world.table("a1 b1 c1")
     world.fail("c1", seconds_ago=700)
     world.run(planned(world))
@@ -399,7 +399,7 @@ def test_a_learner_that_still_gets_its_snapshot_is_not_promoted_however_short_th
 
 @pytest.mark.parametrize("trouble", [{"ballast_bytes": 999 * GIB}, {"is_draining": True}])
 def test_snapshots_that_a_node_cannot_take_do_not_hold_up_moves_away_from_it(trouble) -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     for group in world.table(*["a1 b1 c1"] * 4, has_shards=True):
         group.rebuilding.add(3)
     for name, value in trouble.items():
@@ -409,7 +409,7 @@ def test_snapshots_that_a_node_cannot_take_do_not_hold_up_moves_away_from_it(tro
 
 
 def test_a_learner_on_a_hanging_disk_is_given_up_if_another_node_can_take_its_place() -> None:
-    world = World({**SIX, "c3": "c"})
+    world = PlannedCluster({**SIX, "c3": "c"})
     (group,) = world.table("a1 b1 c1")
     world.fail("c1", seconds_ago=700)
     world.run(planned(world))

@@ -17,7 +17,7 @@ from stator_core.engine.placement.types import (
     SplitPartition,
 )
 from support.engine.placement_invariants import leader_node
-from support.engine.placement_world import GIB, Group, World
+from support.engine.placement_world import GIB, Group, PlannedCluster
 from support.engine.plans import explain, plan
 
 RANGE_CHANGES = (SplitPartition, MergePartitions)
@@ -25,16 +25,16 @@ THREE = {"a1": "a", "b1": "b", "c1": "c"}
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 
 
-def planned(world: World) -> tuple[Action, ...]:
+def planned(world: PlannedCluster) -> tuple[Action, ...]:
     return plan(world.specification(), world.observation(), world.now)
 
 
-def texts(world: World) -> list[str]:
+def texts(world: PlannedCluster) -> list[str]:
     return [r.text for r in explain(world.specification(), world.observation(), world.now)]
 
 
-def one_partition(**changes: object) -> tuple[World, Group]:
-    world = World(SIX)
+def one_partition(**changes: object) -> tuple[PlannedCluster, Group]:
+    world = PlannedCluster(SIX)
     (group,) = world.table("a1 b1 c1", **changes)
     return world, group
 
@@ -106,7 +106,7 @@ def test_a_partition_rests_between_two_splits() -> None:
 
 
 def test_the_hottest_partition_of_a_table_is_split_first_and_alone() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     cooler, hotter = world.table("a1 b1 c1", "b2 c2 a2")
     cooler.read_units, hotter.read_units = 3_500, 9_000
 
@@ -117,7 +117,7 @@ def test_the_hottest_partition_of_a_table_is_split_first_and_alone() -> None:
 
 
 def test_small_cold_neighbours_on_the_same_nodes_merge() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.table("a1 b1 c1", "b1 c1 a1")
 
     (action,) = planned(world)
@@ -129,7 +129,7 @@ def test_small_cold_neighbours_on_the_same_nodes_merge() -> None:
 
 
 def test_where_pods_cannot_merge_neighbours_neither_move_nor_hold_anything_up() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.configuration = replace(world.configuration, merges=False)
     world.table("a1 b1 c1", "b2 c2 a2")
 
@@ -138,7 +138,7 @@ def test_where_pods_cannot_merge_neighbours_neither_move_nor_hold_anything_up() 
 
 
 def test_neighbours_that_should_merge_are_brought_together_first() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.table("a1 b1 c1", "b1 c1 a2")
 
     (action,) = planned(world)
@@ -159,7 +159,7 @@ def test_neighbours_that_should_merge_are_brought_together_first() -> None:
     ],
 )
 def test_a_neighbour_that_is_big_warm_or_new_does_not_merge(changes: dict[str, object]) -> None:
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     _, right = world.table("a1 b1 c1", "b1 c1 a1")
     for name, value in changes.items():
         setattr(right, name, value)
@@ -169,7 +169,7 @@ def test_a_neighbour_that_is_big_warm_or_new_does_not_merge(changes: dict[str, o
 
 @pytest.mark.parametrize("uptime, merges", [(40.0, 0), (4_000.0, 1)])
 def test_a_restart_does_not_undo_splits(uptime, merges):
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     world.table("a1 b1 c1", "b1 c1 a1")
     seen = world.observation()
     reports = tuple(replace(each, started_at=world.now - uptime) for each in seen.replicas)
@@ -180,21 +180,21 @@ def test_a_restart_does_not_undo_splits(uptime, merges):
 
 
 def test_a_table_keeps_the_partitions_that_it_was_made_with() -> None:
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     world.table("a1 b1 c1", "b1 c1 a1", partitions_on_creation=2)
 
     assert planned(world) == ()
 
 
 def test_neighbours_whose_shards_are_read_stay_apart_and_where_they_are() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     world.table("a1 b1 c1", "b2 c2 a2", has_shards=True)
 
     assert planned(world) == ()
 
 
 def test_a_table_that_becomes_pinned_is_merged_whatever_its_heat() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     _, right = world.table("a1 b1 c1", "b1 c1 a1", pinned=True)
     right.read_units = 2_000
 
@@ -203,7 +203,7 @@ def test_a_table_that_becomes_pinned_is_merged_whatever_its_heat() -> None:
 
 
 def test_a_side_that_is_not_whole_waits_with_the_merge() -> None:
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     _, right = world.table("a1 b1 c1", "b1 c1 a1")
     right.last_index += 5_000
     right.applied[1] = right.last_index
@@ -230,7 +230,7 @@ def test_split_and_merge_do_not_take_turns() -> None:
 # ------------------------------------------------------------------------- the halves move apart
 
 
-def settle(world: World) -> list[Action]:
+def settle(world: PlannedCluster) -> list[Action]:
     """All that is done until nothing is left to do."""
     done: list[Action] = []
     while actions := planned(world):
@@ -240,9 +240,9 @@ def settle(world: World) -> list[Action]:
     return done
 
 
-def among_cold_ones(machines: dict[str, str]) -> tuple[World, Group]:
+def among_cold_ones(machines: dict[str, str]) -> tuple[PlannedCluster, Group]:
     """Where the numbers of replicas and leaders alone give no reason to move a half."""
-    world = World(machines)
+    world = PlannedCluster(machines)
     (group,) = world.table("a1 b1 c1")
     last = "2" if "a2" in machines else "1"
     for identifier, zones in enumerate(("abc", "bca", "cab") if last == "2" else ("bca", "cab"), 2):
@@ -250,7 +250,7 @@ def among_cold_ones(machines: dict[str, str]) -> tuple[World, Group]:
     return world, group
 
 
-def halves(world: World) -> list[Group]:
+def halves(world: PlannedCluster) -> list[Group]:
     return [each for each in world.groups.values() if each.descriptor.table_identifier == 1]
 
 
@@ -313,7 +313,7 @@ def test_a_partition_is_cut_where_the_follower_that_is_read_says() -> None:
 
 
 def test_new_nodes_get_their_share_of_the_busy_partitions() -> None:
-    world = World(SIX)
+    world = PlannedCluster(SIX)
     groups = [world.table("a1 b1 c1", identifier=number)[0] for number in range(1, 13)]
     for group in groups[-4:]:
         group.read_units = 2_000
@@ -384,7 +384,7 @@ def test_a_tables_collection_that_outgrows_its_partition_is_named(kind, size, ex
 
 
 def test_the_parts_of_one_key_are_spread_though_the_indexs_other_partitions_are_even():
-    world = World({f"{zone}{number}": zone for zone in "abc" for number in (1, 2, 3)})
+    world = PlannedCluster({f"{zone}{number}": zone for zone in "abc" for number in (1, 2, 3)})
     others = [f"a{number} b{number} c{number}" for number in (2, 3) * 3]
     world.table("a1 b1 c1", *others, may_cut_at_keys=True, partitions_for_units=4)
     for group in world.groups.values():

@@ -21,22 +21,22 @@ from stator_core.engine.placement.types import (
 )
 from stator_core.model.keys.key_format import HASH_SPACE
 from support.engine.member_changes import without_replica as without
-from support.engine.placement_world import Machine, World
+from support.engine.placement_world import Machine, PlannedCluster
 from support.engine.plans import explain, plan
 
 THREE = {"a1": "a", "b1": "b", "c1": "c"}
 
 
-def planned(world: World) -> tuple[Action, ...]:
+def planned(world: PlannedCluster) -> tuple[Action, ...]:
     return plan(world.specification(), world.observation(), world.now)
 
 
-def texts(world: World) -> list[str]:
+def texts(world: PlannedCluster) -> list[str]:
     return [r.text for r in explain(world.specification(), world.observation(), world.now)]
 
 
-def creating(machines: dict[str, str], partitions: int = 1, pinned: bool = False) -> World:
-    world = World(machines)
+def creating(machines: dict[str, str], partitions: int = 1, pinned: bool = False) -> PlannedCluster:
+    world = PlannedCluster(machines)
     world.tables[1] = TableSpecification(
         "Music", 1, "CREATING", pinned=pinned, partitions_on_creation=partitions
     )
@@ -64,7 +64,7 @@ def test_a_new_table_gets_its_partitions_a_replica_in_each_zone() -> None:
 
 @pytest.mark.parametrize("more, third", [({}, "c1"), ({"c2": "c"}, "c2"), ({"d1": "d"}, "d1")])
 def test_a_draining_node_gets_a_new_replica_only_if_it_would_otherwise_be_missing(more, third):
-    world = World(THREE | more)
+    world = PlannedCluster(THREE | more)
     world.table("a1 b1 c1")
     world.tables[2] = TableSpecification("New", 2, "CREATING", partitions_on_creation=1)
     world.machines["c1"].is_draining = True
@@ -108,7 +108,7 @@ def test_a_recorded_partition_is_asked_for_again_in_the_same_words() -> None:
 
 
 def test_a_gap_in_an_active_table_is_told_and_never_filled() -> None:
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     world.table("a1 b1 c1")
     for machine in world.machines.values():
         machine.held.clear()
@@ -166,7 +166,7 @@ def test_one_node_is_too_few_for_three_replicas() -> None:
 
 
 def test_a_deleted_tables_partitions_go_then_the_table() -> None:
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     world.table("a1 b1 c1", "a1 b1 c1", status="DELETING")
     actions = planned(world)
 
@@ -181,7 +181,7 @@ def test_a_deleted_tables_partitions_go_then_the_table() -> None:
 
 
 def test_a_node_that_comes_back_with_a_deleted_table_is_cleared() -> None:
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     world.table("a1 b1 c1", status="DELETING")
     world.fail("c1")
     world.run(planned(world))
@@ -192,7 +192,7 @@ def test_a_node_that_comes_back_with_a_deleted_table_is_cleared() -> None:
 
 
 def test_an_unknown_tables_partitions_are_left_alone() -> None:
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     world.table("a1 b1 c1")
     world.tables.clear()
 
@@ -200,7 +200,7 @@ def test_an_unknown_tables_partitions_are_left_alone() -> None:
     assert texts(world) == ["its table is unknown: it is left alone"]
 
 
-def stray_on_d1(world: World) -> None:
+def stray_on_d1(world: PlannedCluster) -> None:
     """A node that held a replica of partition 1 comes back after its group removed it."""
     group = world.groups[1]
     learning = with_learner(group.descriptor, "d1")
@@ -209,7 +209,7 @@ def stray_on_d1(world: World) -> None:
 
 
 def test_a_replica_that_its_group_removed_is_thrown_away() -> None:
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     world.table("a1 b1 c1")
     stray_on_d1(world)
 
@@ -220,7 +220,7 @@ def test_a_replica_that_its_group_removed_is_thrown_away() -> None:
 
 def test_a_leader_that_has_applied_its_own_removal_is_thrown_away() -> None:
     """It knows as much as the group that lives on without it."""
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     (group,) = world.table("a1 b1 c1")
     stray_on_d1(world)
     world.machines["d1"].held[1] = (4, group.descriptor)
@@ -229,7 +229,7 @@ def test_a_leader_that_has_applied_its_own_removal_is_thrown_away() -> None:
 
 
 def test_a_leftover_stays_while_good_copies_are_few() -> None:
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     (group,) = world.table("a1 b1 c1")
     stray_on_d1(world)
     group.last_index += 5_000
@@ -240,7 +240,7 @@ def test_a_leftover_stays_while_good_copies_are_few() -> None:
 
 
 def test_a_merged_partitions_data_stays_on_members_that_still_have_to_merge() -> None:
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     (group,) = world.table("a1 b1 c1")
     left, right = split(group.descriptor, 2**63, 2)
     group.descriptor = merge(left, right)
@@ -252,7 +252,7 @@ def test_a_merged_partitions_data_stays_on_members_that_still_have_to_merge() ->
 
 
 def test_what_missed_a_split_and_was_removed_goes_though_its_node_holds_the_child() -> None:
-    world = World({**THREE, "c2": "c"})
+    world = PlannedCluster({**THREE, "c2": "c"})
     (group,) = world.table("a1 b1 c1")
     before = group.descriptor
     left, right = split(before, 2**63, 2)
@@ -265,7 +265,7 @@ def test_what_missed_a_split_and_was_removed_goes_though_its_node_holds_the_chil
 
 
 def test_a_draining_node_leaves_only_when_it_holds_nothing() -> None:
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     world.table("a1 b1 c1")
     world.machines["d1"] = Machine("a", is_draining=True)
     world.machines["c1"].is_draining = True
@@ -275,7 +275,7 @@ def test_a_draining_node_leaves_only_when_it_holds_nothing() -> None:
 
 
 def test_a_dead_node_is_forgotten_on_request_but_not_while_it_may_hold_the_last_copy() -> None:
-    world = World({**THREE, "d1": "a"})
+    world = PlannedCluster({**THREE, "d1": "a"})
     world.table("a1 b1 c1")
     world.fail("d1", seconds_ago=20)
     assert planned(world) == ()
@@ -300,7 +300,7 @@ def test_ranges_that_are_recorded_are_not_made_again_beside() -> None:
 
 
 def test_of_many_new_tables_only_some_are_begun_at_a_time():
-    world = World(THREE)
+    world = PlannedCluster(THREE)
     for number in range(1, 101):
         world.tables[number] = TableSpecification(f"Table{number}", number, "CREATING")
 

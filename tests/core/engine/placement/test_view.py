@@ -8,23 +8,23 @@ from typing import Any
 from stator_core.engine.partitions.descriptor import split, with_learner
 from stator_core.engine.placement.types import Observation
 from stator_core.engine.placement.view import ClusterView, majority, used_fraction
-from support.engine.placement_world import World
+from support.engine.placement_world import PlannedCluster
 from support.engine.plans import plan
 
 FOUR = {"a1": "a", "b1": "b", "c1": "c", "c2": "c"}
 
 
-def one_partition() -> World:
-    world = World(FOUR)
+def one_partition() -> PlannedCluster:
+    world = PlannedCluster(FOUR)
     world.table("a1 b1 c1")
     return world
 
 
-def view_of(world: World, observation: Observation | None = None) -> ClusterView:
+def view_of(world: PlannedCluster, observation: Observation | None = None) -> ClusterView:
     return ClusterView(world.specification(), observation or world.observation(), world.now)
 
 
-def with_report(world: World, node_id: str, **changes: Any) -> Observation:
+def with_report(world: PlannedCluster, node_id: str, **changes: Any) -> Observation:
     observation = world.observation()
     return replace(
         observation,
@@ -106,7 +106,7 @@ def test_a_good_copy_is_close_behind_the_leader_on_a_node_that_serves() -> None:
 
 
 def test_zones_in_service_leave_out_the_lost_and_the_draining() -> None:
-    world = World({**FOUR, "d1": "d", "e1": "e"})
+    world = PlannedCluster({**FOUR, "d1": "d", "e1": "e"})
     world.machines["d1"].is_draining = True
     world.fail("e1", seconds_ago=100)
     assert view_of(world).zones_in_service == {"a", "b", "c", "e"}

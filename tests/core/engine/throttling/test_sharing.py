@@ -14,7 +14,7 @@ NAME, NODES = (1, "", True), ("a", "b", "c")
 UNITS, TICK, ROUND_TICKS = 200, 1 / 32, 8
 
 
-class World:
+class ThreeNodes:
     """Requests of one unit at three nodes, and a round every quarter of a second."""
 
     def __init__(self, saved_seconds=3):
@@ -71,7 +71,7 @@ EVENTS = st.sampled_from(("", "", "", "away", "new supervisor"))
 
 @given(st.lists(st.tuples(st.sampled_from((0.125, 0.5, 1, 3)), DEMANDS, EVENTS), max_size=12))
 def test_all_together_never_spend_a_tenth_of_a_second_more_than_was_given(phases) -> None:
-    world = World()
+    world = ThreeNodes()
     for seconds, demands, event in phases:
         if event == "away":  # For less than two seconds.
             world.is_supervised = False
@@ -87,18 +87,18 @@ def test_all_together_never_spend_a_tenth_of_a_second_more_than_was_given(phases
 @pytest.mark.long
 @given(DEMANDS.filter(lambda each: 60 in each))
 def test_under_overload_all_units_are_used_wherever_it_is(demands) -> None:
-    world = World()
+    world = ThreeNodes()
     world.run(4, *demands)
 
     assert world.run(5, *demands) == pytest.approx(5 * UNITS, rel=0.02)
 
 
 def test_one_node_gets_the_whole_burst() -> None:
-    assert World(10).run(3, 60, 0, 0) == pytest.approx((10 + 3) * UNITS, abs=UNITS / 3)
+    assert ThreeNodes(10).run(3, 60, 0, 0) == pytest.approx((10 + 3) * UNITS, abs=UNITS / 3)
 
 
 def test_traffic_within_the_units_is_never_throttled_wherever_it_moves() -> None:
-    world = World(300)
+    world = ThreeNodes(300)
 
     admitted = [world.run(20, *demands) for demands in ((6, 0, 0), (0, 6, 0), (2, 2, 2), (0, 0, 6))]
 
@@ -106,14 +106,14 @@ def test_traffic_within_the_units_is_never_throttled_wherever_it_moves() -> None
 
 
 def test_a_leader_that_moves_finds_no_second_burst() -> None:
-    world = World(10)
+    world = ThreeNodes(10)
     world.run(3, 60, 0, 0)
 
     assert world.run(2, 0, 60, 0) <= 2.1 * UNITS
 
 
 def test_nor_does_a_node_that_restarts_or_a_new_supervisor() -> None:
-    world = World(10)
+    world = ThreeNodes(10)
     world.run(3, 60, 0, 0)
 
     world.nodes["a"] = Holdings(world.now, len(NODES))
@@ -123,7 +123,7 @@ def test_nor_does_a_node_that_restarts_or_a_new_supervisor() -> None:
 
 
 def exhausted_at_a_then_unsupervised():
-    world = World()
+    world = ThreeNodes()
     world.run(4, 60, 0, 0)
     world.is_supervised = False
     return world
@@ -154,7 +154,7 @@ def test_and_each_node_that_serves_reads_but_none_has_more() -> None:
 
 
 def test_a_table_that_was_idle_keeps_its_whole_burst() -> None:
-    world = World(10)
+    world = ThreeNodes(10)
     world.is_supervised = False
     world.run(2, 0, 0, 0)
 
@@ -197,7 +197,7 @@ def test_a_supervisor_that_returns_refuses_nothing_within_the_units(before, is_n
 
 
 def test_a_supervisor_that_returns_gives_no_burst_that_was_spent_meanwhile() -> None:
-    world = World(300)
+    world = ThreeNodes(300)
     world.is_supervised = False
     world.run(40, 60, 0, 0)
     world.run(1, 0, 0, 0)
@@ -209,7 +209,7 @@ def test_a_supervisor_that_returns_gives_no_burst_that_was_spent_meanwhile() -> 
 
 
 def test_without_a_supervisor_a_node_keeps_its_rate_and_owes_nothing_afterwards() -> None:
-    world = World()
+    world = ThreeNodes()
     world.run(3, 60, 0, 0)
 
     world.is_supervised = False
@@ -219,7 +219,7 @@ def test_without_a_supervisor_a_node_keeps_its_rate_and_owes_nothing_afterwards(
 
 
 def test_a_budget_that_is_full_again_costs_no_messages() -> None:
-    world = World()
+    world = ThreeNodes()
     world.run(1, 60, 0, 0)
 
     world.run(4, 0, 0, 0)

@@ -2,13 +2,13 @@
 
 import pytest
 
-from simulation.migration.migration_world import World
+from simulation.migration.migration_world import SimulatedMigration
 from stator_node.cli.migration.actions import FAILED, NEEDS_DECISION, SAFE
 
 
 @pytest.mark.parametrize("action", ["status", "finish", "forget"])
 def test_an_action_without_a_migration_fails_and_records_none(action):
-    world = World()
+    world = SimulatedMigration()
 
     def story():
         assert world.perform(action) == FAILED
@@ -20,7 +20,7 @@ def test_an_action_without_a_migration_fails_and_records_none(action):
 
 
 def test_a_migration_is_called_safe_once_and_forgotten_only_when_no_run_is_at_work():
-    world = World()
+    world = SimulatedMigration()
 
     def story():
         world.fill(2)

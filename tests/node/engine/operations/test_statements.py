@@ -10,7 +10,7 @@ from random import Random
 import orjson
 import pytest
 
-from fuzz.world import CALLER, World, run
+from fuzz.world import CALLER, InMemoryServer, run
 from stator_core.errors import ServiceUnavailable, TransactionConflictException
 from stator_node.engine.operations.statements import StatementOperations
 from stator_node.pending import Pending
@@ -104,7 +104,7 @@ async def pages_of(world, text, **members):
 @pytest.mark.long
 def test_the_pages_of_any_select_hold_each_matching_row_once_and_in_order():
     async def play():
-        world, random, ordered = World(), Random(1), 0
+        world, random, ordered = InMemoryServer(), Random(1), 0
         keys = random.sample([*product(DOMAINS["pk"], DOMAINS["sk"])], 13)
         rows = [{"pk": pk, "sk": sk, "c": random.randrange(3)} for pk, sk in sorted(keys)]
         for row in rows:

@@ -62,7 +62,7 @@ class Source:
         return answer(stamp_at(NOW) + 99)
 
 
-class World:
+class ServedStream:
     """The operations over that source, at a time that tests move."""
 
     def __init__(self, **rules) -> None:
@@ -89,7 +89,7 @@ class World:
 
 
 def test_records_are_asked_for_from_the_position_of_the_iterator() -> None:
-    world = World()
+    world = ServedStream()
     start = stamp_at(NOW)
     world.call("GetRecords", ShardIterator=world.iterator("TRIM_HORIZON"), Limit=7)
     world.call("GetRecords", ShardIterator=world.iterator("LATEST"))
@@ -107,7 +107,7 @@ def test_records_are_asked_for_from_the_position_of_the_iterator() -> None:
 
 
 def test_a_table_without_stream_has_none_nor_has_an_unknown_one() -> None:
-    world = World()
+    world = ServedStream()
     assert len(world.call("ListStreams")["Streams"]) == 1
     assert world.call("ListStreams", TableName="Quiet") == {"Streams": []}
     assert world.call("ListStreams", TableName="Nothing") == {"Streams": []}
@@ -115,7 +115,7 @@ def test_a_table_without_stream_has_none_nor_has_an_unknown_one() -> None:
 
 def test_an_unknown_stream_is_not_found_before_its_shard_is_looked_at() -> None:
     """19.9"""
-    world = World()
+    world = ServedStream()
     other = f"{ARN}/stream/2020-01-01T00:00:00.000"
     for operation, members, words in (
         ("DescribeStream", {}, f": {other} not found"),
@@ -132,7 +132,7 @@ def test_an_unknown_stream_is_not_found_before_its_shard_is_looked_at() -> None:
 
 def test_members_are_compared_before_the_shard_is_looked_up() -> None:
     """26.95"""
-    world = World()
+    world = ServedStream()
     body = {"StreamArn": STREAM_ARN, "ShardId": "x" * 30}
     with pytest.raises(ValidationException, match="SequenceNumber cannot be null"):
         world.call("GetShardIterator", ShardIteratorType="AT_SEQUENCE_NUMBER", **body)
@@ -141,7 +141,7 @@ def test_members_are_compared_before_the_shard_is_looked_up() -> None:
 
 
 def test_a_shard_serves_hundreds_of_readers_in_turn() -> None:
-    world = World()
+    world = ServedStream()
     for position in [world.iterator("TRIM_HORIZON") for _ in range(200)] * 3:
         world.clock.advance(0.001)
         world.call("GetRecords", ShardIterator=position)
@@ -150,7 +150,7 @@ def test_a_shard_serves_hundreds_of_readers_in_turn() -> None:
 
 def test_a_third_reader_at_the_same_time_is_throttled_if_strict() -> None:
     """19.8"""
-    world = World(is_strict=True)
+    world = ServedStream(is_strict=True)
     positions = [world.iterator("TRIM_HORIZON") for _ in range(3)]
     for _ in range(3):
         world.clock.advance(0.1)
@@ -164,7 +164,7 @@ def test_a_third_reader_at_the_same_time_is_throttled_if_strict() -> None:
 
 
 def test_an_iterator_of_a_stream_that_is_gone_is_of_no_stream() -> None:
-    world = World()
+    world = ServedStream()
     position = world.iterator("TRIM_HORIZON")
     world.source.found = Stream(music(), "2027-01-16T08:00:00.000", "KEYS_ONLY", "ENABLED", ())
     with pytest.raises(ResourceNotFoundException, match=f"Stream: {STREAM_ARN} not found"):
@@ -173,7 +173,7 @@ def test_an_iterator_of_a_stream_that_is_gone_is_of_no_stream() -> None:
 
 def test_a_long_answer_is_put_together_in_several_turns_of_the_loop() -> None:
     async def story() -> None:
-        world = World()
+        world = ServedStream()
         world.source.length = 2 * PAGE_RECORDS + 30
         body = {"ShardIterator": world.iterator("TRIM_HORIZON")}
         answer = world.operations["GetRecords"](body, CALLER)
@@ -190,7 +190,7 @@ def test_a_long_answer_is_put_together_in_several_turns_of_the_loop() -> None:
 
 def test_shards_are_shown_when_all_of_them_are_known() -> None:
     """A consumer that misses a parent takes it for trimmed, and reads its children too early."""
-    world = World()
+    world = ServedStream()
     arn = world.source.found.arn
     assert world.call("DescribeStream", StreamArn=arn)["StreamDescription"]["Shards"]
     world.source.is_whole = False

@@ -17,7 +17,7 @@ from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.transport.links import Address
 from support import virtual_hosts
-from support.engine.placement_world import World
+from support.engine.placement_world import PlannedCluster
 from support.engine.plans import plan
 from support.small_cluster import SmallCluster
 
@@ -142,7 +142,7 @@ def test_the_status_says_for_how_long_a_silent_node_is_still_awaited(monkeypatch
     ],
 )
 def test_a_node_with_only_a_wrong_clock_is_the_last_choice_for_a_repair(causes, targets):
-    world = World({"n0": "a", "n1": "b", "n2": "c", "n3": "c", "n4": "c"})
+    world = PlannedCluster({"n0": "a", "n1": "b", "n2": "c", "n3": "c", "n4": "c"})
     world.table("n0 n1 n2")
     world.fail("n2", seconds_ago=700)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from simulation.migration.migration_world import World
+from simulation.migration.migration_world import SimulatedMigration
 from support.blackbox import Stator
 from support.migrating import Migrate, Side
 
@@ -35,4 +35,4 @@ def migrate(tmp_path, source, target):
 
 @pytest.fixture
 def world():
-    return World()
+    return SimulatedMigration()

@@ -10,7 +10,7 @@ import pytest
 
 from simulation.migration.hard_service import key_of
 from simulation.migration.hard_stream import DAY, Liberties, refusal
-from simulation.migration.migration_world import World
+from simulation.migration.migration_world import SimulatedMigration
 from stator_node.cli.migration import actions
 from stator_node.cli.migration.actions import EARLIER_RUN, FAILED, NEEDS_DECISION, SAFE
 from support.migration.modelled_migration import in_virtual_time, ready
@@ -195,7 +195,7 @@ def test_a_run_of_an_earlier_release_is_not_asked_to_finish(world):
 
 @pytest.mark.parametrize("ahead", [-120, 120])
 def test_the_lag_of_status_does_not_depend_on_the_difference_of_the_clocks(ahead):
-    world = World(source=Liberties(clock_ahead=ahead))
+    world = SimulatedMigration(source=Liberties(clock_ahead=ahead))
 
     def story():
         ready(world).kill()

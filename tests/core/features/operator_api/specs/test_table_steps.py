@@ -48,7 +48,7 @@ NAMES = ("a", "b", "c", "d")
 VIEWS = ("KEYS_ONLY", "NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES")
 
 
-class World:
+class ModelTable:
     """One table and DynamoDB's rules. Time goes a day on with each request, for the decreases."""
 
     def __init__(self) -> None:
@@ -183,7 +183,7 @@ def test_the_steps_lead_from_any_table_to_any_other(
     first: dict[str, Any], second: dict[str, Any], broken_off_after: int
 ) -> None:
     """Also where the spec changes while the first one is still being carried out."""
-    world = World()
+    world = ModelTable()
     for _ in range(broken_off_after):
         step = next_step(parse(first), world.table)
         if isinstance(step, Step):
@@ -192,7 +192,7 @@ def test_the_steps_lead_from_any_table_to_any_other(
             world.settle_one()
     world.converge(second)
 
-    fresh = World()
+    fresh = ModelTable()
     fresh.converge(second)
     assert world.table is not None
     assert fresh.table is not None
@@ -205,11 +205,11 @@ def test_the_steps_lead_from_any_table_to_any_other(
 @pytest.mark.long
 @given(bodies())
 def test_what_is_said_of_a_table_leads_to_that_table(body: dict[str, Any]) -> None:
-    world = World()
+    world = ModelTable()
     world.converge(body)
     assert world.table is not None
 
-    other = World()
+    other = ModelTable()
     other.converge(body_of(world.table))
     assert other.table is not None
     assert in_order(body_of(other.table)) == in_order(body_of(world.table))
@@ -316,7 +316,7 @@ def test_what_cannot_be_changed_is_told(body: dict[str, Any], words: str) -> Non
     ],
 )
 def test_a_vector_index_is_added_removed_or_made_anew(changes, requests) -> None:
-    world, wanted = World(), create_body(**{"VectorIndexes": [vector_index()]} | changes)
+    world, wanted = ModelTable(), create_body(**{"VectorIndexes": [vector_index()]} | changes)
     world.converge(create_body(VectorIndexes=[vector_index()]))
 
     assert world.converge(wanted) == ["UpdateTable"] * requests

@@ -14,7 +14,7 @@ import pytest
 
 from fuzz import seeds
 from fuzz.mutation import mutate
-from fuzz.world import ACCOUNT, CALLER, REGION, World, run
+from fuzz.world import ACCOUNT, CALLER, REGION, InMemoryServer, run
 from stator_core.errors import (
     AccessDeniedException,
     DynamoDBError,
@@ -108,7 +108,7 @@ def test_every_seed_is_served_under_a_policy_and_refused_without() -> None:
     watched, nobody = user(ACCOUNT, *orjson.loads(WATCHFUL)["Statement"]), user(ACCOUNT)
 
     async def play() -> None:
-        world = World()
+        world = InMemoryServer()
         front = Front(catalog=world.catalog)
         for operation, bodies in seeds.BODIES.items():
             for body in bodies:
@@ -160,7 +160,7 @@ def test_fast_paths_let_through_what_full_evaluation_would_and_spare_it() -> Non
     asked += [(operation, body | {"IndexName": "global"}) for operation, body in asked]
 
     async def play() -> None:
-        world, random, spared = World(), Random(1), set()
+        world, random, spared = InMemoryServer(), Random(1), set()
         front = Front(catalog=world.catalog)
         receive, front.guard._full_evaluation().execute = (
             front.guard._full_evaluation().execute,

@@ -34,7 +34,7 @@ STREAM = "the stream's ARN"
 CONFIRMED = {"ConfirmRemoveSelfResourceAccess": True}
 
 
-class World:
+class ServerWithUsers:
     """An open server, whose administrator is anybody, with the table Users and two users."""
 
     def __init__(self, server: blackbox.Stator) -> None:
@@ -102,11 +102,11 @@ class World:
 
 
 @pytest.fixture(scope="module")
-def world(tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
+def world(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServerWithUsers]:
     port = blackbox.free_port()
     server = blackbox.Stator(tmp_path_factory.mktemp("stator"), f"--metrics-port={port}").start()
     try:
-        with closing(World(server)) as made:
+        with closing(ServerWithUsers(server)) as made:
             made.figures = lambda: scraped(port)
             yield made
     finally:
@@ -350,7 +350,7 @@ def test_each_operation_of_dynamodb_has_a_row() -> None:
 
 @pytest.mark.parametrize("operation, body, needs", ROWS, ids=[row[0] for row in ROWS])
 def test_a_request_is_served_with_its_needs_and_refused_without_one(
-    world: World, operation: str, body: Any, needs: list[tuple[str, str]]
+    world: ServerWithUsers, operation: str, body: Any, needs: list[tuple[str, str]]
 ) -> None:
     body = body(world) if callable(body) else body
     needs = [
@@ -368,12 +368,12 @@ def test_a_request_is_served_with_its_needs_and_refused_without_one(
         )
 
 
-def test_who_may_do_all_to_tables_cannot_bring_an_account_along(world: World) -> None:
+def test_who_may_do_all_to_tables_cannot_bring_an_account_along(world: ServerWithUsers) -> None:
     world.grant(allow("dynamodb:*", "*"))
     assert "iam:CreateUser on resource: *" in refusal(world.call, "StatorRestoreAll", {})
 
 
-def test_a_bulk_put_passes_no_deny_of_put_item_and_no_limit_on_keys(world: World) -> None:
+def test_a_bulk_put_passes_no_deny_of_put_item_and_no_limit_on_keys(world: ServerWithUsers) -> None:
     def refused(*statements: Any, **output: Any) -> str | None:
         world.grant(allow("s3:*"), *statements)
         return refusal(world.call, "StartBulkPutItems", bulk_putting.request((), output, **ON))
@@ -402,7 +402,7 @@ EVERY_WAY = allow(
 
 @pytest.mark.parametrize("policy", [BY_NAME, BY_ID, EVERY_WAY], ids=["name", "id", "every way"])
 def test_two_users_reach_their_own_items_and_the_others_by_no_way(
-    world: World, policy: Any
+    world: ServerWithUsers, policy: Any
 ) -> None:
     names = {name: name for name in ("ann", "bob")}
     if policy is BY_ID:
@@ -438,7 +438,7 @@ def test_two_users_reach_their_own_items_and_the_others_by_no_way(
         assert not any(refusal(world.call, *row[:2]) for row in on_items("ann"))
 
 
-def test_a_start_key_leads_into_no_other_partition(world: World) -> None:
+def test_a_start_key_leads_into_no_other_partition(world: ServerWithUsers) -> None:
     world.grant(BY_NAME)
     [query] = [body for operation, body, _ in on_items("ann") if operation == "Query"]
 
@@ -446,7 +446,7 @@ def test_a_start_key_leads_into_no_other_partition(world: World) -> None:
         world.ann.query(**query, ExclusiveStartKey=key("bob"))
 
 
-def test_statements_are_refused_each_by_itself(world: World) -> None:
+def test_statements_are_refused_each_by_itself(world: ServerWithUsers) -> None:
     world.grant(EVERY_WAY)
     world.admin.put_item(**ON, Item=key("ann"))
     said = [{"Statement": f"SELECT * FROM Users WHERE pk = '{it}'"} for it in ("bob", "ann", "eve")]
@@ -459,7 +459,7 @@ def test_statements_are_refused_each_by_itself(world: World) -> None:
     assert second == {"Item": key("ann"), **ON}
 
 
-def test_grpc_is_evaluated_alike(world: World) -> None:
+def test_grpc_is_evaluated_alike(world: ServerWithUsers) -> None:
     world.grant(
         allow("dynamodb:GetItem", T, Condition=OWN | {"IpAddress": {"aws:SourceIp": "127.0.0.1"}})
     )
@@ -474,7 +474,7 @@ def test_grpc_is_evaluated_alike(world: World) -> None:
     asyncio.run(ask())
 
 
-def test_refusals_by_a_policy_and_for_a_signature_are_counted_once(world: World) -> None:
+def test_refusals_by_a_policy_and_for_a_signature_are_counted_once(world: ServerWithUsers) -> None:
     world.grant(allow("dynamodb:DeleteItem", T, Condition=OWN))
     forged, asked = (world.keys["ann"][0], "another secret"), {**ON, "Key": key("bob")}
     before = world.figures()
@@ -499,7 +499,7 @@ def test_refusals_by_a_policy_and_for_a_signature_are_counted_once(world: World)
     assert [more("table", each) for each in errors] == [0, 1, 1]
 
 
-def test_the_policies_of_a_table_and_its_stream_grant_and_deny(world: World) -> None:
+def test_the_policies_of_a_table_and_its_stream_grant_and_deny(world: ServerWithUsers) -> None:
     ann = {"AWS": f"arn:aws:iam::{OWNER}:user/ann"}
     world.grant()
     granted = document(allow("dynamodb:Query", f"{T}/index/*", Principal=ann))

@@ -2,9 +2,9 @@
 
 import pytest
 
-from support.monitoring.cloudwatch_world import World
+from support.monitoring.cloudwatch_world import InMemoryCloudWatch
 
 
 @pytest.fixture
 def world():
-    return World()
+    return InMemoryCloudWatch()

@@ -31,7 +31,7 @@ class WatchedStore(MemoryItemStore):
         super().sync()
 
 
-class World:
+class StoredHistory:
     def __init__(self, store=None, **bounds):
         self.store, self.clock, self.failures = store or WatchedStore(), ManualClock(BEGIN), []
         self.bounds = Bounds(**bounds)
@@ -67,7 +67,7 @@ class World:
     )
 )
 def test_every_minute_is_the_sum_of_its_samples_through_restarts_and_jumps(steps):
-    world, plain = World(), {}
+    world, plain = StoredHistory(), {}
     for series, number, seconds, restarts in steps:
         plain.setdefault((series, int(world.clock.now() // 60 * 60)), []).append(number)
         world.tell(series, point=value(number), then=seconds)
@@ -85,7 +85,7 @@ def test_every_minute_is_the_sum_of_its_samples_through_restarts_and_jumps(steps
 
 
 def test_the_start_counts_and_the_end_does_not():
-    world = World()
+    world = StoredHistory()
     for _ in range(3):
         world.tell(A, then=60)
     world.tell(A)
@@ -97,7 +97,7 @@ def test_the_start_counts_and_the_end_does_not():
 
 def test_a_crash_loses_the_present_minute_alone(tmp_path):
     with closing(RocksItemStore(tmp_path / "rocksdb")) as store:
-        world = World(store)
+        world = StoredHistory(store)
         world.tell(A, B, then=60)
         world.tell(A, C)
         assert (world.times(A), world.listed()) == ([0, 60], [A, B, C])
@@ -109,7 +109,7 @@ def test_a_crash_loses_the_present_minute_alone(tmp_path):
 
 
 def test_old_hours_go_with_all_their_rows():
-    world = World(hours=3)
+    world = StoredHistory(hours=3)
     world.tell(A, B, then=HOUR)
     for _ in range(3):
         world.tell(A, then=HOUR)
@@ -120,7 +120,7 @@ def test_old_hours_go_with_all_their_rows():
 
 
 def test_the_oldest_hours_go_when_the_bytes_are_used_up():
-    world = World(stored_bytes=1_000)
+    world = StoredHistory(stored_bytes=1_000)
     for _ in range(9):
         world.tell(A, then=HOUR)
         world.start()
@@ -131,7 +131,7 @@ def test_the_oldest_hours_go_when_the_bytes_are_used_up():
 
 
 def test_one_hour_cannot_outgrow_the_bound():
-    world = World(stored_bytes=300)
+    world = StoredHistory(stored_bytes=300)
     for _ in range(59):
         world.tell(A, then=60)
 
@@ -140,7 +140,7 @@ def test_one_hour_cannot_outgrow_the_bound():
 
 
 def test_a_clock_that_jumps_by_a_year_and_back_removes_nothing():
-    world = World(hours=3)
+    world = StoredHistory(hours=3)
     world.tell(A, then=365 * DAY)
     world.tell(A, then=60)
     assert world.times(A) == [365 * DAY]
@@ -153,7 +153,7 @@ def test_a_clock_that_jumps_by_a_year_and_back_removes_nothing():
 
 
 def test_minutes_wait_in_bounded_memory_while_the_store_is_behind_or_refuses():
-    world = World(unstored_minutes=2)
+    world = StoredHistory(unstored_minutes=2)
     world.store.is_behind = True
     for _ in range(4):
         world.tell(A, then=60)
@@ -169,7 +169,7 @@ def test_minutes_wait_in_bounded_memory_while_the_store_is_behind_or_refuses():
 
 
 def test_what_is_no_sample_or_one_series_too_many_is_counted_and_dropped():
-    world = World(series=2)
+    world = StoredHistory(series=2)
     world.history.take([[], ["Reads", {}, 1, None, 1, 1, []], 7])
 
     world.tell(A, B, C, A, then=60)
@@ -178,7 +178,7 @@ def test_what_is_no_sample_or_one_series_too_many_is_counted_and_dropped():
 
 
 def test_a_damaged_row_costs_its_hour_of_one_series():
-    world = World()
+    world = StoredHistory()
     world.tell(A, B, then=60)
     key = history_format.points_prefix(BEGIN // HOUR) + history_format.name_of(A)
     world.store.write([("meta", key, b"x" * 50)], sync=False)
@@ -190,7 +190,7 @@ def test_a_damaged_row_costs_its_hour_of_one_series():
 
 
 def test_ten_thousand_series_are_stored_in_slices_and_without_a_sync():
-    world = World()
+    world = StoredHistory()
     many = [of_table("Reads", f"table-{number:05}") for number in range(10_000)]
 
     async def most_in_one_turn():
@@ -209,7 +209,7 @@ def test_ten_thousand_series_are_stored_in_slices_and_without_a_sync():
 
 
 def test_series_are_listed_by_metric_and_by_their_last_hour():
-    world, other = World(), of_table("ReadsToo", "a")
+    world, other = StoredHistory(), of_table("ReadsToo", "a")
     world.tell(A, other, then=4 * HOUR)
     world.tell(C, then=60)
     world.tell(B, other)
