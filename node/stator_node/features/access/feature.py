@@ -66,7 +66,7 @@ class Access(Feature):
         return READERS
 
     def readers(self) -> Readers:
-        """The permissions of all features' operations."""
+        """Return the readers of permissions for the operations of all features."""
         return {name: it for each in self.of_process for name, it in each.permissions().items()}
 
     def control(self, role: ControlRole) -> None:

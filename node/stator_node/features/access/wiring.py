@@ -17,7 +17,7 @@ from stator_node.roles.role import CannotStart
 
 
 def fetched_account(role: GatewayRole, calls: PartitionCalls) -> AccountCache:
-    """The account of a gateway whose control role is another process."""
+    """Return the account cache of a gateway whose control role is another process."""
 
     settings, remote = role.settings, role.control.remote
     assert remote is not None

@@ -48,7 +48,10 @@ Change = tuple[str, str, Entity | None]  # a kind, a name, and what has that nam
 
 @dataclass(frozen=True, eq=False)
 class Account:
-    """`number`: its 12 digits. `version` differs between snapshots. `secret` encrypts sessions."""
+    """A snapshot of the account.
+
+    `number` is its 12 digits, `version` differs between snapshots, and `secret` encrypts sessions.
+    """
 
     number: str
     version: str = ""
@@ -76,7 +79,10 @@ class Account:
 
     @classmethod
     def from_members(cls, members: Members) -> Account:
-        """Of `members()`. Raises KeyError, TypeError or ValueError."""
+        """Read a snapshot from what `members` returned.
+
+        Raises KeyError, TypeError or ValueError.
+        """
         if members["format"] == FORMAT:
             members = {**members, AccountPolicy.KIND: {}}
         elif members["format"] != FORMAT_WITH_ACCOUNT_POLICIES:
@@ -88,7 +94,7 @@ class Account:
         return cls.of(members["number"], entities, (), members["version"], secret)
 
     def changed(self, changes: Iterable[Change], version: str) -> Account:
-        """The next snapshot. It costs by the changes, not by the size of the account."""
+        """Return the next snapshot. The cost depends on the changes, not on the account's size."""
         by_kind: dict[str, list[tuple[str, Entity | None]]] = {}
         for kind, name, entity in changes:
             by_kind.setdefault(kind, []).append((name, entity))
@@ -98,7 +104,7 @@ class Account:
         return replace(self, version=version, **parts)
 
     def members(self) -> Members:
-        """Its JSON, with all secrets."""
+        """Return the snapshot as JSON members, including all secrets."""
         head = {"number": self.number, "version": self.version, "secret": self.secret.hex()}
         parts = {
             kind: {each.name: each.members() for each in self.every(of)}
@@ -110,9 +116,9 @@ class Account:
         return {"format": FORMAT, **head, **parts}
 
     def refusing_everybody(self, version: str) -> Account:
-        """The snapshot for a gateway that would not apply the account policies.
+        """Return the snapshot for a gateway that is too old to apply account policies.
 
-        Every user and role is denied everything, in a form that every release understands.
+        Every user and role is denied everything, in a form that every version understands.
         """
         denial = {"GatewayIsTooOldForAccountPolicies": DENY_ALL}
         holders = *self.users.every(), *self.roles.every()
@@ -126,20 +132,20 @@ class Account:
         return (each for kind in KINDS.values() for each in self.every(kind))
 
     def find(self, kind: type[E], name: str) -> E | None:
-        """By its name in any case, as IAM does."""
+        """Return the entity of this name, or None. Case is ignored, as in IAM."""
         found = self._part(kind).in_any_case(name)
         if found is None and kind is ManagedPolicy:
             return cast("E | None", built_in().in_any_case(name))
         return found
 
     def at(self, kind: type[E], arn: str) -> E | None:
-        """By its ARN, path included."""
+        """Return the entity with exactly this ARN, including its path, or None."""
         name = arn.partition("/")[2] if kind is Provider else arn.rpartition("/")[2]
         found = self.find(kind, BUILT_IN + name if arn.startswith("arn:aws:iam::aws:") else name)
         return found if found is not None and found.arn(self.number) == arn else None
 
     def named_by(self, entity: Entity, kind: type[E], name: str) -> E | None:
-        """What that name in an entity stands for."""
+        """Resolve a name in `entity`. A declared entity can refer only to declared ones."""
         found = self.find(kind, name)
         return None if found is None or entity.is_declared > found.is_declared else found
 
@@ -148,7 +154,7 @@ class Account:
         return user if user is not None and user.id == key.user_id else None
 
     def principal_of(self, who: User | Role) -> Principal:
-        """The same object each time. A role's has no session's name yet."""
+        """Return the cached principal of a user or role. A role's has no session name yet."""
         principal = self._principals.get(who.id)
         if principal is None:
             principal = self._principals[who.id] = principal_of(self, who)
@@ -175,7 +181,10 @@ class Account:
 
 
 def principal_of(account: Account, who: User | Role) -> Principal:
-    """A role's has the role's own ARN and id, which a session replaces by its own."""
+    """Build the principal of a user or role, with all policies that apply to it.
+
+    A role's principal has the role's ARN and id, which a session replaces with its own.
+    """
     policies = [*_policies(account, who)]
     for name in who.groups if isinstance(who, User) else ():
         group = account.named_by(who, Group, name)

@@ -64,7 +64,7 @@ MAKING: Final = frozenset(f"Create{title}" for title in TITLES.values())
 def access_requests_of(
     operation: str, body: Members, account: Account, access_key: str
 ) -> list[AccessRequest]:
-    """All that must be allowed for one of `OPERATIONS`. It takes any body, valid or not."""
+    """Return all that must be allowed for one of `OPERATIONS`. The body may be invalid."""
     name = operation.removeprefix(f"{IAM}:")
     kind = SUBJECTS[name]
     if kind is None:
@@ -90,7 +90,10 @@ def access_requests_of(
 
 
 def subject_of(operation: str, body: Members, account: Account, access_key: str) -> str:
-    """The name or ARN of what it is about. A user who is not named is the caller."""
+    """Return the name or ARN of the entity that a request is about.
+
+    If the request needs a user and names none, that is the caller.
+    """
     kind = SUBJECTS[operation]
     if kind is None:
         return ""
@@ -107,13 +110,17 @@ def subject_of(operation: str, body: Members, account: Account, access_key: str)
 
 
 def find(account: Account, kind: type[Entity], called: str) -> Entity | None:
-    """Of what `subject_of` gave."""
+    """Return the entity for a name or ARN that `subject_of` returned, or None."""
     by_arn = kind in (ManagedPolicy, Provider)
     return account.at(kind, called) if by_arn else account.find(kind, called)
 
 
 def _context(name: str, body: Members, account: Account, entity: Entity | None) -> dict[str, Value]:
-    """Only of members that the operation reads: another must not satisfy a condition."""
+    """Return a request's condition keys.
+
+    They come only from members that the operation reads, so that no other member can satisfy a
+    condition.
+    """
     context: dict[str, Value] = {}
     if name in MAKING or name.startswith("Tag"):
         listed = [each for each in _list(body, "Tags") if isinstance(each, dict)]

@@ -18,7 +18,7 @@ E = TypeVar("E", bound=Entity)
 
 
 class ByName(Mapping[str, E]):
-    """Empty, until it is `changed`."""
+    """An immutable mapping of entities by name. It starts empty, and `changed` derives others."""
 
     __slots__ = ("_count", "_shards")
 
@@ -49,7 +49,7 @@ class ByName(Mapping[str, E]):
         return self._shards[_shard_of(folded)].get(folded)
 
     def changed(self, changes: Iterable[tuple[str, E | None]]) -> ByName[E]:
-        """With each entity in the place of that name, one after the other. None removes."""
+        """Return a copy with each named entity replaced, in order. None removes the entity."""
         after: ByName[E] = ByName()
         after._shards, after._count = self._shards.copy(), self._count
         for name, entity in changes:

@@ -29,9 +29,10 @@ T = TypeVar("T")
 
 @dataclass(slots=True)
 class Call:
-    """`noise`: 64 random bytes. `last_use`: of a key, the members of `account_cache.Use`.
+    """The state of one IAM request.
 
-    `changes`, by kind and name, are to be made together; None removes.
+    `noise` is 64 random bytes. `last_use` returns the members of a key's `account_cache.Use`.
+    `changes`, by kind and name, must be made together; None removes an entity.
     """
 
     account: Account
@@ -43,7 +44,7 @@ class Call:
     changes: dict[tuple[str, str], Entity | None] = field(default_factory=dict)
 
     def get(self, kind: type[E], called: str) -> E:
-        """By its name; a policy or provider by its ARN."""
+        """Return an entity by its name, or a policy or provider by its ARN. Raises NoSuchEntity."""
         found = find(self.account, kind, called)
         if isinstance(found, kind):
             return found
@@ -110,7 +111,11 @@ def page(
     name: Callable[[T], str],
     shown: Callable[[T], object],
 ) -> Members:
-    """A marker names the last item of its page, so the next follows whatever has come or gone."""
+    """Return one page of a listing, sorted by name.
+
+    The marker names the page's last item, so paging goes on correctly while items are added or
+    deleted.
+    """
     try:
         after = bytes.fromhex(body.get("Marker", "")).decode()
     except ValueError:
@@ -126,6 +131,6 @@ def page(
 def page_of(
     body: Members, member: str, entities: Iterable[E], shown: Callable[[E], object]
 ) -> Members:
-    """Those under the request's PathPrefix, by name."""
+    """Return one page of the entities under the request's PathPrefix, sorted by name."""
     under = (each for each in entities if each.path.startswith(body.get("PathPrefix", "/")))
     return page(body, member, under, lambda each: each.name, shown)

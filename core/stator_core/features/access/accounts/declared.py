@@ -54,11 +54,11 @@ _KEY_ID: Final = re.compile(r"[\w.@+-]+", re.ASCII)
 
 
 class DeclarationRefused(ValueError):
-    """The whole has not the form, or is too large: the one before it stays."""
+    """The declaration as a whole is malformed or too large, so the previous one stays in force."""
 
 
 class Problem(NamedTuple):
-    """`kind` is a part of the form, such as `users`."""
+    """A mistake in one declared entity. `kind` is a part of the declaration, such as `users`."""
 
     kind: str
     name: str
@@ -71,7 +71,7 @@ class _Wrong(ValueError):
 
 
 def read(declaration: Members, number: str) -> tuple[list[Entity], list[Problem]]:
-    """The entities without a mistake, and the mistakes. Raises DeclarationRefused."""
+    """Return the valid entities, and the mistakes of the others. Raises DeclarationRefused."""
     _check_whole(declaration)
     entities: list[Entity] = []
     problems = []
@@ -92,7 +92,7 @@ def read(declaration: Members, number: str) -> tuple[list[Entity], list[Problem]
 
 
 def conflicts(account: Account, entities: Iterable[Entity]) -> Iterator[Problem]:
-    """Of these declared entities, those that lost their name or name what is not there."""
+    """Yield a problem for each declared entity whose name is taken or that names a missing one."""
     for each in entities:
         owner = account.find(type(each), each.name)
         if owner is not None and owner is not each:

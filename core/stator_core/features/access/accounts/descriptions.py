@@ -21,7 +21,7 @@ _ENCODED: Final = [chr(byte) if byte in _UNRESERVED else f"%{byte:02X}" for byte
 
 
 def encoded(document: str) -> str:
-    """IAM answers with documents in the encoding of RFC 3986."""
+    """Percent-encode a policy document by RFC 3986, as IAM does in its answers."""
     return "".join(_ENCODED[byte] for byte in document.encode())
 
 
@@ -58,7 +58,10 @@ def tags_of(entity: Entity) -> list[Members]:
 
 
 def policy_arn(account: Account, holder: Holder, name: str) -> str:
-    """Also of a declared policy that is gone, so that it can be seen and detached."""
+    """Return the ARN of a policy that `holder` names.
+
+    A declared policy that is gone still gets one, so that it can be seen and detached.
+    """
     policy = account.named_by(holder, ManagedPolicy, name) or ManagedPolicy(name=name, versions={})
     return policy.arn(account.number)
 

@@ -18,7 +18,7 @@ from stator_core.json_types import Members
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Entity:
-    """`id` tells it from a later one of its name."""
+    """A named part of an account. `id` distinguishes it from a later entity of the same name."""
 
     KIND: ClassVar[str]  # its part of the JSON
     WORD: ClassVar[str]  # in its ARN
@@ -40,7 +40,7 @@ class Entity:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Holder(Entity):
-    """What has policies: `inline` documents by name, and the names of `attached` managed ones."""
+    """An entity with policies: `inline` documents by name, and names of `attached` ones."""
 
     inline: Mapping[str, str] = field(default_factory=dict)
     attached: tuple[str, ...] = ()
@@ -70,7 +70,10 @@ class Role(Holder):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ManagedPolicy(Entity):
-    """`versions`: {"v1": {"document": TEXT, "created": SECONDS}}. No number is used twice."""
+    """A managed policy with its versions. No version number is used twice.
+
+    `versions` has the form {"v1": {"document": TEXT, "created": SECONDS}}.
+    """
 
     KIND, WORD, PREFIX = "policies", "policy", "ANPA"
 
@@ -118,7 +121,7 @@ class Provider(Entity):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AccountPolicy(Entity):
-    """Bounds every user and role. It is always declared, and IAM's API does not know it."""
+    """A policy that bounds every user and role. It is always declared; IAM's API cannot see it."""
 
     KIND, WORD = "account_policies", "account-policy"
 
@@ -133,7 +136,10 @@ KINDS: Final[dict[str, type[Entity]]] = {
 
 
 def entity_of(kind: str, name: str, members: Mapping[str, Any]) -> Entity:
-    """Of what `Entity.members` gave. Raises KeyError or TypeError for a kind or member unknown."""
+    """Build an entity from what `Entity.members` returned.
+
+    Raises KeyError or TypeError for an unknown kind or member.
+    """
     given: Members = {
         member: tuple(value) if isinstance(value, list) else value
         for member, value in members.items()
@@ -142,5 +148,5 @@ def entity_of(kind: str, name: str, members: Mapping[str, Any]) -> Entity:
 
 
 def identifier(prefix: str, noise: bytes, characters: int = 17) -> str:
-    """An id in AWS's form, of at least 11 bytes of noise."""
+    """Return an id in AWS's form. `noise` must have at least 11 random bytes."""
     return prefix + base64.b32encode(noise).decode()[:characters]

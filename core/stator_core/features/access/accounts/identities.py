@@ -107,7 +107,7 @@ def add_to_group(call: Call, body: Members, group: Group) -> None:
 
 
 def remove_from_group(call: Call, body: Members) -> None:
-    """Also from a declared group that is gone."""
+    """Remove a user from a group, even from a declared group that no longer exists."""
     user = call.get(User, body["UserName"])
     check_changeable(user)
     groups = _groups_but(user, body["GroupName"])

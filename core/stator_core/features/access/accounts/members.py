@@ -105,7 +105,7 @@ def required_by(operation: str) -> list[str]:
 
 
 def check_members(operation: str, body: Members) -> None:
-    """Raises SerializationException, ValidationException."""
+    """Check the members of a request. Raises SerializationException or ValidationException."""
     check(body, _REQUEST)
     violations = Violations()
     for name in required_by(operation):

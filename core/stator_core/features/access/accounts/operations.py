@@ -30,7 +30,10 @@ _SESSION_KEY: Final = "ASIA"
 
 
 def _none(member: str) -> Callable[..., Members]:
-    """What Stator has not, and tools ask for before they delete."""
+    """Return a handler that answers with an empty list.
+
+    Stator has no such things, but tools list them before they delete an entity.
+    """
     return lambda *_: {member: [], "IsTruncated": False}
 
 
@@ -115,7 +118,7 @@ _ON_ENTITY: Final[dict[str, OnEntity]] = {
 
 
 def perform(operation: str, body: Members, call: Call) -> Members:
-    """`operation` is one of `actions.SUBJECTS`. Raises DynamoDBError."""
+    """Perform one of the operations in `actions.SUBJECTS`. Raises DynamoDBError."""
     check_members(operation, body)
     kind = SUBJECTS[operation]
     if kind is None or operation in _ALONE:

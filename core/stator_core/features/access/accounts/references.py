@@ -39,7 +39,10 @@ class References:
                 del self._naming[place]
 
     def to(self, entity: Entity, how: How, called: str = "") -> Iterator[Any]:
-        """Those that name it so. `called`: by what, if not by its name."""
+        """Yield the entities that refer to `entity` in the way `how`.
+
+        `called` is what they refer to it by, if that is not its name.
+        """
         for naming in self._of(entity, how, called):
             yield from naming.values()
 
@@ -47,7 +50,7 @@ class References:
         return sum(map(len, self._of(entity, how, "")))
 
     def _of(self, entity: Entity, how: How, called: str) -> Iterator[dict[tuple[str, str], Entity]]:
-        """What is declared names only what is declared."""
+        """Yield the index's entries for `entity`. Declared entities refer only to declared ones."""
         for is_declared in (False, True) if entity.is_declared else (False,):
             yield self._naming.get((how, (called or entity.name).lower(), is_declared), {})
 

@@ -46,5 +46,5 @@ def over_quota(quota: str, most: int) -> ServiceError:
 
 
 def size_of(document: str) -> int:
-    """Characters without white space, as the quotas count."""
+    """Count a document's characters without white space, as IAM's quotas do."""
     return sum(map(len, document.split()))

@@ -40,13 +40,13 @@ _UNSERVED: Final = ("PolicyExclusionList", "OrderedOrganizationPolicyInputList")
 
 
 def resource_of(operation: str, body: Members) -> str:
-    """On what the caller must be allowed the operation. It takes any body, valid or not."""
+    """Return the resource on which the caller needs permission. The body may be invalid."""
     source = body.get("PolicySourceArn") if operation == OF_PRINCIPAL else None
     return source[:VALUE_CHARACTERS_MAX] if isinstance(source, str) else "*"
 
 
 def simulate(operation: str, body: Members, account: Account) -> Members:
-    """Raises DynamoDBError."""
+    """Answer a simulation request with one page of results. Raises DynamoDBError."""
     for name in _UNSERVED:
         if body.get(name):
             raise _invalid(f"Stator does not simulate with {name}.")
@@ -74,7 +74,11 @@ def simulate(operation: str, body: Members, account: Account) -> Members:
 
 
 def _principal(operation: str, body: Members, account: Account) -> Principal:
-    """The policies are the source's and the given ones. Who asks is the caller, or the source."""
+    """Return the principal to simulate.
+
+    It has the source's policies and the given ones. Its identity is that of CallerArn, or else the
+    source's.
+    """
     documents = _texts(body, "PolicyInputList", POLICIES_MAX, operation == OF_CUSTOM, None)
     given = tuple(
         Named(name := f"PolicyInputList.{number}", _policy(text, name, Kind.IDENTITY))
@@ -105,7 +109,7 @@ def _source(arn: Any, account: Account) -> Principal:
 
 
 def _caller(arn: Any, account: Account) -> Principal:
-    """Only its name counts: whoever simulates may have no right to see its tags."""
+    """Return a principal with only this ARN, as the requester may not be allowed to see tags."""
     fields = arn.split(":", 5) if isinstance(arn, str) else []
     if len(fields) != 6 or fields[2] != IAM or not fields[5].startswith("user/"):
         raise _invalid("CallerArn must be the ARN of a user.")

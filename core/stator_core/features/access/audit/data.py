@@ -43,13 +43,16 @@ _NO_LITERALS: Final = re.compile(r"(?>[#:]\w+|[A-Za-z_]\w*|\[\d+\]|[-\s.,()<>=+]
 
 
 def lowered(name: str) -> str:
-    """As CloudTrail spells members: `sSESpecification`."""
+    """Spell a member's name as CloudTrail does, such as `sSESpecification`."""
     return name[:1].lower() + name[1:]
 
 
 @dataclass(frozen=True, slots=True)
 class Showing:
-    """`is_malformed`: the request was refused as such, so its texts may hold anything."""
+    """Chooses what a record shows of a request.
+
+    `is_malformed` says that the request was refused as malformed, so its texts may hold anything.
+    """
 
     values: str
     key_names: Callable[[str], tuple[str, ...]]
@@ -84,7 +87,7 @@ class Showing:
         return shown
 
     def _member(self, name: str, value: Any, keys: tuple[str, ...]) -> Any:
-        """None: it is not shown."""
+        """Return what the record shows of a member, or None if it is left out."""
         if self.values == "all" and name in _WITH_VALUES:
             return value
         if name == "Statement":

@@ -27,13 +27,13 @@ _TABLE: Final = re.compile(r"(?:(?:arn:[^/]*:)?table/)?([\w.-]{1,255})(?:/.*)?",
 
 @dataclass(frozen=True, slots=True)
 class EventSelector:
-    """Which acts on data are recorded. Without `tables`, those on every table."""
+    """Selects the data events to record. If `tables` is empty, it covers every table."""
 
     kinds: frozenset[str] = frozenset()  # of "reads", "writes" and "refusals"
     tables: frozenset[str] = frozenset()
 
     def passed_over(self) -> frozenset[str]:
-        """The operations that are never recorded, however they end."""
+        """Return the operations that are never recorded, however they end."""
         if "refusals" in self.kinds:
             return frozenset()
         reads = READS | STATEMENTS if "reads" in self.kinds else frozenset()
@@ -52,20 +52,20 @@ class EventSelector:
 
 
 def only_reads(operation: str, body: Body) -> bool:
-    """STS changes nothing that is kept, so it reads, as it does for CloudTrail."""
+    """Return whether a request changes nothing. STS counts as reading, as in CloudTrail."""
     if operation in STATEMENTS:
         return all(each.only_reads for each in _statements(operation, body))
     return operation in READS or _LOOKS.match(operation) is not None
 
 
 def tables_of(operation: str, body: Body) -> list[str]:
-    """The names of the tables that it names, whether they exist or not."""
+    """Return the names of the tables that a request names, whether they exist or not."""
     names = (table_named(each.text) for each in members.references(operation, body))
     return [*{name: None for name in names if name}][: members.PARTS_MAX]
 
 
 def table_named(text: Any) -> str | None:
-    """By its name, or by the ARN of it or of something of it."""
+    """Return the table's name from a name, or from the ARN of a table or of one of its parts."""
     match = _TABLE.fullmatch(text) if isinstance(text, str) else None
     return match[1] if match else None
 

@@ -52,7 +52,7 @@ class AuditEvent(NamedTuple):
 
 
 class Outcome(NamedTuple):
-    """`codes` are those of the parts of a transaction or of a batch of statements."""
+    """How a request ended. `codes` has the codes of a transaction's or statement batch's parts."""
 
     answer: bytes = b""
     code: str | None = None
@@ -65,7 +65,7 @@ class Outcome(NamedTuple):
 
 
 class Record(NamedTuple):
-    """`line` is its JSON, without a line end. The rest is what it is looked up by."""
+    """An audit record. `line` is its JSON without a line end; the other fields serve look-ups."""
 
     line: bytes
     at: float
@@ -93,13 +93,16 @@ def failed(error: BaseException) -> Outcome:
 
 @dataclass(frozen=True, slots=True)
 class Recorder:
-    """`tables` are those of the moment. For `values`, see `data.py`."""
+    """Builds audit records. `tables` are the current tables. For `values`, see `data.py`."""
 
     tables: Mapping[str, Table]
     values: str = "none"
 
     def record(self, act: AuditEvent, outcome: Outcome | None, event_id: str) -> Record:
-        """Without an outcome it is the record of an intent."""
+        """Build the record of a request.
+
+        Without an outcome, it records the intent to execute it.
+        """
         operation, body, who = act.operation, act.body, act.who
         service, _, name = operation.rpartition(":")
         is_data = operation in event_selection.DATA
@@ -147,7 +150,10 @@ class Recorder:
         return self.tables[name].key_names if name in self.tables else ()
 
     def _error(self, act: AuditEvent, outcome: Outcome) -> Body:
-        """A message may quote the request, so it is shown only where all of that is."""
+        """Return the record's error code and message.
+
+        A message may quote the request, so it is redacted unless the whole request is shown.
+        """
         if outcome.code is None:
             return {}
         if act.operation in event_selection.DATA:
@@ -225,7 +231,10 @@ def _identity(who: Who) -> dict[str, Any]:
 
 
 def _fitted(members: Body, omitted: list[str]) -> Body | None:
-    """Without the largest, as far as needed, so that padding one member hides no other."""
+    """Drop the largest members until the rest fit, and add their names to `omitted`.
+
+    That way, padding one member cannot hide another.
+    """
     sizes = {name: _size(each) for name, each in members.items()}
     while sum(sizes.values()) > MEMBERS_BYTES_MAX:
         omitted.append(max(sizes, key=sizes.__getitem__))

@@ -24,7 +24,10 @@ class Seen(NamedTuple):
 
 
 def seen(text: Any) -> Seen:
-    """Of one that cannot be parsed nothing is shown: nobody knows where its values are."""
+    """Return what the audit shows of a statement.
+
+    It shows nothing of one that cannot be parsed, because its values cannot be found.
+    """
     if not isinstance(text, str) or len(text) > STATEMENT_CHARACTERS_MAX:
         return Seen()
     return _seen(text)

@@ -44,7 +44,7 @@ def _on_backup(action: str) -> Reader:
 
 
 def _on_target(body: Body, table_lookup: TableLookup) -> list[Permission]:
-    """Who restores must be allowed to read and write the new table, as at AWS."""
+    """Require permission to read and write the table that a restore creates, as AWS does."""
     name = body["TargetTableName"]
     needs = [need for action in ON_ITEMS for need in table_lookup.on_new_table(action, name)]
     return needs + on_specified_key(body.get("SSESpecificationOverride"), table_lookup)
@@ -68,7 +68,10 @@ def _to_point(body: Body, table_lookup: TableLookup) -> list[Permission]:
 
 
 def _own_restore(body: Body, table_lookup: TableLookup) -> list[Permission]:
-    """The Denies of a deleted table count, and so do those of another pool's."""
+    """Return the permissions of StatorRestore.
+
+    The Denies of the source count even if it is deleted or belongs to another pool.
+    """
     if body.get("BackupArn") is not None:
         return _also("StatorRestore", _from_backup)(body, table_lookup)
     needs = _also("StatorRestore", _to_point)(body, table_lookup)
@@ -82,14 +85,18 @@ def _own_restore(body: Body, table_lookup: TableLookup) -> list[Permission]:
 
 
 def _restore_all(body: Body, table_lookup: TableLookup) -> list[Permission]:
-    """It brings users with any rights, so it needs the rights by which anybody could get those."""
+    """Return the permissions to restore a whole pool.
+
+    That brings back users with any rights, so it needs the permissions by which anybody could gain
+    such rights.
+    """
     restore_all.parse(body)
     tables = (table_lookup.on_new_table(action, EVERY) for action in _ON_ALL_TABLES)
     return [*(Permission(it, "*") for it in _ON_POOL), *(need for it in tables for need in it)]
 
 
 def _also(operation: str, read: Reader) -> Reader:
-    """One of Stator's that is evaluated as AWS's: a Deny of its own name stops it too."""
+    """Wrap the reader of an AWS operation, so that a Deny of Stator's `operation` stops it too."""
 
     def needs_of(body: Body, table_lookup: TableLookup) -> list[Permission]:
         needs = read(body, table_lookup)
@@ -126,7 +133,11 @@ def _import(body: Body, table_lookup: TableLookup) -> list[Permission]:
 
 
 def _bulk_put(body: Body, table_lookup: TableLookup) -> list[Permission]:
-    """A Deny of PutItem stops it too. The rows of failed conditions tell what ALL_OLD would."""
+    """Return the permissions of a bulk put.
+
+    A Deny of PutItem stops it too. The output rows of failed conditions reveal as much as ALL_OLD,
+    and count as that.
+    """
     asked = bulk_put.parse_start(body)
     source, output = asked[bulk_put.INPUT], asked[bulk_put.OUTPUT]
     returned = ALL_OLD if bulk_put.CONDITION_CHECK_FAILURE in output["OutputType"] else NONE
@@ -147,7 +158,11 @@ def _on_bulk_table(action: str) -> Reader:
 
 
 def _in_bucket(action: str, bucket: str, prefix: str) -> Permission:
-    """The server's own key reads and writes buckets. Its job checks each object: `requester.py`."""
+    """Return the permission on all objects under a prefix.
+
+    The server's own key reads and writes buckets, so the job checks each object: see
+    `requester.py`.
+    """
     return Permission(f"s3:{action}", f"arn:aws:s3:::{bucket}/{prefix}*")
 
 
@@ -159,7 +174,7 @@ def _on_job(kind: str) -> Reader:
 
 
 def _cancel(kind: str, like: str) -> Reader:
-    """It is evaluated on the job's table, `like` one of AWS's actions."""
+    """Return the reader for cancelling a job, which counts as the action `like` on its table."""
 
     def read(body: Body, table_lookup: TableLookup) -> list[Permission]:
         arn = lookups.described_arn(body, kind, table_lookup.account)

@@ -49,7 +49,7 @@ def resources_of(tables: Collection[Table], asked: str) -> Iterator[Resource]:
 
 
 def check_new_name(account: Account, kept: Table, table: Table) -> None:
-    """Raises ValidationException if some user or role would escape a restriction by the name."""
+    """Raise ValidationException if the new name would let a user or role escape a restriction."""
     holders: list[User | Role] = [*account.every(User), *account.every(Role)]
     for principal in map(account.principal_of, holders):
         if match := lapsing(principal, kept.arn, table.arn):
@@ -76,7 +76,10 @@ def _list(body: Body, table_lookup: TableLookup) -> list[Permission]:
 
 
 def _undelete(body: Body, table_lookup: TableLookup) -> list[Permission]:
-    """Under another name it also makes a table there, and puts items into it."""
+    """Return the permissions to undelete a table.
+
+    Under another name, that also counts as creating a table and putting items into it.
+    """
     choice, name = requests.parse_undelete(body)
     source = _on_kept("StatorUndeleteTable", choice, table_lookup)
     if name == choice.table_name:
@@ -88,7 +91,11 @@ def _undelete(body: Body, table_lookup: TableLookup) -> list[Permission]:
 
 
 def _purge(body: Body, table_lookup: TableLookup) -> list[Permission]:
-    """A policy that is older than this action may cover it by a wildcard or a NotAction."""
+    """Return the permissions to purge a table.
+
+    They include DeleteTable, because a policy written before this action existed may cover it by a
+    wildcard or a NotAction.
+    """
     need = _on_kept("StatorPurgeTable", requests.parse_purge(body), table_lookup)
     return [need, replace(need.of_action("dynamodb:DeleteTable"), implied_by=need.action)]
 

@@ -63,7 +63,7 @@ _NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Re
 
 @text_cache(1 << 20)
 def stored_policy(text: str) -> Policy:
-    """One that only a later release can read refuses everybody."""
+    """Parse a stored resource policy. One that only a newer version can read denies everybody."""
     try:
         return parse(text, Kind.RESOURCE, stored=True)
     except PolicyRefused:
@@ -89,7 +89,10 @@ class Evaluator:
     def refusal(
         self, principal: Principal, need: Permission, setting: Context
     ) -> AccessDeniedException | None:
-        """`setting` has the keys of the connection, the Region and the time."""
+        """Return the error that refuses `need`, or None if it is allowed.
+
+        `setting` has the condition keys of the connection, the Region and the time.
+        """
         is_root = principal.type is PrincipalType.ROOT and principal.session_policies is None
         if is_root and (need.policy is None or need.action in _FREE_FOR_ADMINISTRATORS):
             return None
@@ -117,14 +120,17 @@ class Evaluator:
         return AccessDeniedException(decision.message(principal, made.ask))
 
     def _is_implied(self, principal: Principal, need: Permission, setting: Context) -> bool:
-        """A session policy or a boundary grants nothing, so it does not count what those name."""
+        """Return whether a policy allows `need.implied_by` by its exact name.
+
+        Session policies and boundaries grant nothing, so the actions that they name do not count.
+        """
         decision = self.plan_of(principal, need.of_action(need.implied_by)).decision(setting)
         granting = (it for it in decision.matches if it.kind in (Kind.IDENTITY, Kind.RESOURCE))
         named = {action.lower() for each in granting for action in each.statement.actions}
         return decision.allowed and need.implied_by.lower() in named
 
     def _limits_items(self, principal: Principal, need: Permission, setting: Context) -> bool:
-        """Whether some key or attribute could be denied, or lack the Allow that is needed."""
+        """Return whether some key or attribute could be denied, or lack a required Allow."""
         made = self.plan_of(principal, need)
         if not need.is_implied and made.needs & _OF_ITEMS:
             return True
@@ -142,7 +148,11 @@ class Evaluator:
     def _denial(
         self, principal: Principal, need: Permission, setting: Context
     ) -> AccessDeniedException | None:
-        """A policy in another Region names the caller's account by that Region's number."""
+        """Return the error if a Deny stops `need`, or None. No Allow is required.
+
+        The caller is evaluated in the resource's account, because a policy in another Region names
+        the caller's account by that Region's number.
+        """
         if not need.is_known and _asks_the_unknown(self.plan_of(principal, need), need):
             return None
         tags = keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))
@@ -175,7 +185,7 @@ def _asks_the_unknown(made: Plan, need: Permission) -> bool:
 
 
 def check_principals(document: str, account: Account) -> None:
-    """Raises ValidationException if a policy names a user or role that this account lacks."""
+    """Raise ValidationException if a policy names a user or role that this account lacks."""
     head = f"arn:aws:iam::{account.number}:"
     for arn in stored_policy(document).principal_arns:
         kind = {"user": User, "role": Role}.get(arn.removeprefix(head).partition("/")[0])
@@ -184,7 +194,7 @@ def check_principals(document: str, account: Account) -> None:
 
 
 def check_effective(document: str, arn: str, account: str) -> None:
-    """Raises ValidationException for a Deny that cannot apply to the table or stream of `arn`."""
+    """Raise ValidationException for a Deny that cannot apply to the table or stream of `arn`."""
     try:
         ineffective.check(stored_policy(document), account, arn)
     except PolicyRefused as refused:
@@ -192,9 +202,9 @@ def check_effective(document: str, arn: str, account: str) -> None:
 
 
 def check_not_public(document: str, present: str | None) -> None:
-    """Raises ValidationException for an Allow of everybody that nothing in its policy narrows.
+    """Raise ValidationException for an Allow of everybody that nothing in its policy narrows.
 
-    The `present` policy may be put again, because an earlier release may have accepted it.
+    The `present` policy may be put again, because an older version may have accepted it.
     """
     of_strangers = [
         each
@@ -216,7 +226,7 @@ def check_not_public(document: str, present: str | None) -> None:
 def check_not_shut_out(
     principal: Principal, need: Permission, document: str, setting: Context
 ) -> None:
-    """Raises AccessDeniedException if the policy would refuse this PutResourcePolicy."""
+    """Raise AccessDeniedException if the policy would refuse this PutResourcePolicy."""
     context = {**setting, **keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))}
     decision = decide(
         principal, AccessRequest(need.action, need.resource, context), stored_policy(document)

@@ -48,7 +48,10 @@ _OF_A_TABLE: Final = re.compile(r"([\w.-]+)(?:/(index|stream)/([^/]+))?")
 
 
 def permissions_of(body: Body, account: Account) -> list[Permission]:
-    """It shows a principal's policies, which `dynamodb:*` alone must not."""
+    """Return the permissions of StatorExplainAccess.
+
+    It reveals a principal's policies, so `dynamodb:*` alone must not allow it.
+    """
     kind, name = _subject(body)
     who = account.find(kind, name)
     arn = who.arn(account.number) if who else f"arn:aws:iam::{account.number}:{kind.WORD}/{name}"
@@ -61,7 +64,10 @@ def permissions_of(body: Body, account: Account) -> list[Permission]:
 def answer(
     body: Body, account: Account, table_lookup: TableLookup, readers: Readers, setting: Context
 ) -> Body:
-    """`setting` has the keys of the asker's connection and time. Raises DynamoDBError."""
+    """Answer StatorExplainAccess. Raises DynamoDBError.
+
+    `setting` has the condition keys of the requester's connection and time.
+    """
     principal, given = _principal(body, account, setting), _context(body.get("Context") or {})
     action = body.get("Action") or ""
     if not re.fullmatch(r"(?:[\w-]{1,64}:)?\w{1,128}", action):
@@ -103,7 +109,7 @@ def _subject(body: Body) -> tuple[type[User] | type[Role], str]:
 
 
 def _principal(body: Body, account: Account, setting: Context) -> Principal:
-    """A role is asked about as a new session of it, without tags or policies of its own."""
+    """Return the principal to explain. A role is a new session, without own tags or policies."""
     kind, name = _subject(body)
     who = account.find(kind, name)
     if not isinstance(who, User | Role):

@@ -64,7 +64,10 @@ def name_items(need: Permission, items: Iterable[Item], names: Iterable[str] = (
 
 
 def returning(need: Permission, return_values: str, on_failure: str) -> list[Permission]:
-    """A failed condition that hands back the item tells as much as ReturnValues ALL_OLD."""
+    """Return `need` once for each ReturnValues that the request amounts to.
+
+    A failed condition that returns the item reveals as much as ReturnValues ALL_OLD.
+    """
     asked = {return_values: None} | ({ALL_OLD: None} if on_failure == ALL_OLD else {})
     if len(asked) > 1:
         asked.pop(NONE, None)
@@ -72,7 +75,7 @@ def returning(need: Permission, return_values: str, on_failure: str) -> list[Per
 
 
 def selection(is_specific: bool, index: str | None = None) -> str:
-    """The Select of a read that sends none."""
+    """Return the default Select of a read that sends none."""
     if is_specific:
         return "SPECIFIC_ATTRIBUTES"
     return "ALL_ATTRIBUTES" if index is None else "ALL_PROJECTED_ATTRIBUTES"

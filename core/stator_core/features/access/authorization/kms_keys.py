@@ -19,7 +19,7 @@ from stator_core.services import KMS
 
 
 def resource_of(place: str, key: str) -> str:
-    """An alias, an identifier and an ARN of any Region all reach the key of that name.
+    """Return a key's ARN in policies, whether `key` is an alias, an id or any Region's ARN.
 
     `place` is the ARN of any table in the key's Region.
     """
@@ -28,7 +28,7 @@ def resource_of(place: str, key: str) -> str:
 
 
 def on_key(key: str | None, region: str, account: str) -> list[Permission]:
-    """The account's managed key needs none."""
+    """Return the permissions to use a key. The account's managed key needs none."""
     place = table_arn(region, account, EVERY)
     if key is None or not name_of_key(place, key):
         return []
@@ -39,6 +39,6 @@ def on_key(key: str | None, region: str, account: str) -> list[Permission]:
 
 
 def on_specified_key(specification: Body | None, table_lookup: TableLookup) -> list[Permission]:
-    """`specification` is a checked SSESpecification."""
+    """Return the permissions to use the key of a checked SSESpecification."""
     key = (specification or {}).get("KMSMasterKeyId")
     return on_key(key, table_lookup.region, table_lookup.account)

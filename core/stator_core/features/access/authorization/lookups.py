@@ -40,22 +40,25 @@ class Resource(NamedTuple):
     keys: Tags = ()  # of the request's context
 
     def told(self) -> tuple[Any, ...]:
-        """For JSON. Earlier releases read three members, and ask for nothing that has `keys`."""
+        """Return the resource's form in JSON.
+
+        Older versions read only three members, and never ask for a resource that has `keys`.
+        """
         return tuple(self) if self.keys else self[:3]
 
 
 class Away(NamedTuple):
-    """The Region has not answered."""
+    """The result of a lookup in a Region that did not answer."""
 
     why: str
 
 
-# None: whoever was asked is of an earlier release.
+# None means that the process that was asked runs an older version.
 Found = list[Resource] | Away | None
 
 
 def found_of(told: Any) -> Found:
-    """Of its JSON. Raises TypeError or ValueError."""
+    """Read a lookup's result from its JSON. Raises TypeError or ValueError."""
     if told is None or isinstance(told, str):
         return None if told is None else Away(told)
     return [
@@ -70,7 +73,7 @@ def _pairs(told: Any) -> Tags:
 def completed(
     needs: Iterable[Permission], found: Mapping[Lookup, Found], account: str, region: str = ""
 ) -> Iterator[Permission]:
-    """The needs with what was looked up. `account` and `region` are the server's.
+    """Yield the needs, completed by what was looked up. `account` and `region` are the server's.
 
     Raises ServiceUnavailable for a Region that the request names and that is unavailable. A replica
     that only follows the request is then not asked: units must be raised just when a Region is
@@ -107,7 +110,10 @@ def completed(
 
 
 def _sending_to(targets: Found) -> Iterator[Permission]:
-    """Only the answer tells the action. A release that cannot answer has no such targets."""
+    """Yield the permissions to send to a function's targets, whose ARNs determine the action.
+
+    An older version that cannot answer the lookup has no such targets.
+    """
     if isinstance(targets, Away):
         raise ServiceUnavailable(targets.why)
     for each in targets or ():

@@ -18,7 +18,7 @@ from stator_core.model.policies.wildcards import Pattern, Wild
 
 
 def evaluated_in(principal: Principal, own: str, signed: str) -> str:
-    """The server's own, unless the caller's policies were written for the one that is signed.
+    """Return the server's Region, unless the caller's policies were written for the signed one.
 
     Account policies that tell the two apart decide alone. Otherwise a caller could escape their
     Deny of the server's Region by naming another in a session policy.
@@ -43,7 +43,7 @@ def evaluated_in(principal: Principal, own: str, signed: str) -> str:
 
 
 def denied_in(principal: Principal) -> list[str]:
-    """The Regions that the resources of a Deny name. The request is evaluated in these too."""
+    """Return the Regions that the resources of a Deny name. The request is evaluated there too."""
     found = (
         "".join("" if it is Wild.ANY else "x" if it is Wild.ONE else it for it in pattern)
         for match in statements(principal, None)
@@ -55,7 +55,10 @@ def denied_in(principal: Principal) -> list[str]:
 
 
 def renamed(needs: list[Permission], there: list[Permission], region: str) -> list[Permission]:
-    """What a request in `region` would need in another, and does not yet: for a Deny to stop."""
+    """Return the further permissions that a request in `region` would need in another Region.
+
+    They are implied, so only a Deny stops them.
+    """
     named = {it.resource for it in needs}
     others = (it for it in there if it.resource not in named)
     return [replace(it, is_implied=True, requested_region=region) for it in others]

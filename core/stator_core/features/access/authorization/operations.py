@@ -44,7 +44,7 @@ OF_THE_ACCOUNT: Final = frozenset(actions.OPERATIONS)
 def permissions_in_account(
     operation: str, body: Body, account: Account, access_key: str
 ) -> list[Permission]:
-    """Of one of IAM's operations, whose resources are the account's entities."""
+    """Return the permissions of an IAM operation, whose resources are the account's entities."""
     return [
         Permission(
             ask.action, ask.resource, {k: v for k, v in ask.context.items() if v is not None}

@@ -40,7 +40,11 @@ _SHARED: Final = frozenset(
 def _adding(
     name: str, regions: list[str], table_lookup: TableLookup, of_sources: tuple[str, ...] = ()
 ) -> list[Permission]:
-    """A new replica is written and read by whoever may write and read another."""
+    """Return the permissions to add replicas.
+
+    They include reading and writing the new replicas, because whoever may read and write one
+    replica reaches the items of all.
+    """
     actions = ("CreateTable", "CreateTableReplica", *ON_ITEMS)
     needs = [table_lookup.on_replica(action, name, each) for each in regions for action in actions]
     for action in ("CreateTableReplica", *of_sources) if regions else ():
@@ -49,7 +53,7 @@ def _adding(
 
 
 def _joining(name: str, regions: list[str], table_lookup: TableLookup) -> list[Permission]:
-    """Tables that exist become one, so it must not matter which of them is asked."""
+    """Return the permissions to merge existing tables. They are the same whichever is asked."""
     return _adding(name, regions, table_lookup, ON_ITEMS)
 
 
@@ -103,7 +107,10 @@ def _update_scaling(body: Body, table_lookup: TableLookup) -> list[Permission]:
 
 
 def _on_scalable_targets(name: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
-    """DynamoDB calls Application Auto Scaling in the name of its own caller."""
+    """Return the permissions on the scalable targets that a request changes.
+
+    DynamoDB calls Application Auto Scaling in the name of its own caller.
+    """
     needs: list[Permission] = []
     for key, region, update in replica_requests.asked_updates(body, name):
         if update.get("AutoScalingDisabled"):
@@ -146,7 +153,10 @@ def _global_table(operation: str, body: Body, table_lookup: TableLookup) -> list
 
 
 def of_steering(name: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
-    """Of StatorUpdateReplication. Giving up a Region of a strong table deletes both others."""
+    """Return the permissions of StatorUpdateReplication in other Regions.
+
+    Giving up one Region of a strong table deletes both other replicas.
+    """
     if body.get("Action") == "MERGE" and isinstance(region := body.get("RegionName"), str):
         there = table_lookup.on_replica("StatorUpdateReplication", name, region)
         peers = table_lookup.on_peers("StatorUpdateReplication", name)

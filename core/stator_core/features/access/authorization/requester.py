@@ -4,7 +4,7 @@
 
 That is the principal, its policies that speak of S3, and the request's keys, as they were when it
 asked. The gateway that a user or session asks puts it into `MEMBER`, in place of any that was sent,
-and the job stores it. Version 2 also has the account policies, as "account"; an earlier release
+and the job stores it. Version 2 also has the account policies, as "account"; an older version
 refuses it. Invariant: it can only take rights away.
 """
 
@@ -30,7 +30,10 @@ _UNREADABLE: Final = f"{MEMBER} cannot be read. It is not for clients to send"
 
 
 def with_requester(body: Body, who: Principal, setting: Context) -> Body:
-    """The body to pass on. `setting` has the keys of the connection and the time."""
+    """Return the body with a record of its requester added.
+
+    `setting` has the condition keys of the connection and the time.
+    """
     record: Body = {
         "version": VERSION,
         "principal": [str(who.type), who.arn, who.account, who.user_id, who.role_arn],
@@ -48,17 +51,20 @@ def with_requester(body: Body, who: Principal, setting: Context) -> Body:
 
 
 def facts_of(body: Body) -> Any:
-    """What a job is to keep. Raises ValidationException."""
+    """Return what a job must store about its requester. Raises ValidationException."""
     record = body.get(MEMBER)
     Requester(record)
     return {} if record is None else {"requester": record}
 
 
 class Requester:
-    """Each answer is AWS's message, or None. Without a record nothing is refused."""
+    """Authorizes a job's access to objects, by the record of who requested the job.
+
+    Each check returns AWS's refusal message, or None. Without a record nothing is refused.
+    """
 
     def __init__(self, record: Body | None) -> None:
-        """Raises ValidationException."""
+        """Read the record. Raises ValidationException if it is unreadable."""
         try:
             self._principal = None if record is None else _principal(record)
         except (AttributeError, KeyError, TypeError, ValueError):
@@ -70,7 +76,7 @@ class Requester:
         )
 
     def denial(self, action: str, bucket: str, key: str) -> str | None:
-        """For what needs no Allow."""
+        """Return the message if a Deny stops the action, or None. No Allow is required."""
         return self._evaluated(
             AccessRequest(f"s3:{action}", f"arn:aws:s3:::{bucket}/{key}"), needs_allow=False
         )

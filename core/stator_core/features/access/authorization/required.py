@@ -64,11 +64,12 @@ class Lookup(NamedTuple):
 
 @dataclass(slots=True)
 class Permission:
-    """`tags` and `policy` are the resource's, and `table` is the one that it is of, if known.
+    """An action on a resource that a request must be allowed.
 
-    `member` is the number of its statement, where each is refused by itself. One that `is_implied`
-    needs no Allow: only a Deny stops it. Of a resource that is not `is_known` the tags are missing.
-    One that `is_of_any_item` is for items whose keys and attributes are not known yet.
+    `tags` and `policy` are the resource's, and `table` is the table that it belongs to, if known.
+    `member` is the number of its statement, where statements are refused one by one. If it
+    `is_implied`, it needs no Allow, and only a Deny stops it. Unless it `is_known`, the resource's
+    tags are missing. If it `is_of_any_item`, the items' keys and attributes are not known yet.
     """
 
     action: str
@@ -89,7 +90,7 @@ class Permission:
 
     @property
     def region(self) -> str:
-        """That of the resource; empty if it has none."""
+        """The resource's Region; empty if it has none."""
         fields = self.resource.split(":", 4)
         return fields[3] if len(fields) > 3 else ""
 
@@ -110,7 +111,7 @@ class Permission:
 class TableLookup:
     """Finds tables for a request that is evaluated in `region`, and was `signed` for a Region.
 
-    `is_remote`: they are another Region's. Of those only the keys of replicas are known here.
+    With `is_remote` the tables are in another Region, and only the keys of replicas are known here.
     """
 
     find: Callable[[str], Table | None]
@@ -130,14 +131,17 @@ class TableLookup:
         return Plans(self._serving)
 
     def arn(self, name: str) -> str:
-        """That which the table has, or would get."""
+        """Return the ARN that the table has, or would get if it were created."""
         table = self.find(name)
         return table_arn(self.region, self.account, name) if table is None else table.arn
 
     def on_table(
         self, action: str, name: str, keys: Keys | None = None, index: str | None = None
     ) -> Permission:
-        """A table's tags and policy speak for its indexes too."""
+        """Return the permission on a table or index.
+
+        A table's tags and policy cover its indexes.
+        """
         table, arn = self.find(name), self.arn(name)
         resource = arn if index is None else index_arn(arn, index)
         need = Permission(f"dynamodb:{action}", resource, keys or {}, is_known=not self.is_remote)
@@ -148,11 +152,14 @@ class TableLookup:
         return need
 
     def for_tags(self, *needs: Permission) -> list[Permission]:
-        """TagResource for the tags of a new resource. AWS wants an Allow, as `--strict` does."""
+        """Return the permissions to tag a new resource.
+
+        Only `--strict` wants an Allow, like AWS.
+        """
         return [*needs] if self.is_strict else implied(*needs)
 
     def on_stream(self, action: str, arn: str, keys: Keys | None = None) -> Permission:
-        """`arn` is a stream's, perhaps of a deleted table. Conditions see no tags of it."""
+        """Return the permission on a stream, whose table may be deleted. Conditions see no tags."""
         of_table, _, label = arn.partition("/stream/")
         name = of_table.rpartition("/")[2]
         table = holder_of_policy(self.deleted(), name, label) or self.find(name)
@@ -160,7 +167,7 @@ class TableLookup:
         return Permission(f"dynamodb:{action}", arn, keys or {}, (), policy, table)
 
     def on_new_table(self, action: str, name: str, keys: Keys | None = None) -> list[Permission]:
-        """It gets the Region of the signature, so that must be allowed too."""
+        """Return the permissions on a new table, also in the signed Region, which its ARN gets."""
         regions = dict.fromkeys((self.region, self.signed))
         arns = (table_arn(each, self.account, name) for each in regions)
         return [Permission(f"dynamodb:{action}", arn, keys or {}) for arn in arns]
@@ -171,14 +178,14 @@ class TableLookup:
         return [self.on_table(action, name) for name in self.names()]
 
     def on_replica(self, action: str, name: str, region: str) -> Permission:
-        """On the table of this name in any Region, whether it is a replica yet or not."""
+        """Return the permission on the table of this name in `region`, replica or not."""
         if self.has_regions and region == self.region:
             return self.on_table(action, name)
         need = Permission(f"dynamodb:{action}", table_arn(region, self.account, name))
         return self.looked_up(need, TABLE, name, region) if self.has_regions else need
 
     def on_peers(self, action: str, name: str) -> list[Permission]:
-        """Implied, on the other replicas of a global table."""
+        """Return implied permissions on the other replicas of a global table."""
         table = self.find(name)
         peers = table.replication.peers if table and table.replication else ()
         return implied(*(self.on_replica(action, name, each.region) for each in peers))
@@ -205,7 +212,7 @@ Readers: TypeAlias = Mapping[str, Reader]  # by operation
 
 
 def on_all(action: str, service: str = "dynamodb") -> Reader:
-    """The reader of an operation that names no resource."""
+    """Return the reader of an operation that names no resource."""
     return lambda _body, _table_lookup: [Permission(f"{service}:{action}", "*")]
 
 
@@ -214,18 +221,24 @@ def implied(*needs: Permission) -> list[Permission]:
 
 
 def key_texts(*values: AttributeValue | None) -> tuple[str, ...]:
-    """Canonical values as LeadingKeys. What is missing or no key is refused later, for that."""
+    """Return canonical values as LeadingKeys.
+
+    Missing and invalid keys are left out, because the request is refused for them later.
+    """
     texts = (each.get("S", each.get("N", each.get("B"))) for each in values if each)
     return tuple({text: None for text in texts if text is not None})
 
 
 def request_tags(tags: Tags) -> Keys:
-    """The keys of a request that sets these tags."""
+    """Return the condition keys of a request that sets these tags."""
     return tag_keys(REQUEST_TAG, dict(tags)) | {TAG_KEYS: tuple(dict(tags))}
 
 
 def tagging_keys(asked: Body) -> Keys:
-    """The keys of another service's checked request. Some have tags as a map, others as a list."""
+    """Return the tags' condition keys for a checked request to another service.
+
+    Some services send tags as a map, and others as a list.
+    """
     if "TagKeys" in asked:
         return {TAG_KEYS: tuple(asked["TagKeys"])}
     tags = asked.get("Tags") or {}
@@ -235,7 +248,10 @@ def tagging_keys(asked: Body) -> Keys:
 
 
 def copied(body: Body) -> Body:
-    """For a parser that would wipe out how values were written, which the next one must see."""
+    """Return a deep copy of the body.
+
+    A parser rewrites values in place, and the next parser must see how they were written.
+    """
     try:
         copy: Body = orjson.loads(orjson.dumps(body))
     except orjson.JSONEncodeError:  # Deeper than any value may be.

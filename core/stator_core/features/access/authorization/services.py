@@ -48,7 +48,10 @@ def _monitoring(operation: str, body: Body, table_lookup: TableLookup) -> list[P
 
 
 def _scaling(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
-    """Who sets how units change must be allowed to change them."""
+    """Return the permissions of an auto scaling operation.
+
+    Whoever sets how a table's units change must be allowed UpdateTable.
+    """
     scaling.check_members(operation, body)
     action, members = f"{SCALING}:{operation}", scaling.MEMBERS[operation]
     known = {name: body[name] for name in members if name in body}
@@ -71,7 +74,7 @@ def _scaling(operation: str, body: Body, table_lookup: TableLookup) -> list[Perm
 def on_target(
     action: str, name: str, keys: Keys, table_lookup: TableLookup, region: str | None = None
 ) -> Permission:
-    """`name` is a scalable target's ARN, or the text of its key."""
+    """Return the permission on a scalable target. `name` is its ARN, or the text of its key."""
     place = f"{region or table_lookup.region}:{table_lookup.account}"
     new = Permission(action, f"arn:aws:{SCALING}:{place}:scalable-target/*", keys)
     return table_lookup.looked_up(new, TARGET, name, region)
@@ -89,7 +92,7 @@ def _names(known: Body, member: str) -> list[str]:
 def _with_tagging(
     needs: list[Permission], service: str, known: Body, table_lookup: TableLookup
 ) -> list[Permission]:
-    """Tags that come with a new resource are tags like any."""
+    """Add the permission TagResource if the new resource comes with tags."""
     tagging = (need.of_action(f"{service}:TagResource") for need in needs)
     return needs + table_lookup.for_tags(*tagging) if known.get("Tags") else needs
 

@@ -24,7 +24,10 @@ class Shapes:
     def keys_of(
         self, operation: str, table_lookup: TableLookup, schema: Hashable, body: Body
     ) -> list[Keys]:
-        """Those of each need. `schema` names the keys of the table and index that are asked."""
+        """Return the condition keys of each permission that the request needs.
+
+        `schema` names the keys of the table and index that it asks.
+        """
         members = body.copy()
         members.pop("ExpressionAttributeValues", None)
         for name in ("Key", "Item", "ExclusiveStartKey"):

@@ -53,7 +53,7 @@ _ACTIONS: Final = {
 def _needs(
     asked: members.StatementRequest, table_lookup: TableLookup, enclosing: str | None
 ) -> list[Permission]:
-    """Raises ValidationException for a statement that cannot be read."""
+    """Return a statement's permissions. Raises ValidationException if it cannot be parsed."""
     known, values = table_lookup.plans.read(asked)
     statement = known.statement
     keys: Keys = {RETURN_CONSUMED_CAPACITY: asked.capacity}
@@ -78,7 +78,7 @@ def _needs(
 def _of_select(
     need: Permission, names: list[str], plan: Select | None, values: Values
 ) -> list[Permission]:
-    """One for each partition key that it reads."""
+    """Return a SELECT's permissions: one for each partition key that it reads."""
     partitions: tuple[str, ...] = ()
     if plan is not None:
         with suppress(DynamoDBError):
@@ -93,7 +93,7 @@ def _of_select(
 
 
 def _names(statement: Statement) -> Iterator[str]:
-    """The attributes that it selects, tests, orders by, changes or copies."""
+    """Yield the attributes that a statement selects, tests, orders by, changes or copies."""
     yield from (str(path[0]) for path in statement.selected.values())
     yield from statement.descending
     paths = [*paths_in(statement.where), *(action.target for action in statement.actions)]
@@ -114,7 +114,7 @@ def _single(body: Body, table_lookup: TableLookup) -> list[Permission]:
 
 
 def _batch(body: Body, table_lookup: TableLookup) -> list[Permission]:
-    """A statement that cannot be read needs nothing: it fails by itself."""
+    """Return a batch's permissions. A statement that cannot be parsed needs none, as it fails."""
     needs = []
     for number, asked in enumerate(members.of_batch(copied(body))):
         with suppress(ValidationException):

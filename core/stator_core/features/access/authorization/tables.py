@@ -43,7 +43,7 @@ _NAMED: Final = Structure("Input", {"TableName": STRING})
 
 
 def table_name(body: Body) -> str:
-    """TableName, where the operation's own parser needs more than the body."""
+    """Return the checked TableName, for operations whose own parser needs more than the body."""
     check(body, _NAMED)
     return read_table_name(body)
 
@@ -57,7 +57,10 @@ def _name_if_any(body: Body) -> str | None:
 
 
 def on_named_or_each(action: str, name_in: Callable[[Body], str | None] = _name_if_any) -> Reader:
-    """Stator's own, which tell of every table where none is named: no Deny is passed by that."""
+    """Return the reader for an operation of Stator's that covers one named table, or else all.
+
+    If it covers all, a Deny on any of them stops it.
+    """
 
     def read(body: Body, table_lookup: TableLookup) -> list[Permission]:
         if (name := name_in(body)) is not None:
@@ -113,7 +116,10 @@ def _on_arn(action: str, arn_in: Callable[[Body], ResourceArn]) -> Reader:
 
 
 def _on_stream(action: str, arn_in: Callable[[Body], str]) -> Reader:
-    """A stream is found by its exact ARN alone, and a shard only within it."""
+    """Return the reader for an operation on a stream.
+
+    A stream is found only by its exact ARN, and a shard only within its stream.
+    """
     return lambda body, table_lookup: [table_lookup.on_stream(action, arn_in(body))]
 
 
@@ -131,7 +137,11 @@ def _insights(action: str, target_in: Callable[[Body], contributor_insights.Targ
 
 
 def _enable_kinesis(body: Body, table_lookup: TableLookup) -> list[Permission]:
-    """The server's own credentials write to the stream, so only a Deny of that counts."""
+    """Return the permissions to enable a Kinesis destination.
+
+    The server's own credentials write to the stream, so PutRecords needs no Allow, but a Deny stops
+    it.
+    """
     request = kinesis_destinations.parse_change(kinesis_destinations.ENABLE, body)
     writing = Permission("kinesis:PutRecords", request.stream_arn, is_implied=True)
     return [table_lookup.on_table(request.operation, request.table_name), writing]

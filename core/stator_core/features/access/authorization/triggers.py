@@ -107,10 +107,11 @@ def _reading(uuid: str, table_lookup: TableLookup) -> list[Permission]:
 def _sending(
     own: Permission, function: str, asked: Body, table_lookup: TableLookup
 ) -> list[Permission]:
-    """The server's own key sends to a function's target and to OnFailure, so only a Deny counts.
+    """Return the permissions to send to a function's target and to the OnFailure destination.
 
-    The operation's `own` permission stands for that on the target until the lookup replaces it.
-    A destination that is not bound gets nothing, and anybody may name it, as in earlier releases.
+    The server's own key sends, so only a Deny counts. The operation's `own` permission stands for
+    that on the target until the lookup replaces it. A destination that is not bound gets nothing,
+    and anybody may name it, as in older versions.
     """
     needs = [table_lookup.looked_up(own, FUNCTION_TARGET, function)]
     arn = mappings.destination_of(asked)
@@ -120,7 +121,7 @@ def _sending(
 
 
 def _scan(name: str, table_lookup: TableLookup) -> list[Permission]:
-    """With the keys of a Scan of all attributes, for policies that allow only some."""
+    """Return the permissions of a Scan of all attributes, which some policies do not allow."""
     return OF_ITEMS["Scan"]({"TableName": name}, table_lookup)
 
 

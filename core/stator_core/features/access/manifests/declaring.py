@@ -43,7 +43,7 @@ class Declared:
 
 
 def declare(manifests: Iterable[Manifest], number: str, cluster: Cluster | None = None) -> Declared:
-    """`number`: the 12 digits of the account."""
+    """Turn manifests into one declaration, and find their flaws. `number` is the account's id."""
     ordered = sorted(manifests, key=lambda each: each.created)
     named: dict[Name, Manifest] = {}
     flaws = dict(_twins(ordered, named))
@@ -79,7 +79,10 @@ def declare(manifests: Iterable[Manifest], number: str, cluster: Cluster | None 
 def _account_policies(
     manifests: list[Manifest], members: Members, flaws: dict[Manifest, Flaw]
 ) -> Members:
-    """They are declared a second time, where no policy of IAM's API can take their names."""
+    """Return the declaration's account policies, or one that denies all if any has a flaw.
+
+    They are declared a second time here, where no policy made by IAM's API can take their names.
+    """
     most = rules.COUNT_MAX[AccountPolicy.KIND]
     for manifest in manifests[most:]:
         flaws[manifest] = Flaw("TooMany", f"at most {most} policies can bound the account")
@@ -96,7 +99,10 @@ def _account_policies(
 def _twins(
     manifests: list[Manifest], named: dict[Name, Manifest]
 ) -> Iterator[tuple[Manifest, Flaw]]:
-    """Neither holds: the other may be the one that is disabled. Fills `named`."""
+    """Yield a flaw for both of two manifests with the same name, and fill `named`.
+
+    Neither takes effect, because the other may be the one that is disabled.
+    """
     for manifest in manifests:
         first = named.setdefault((manifest.kind, manifest.declared_name.lower()), manifest)
         if first is not manifest:
@@ -108,7 +114,7 @@ def _twins(
 def _entity(
     manifest: Manifest, number: str, cluster: Cluster | None, named: Mapping[Name, Manifest]
 ) -> Members:
-    """Raises Flaw."""
+    """Return a manifest's members in the declaration. Raises Flaw."""
     entity = members_of(manifest, number, cluster)
     try:
         _, problems = declared.read(
@@ -123,7 +129,7 @@ def _entity(
         raise flaw_of(problems[0].message)
 
     def own(name: str) -> str:
-        """A built-in policy must not stand in for a namesake that is left out."""
+        """Return the name to refer to, so that no built-in policy replaces a flawed namesake."""
         return name.lower() if name in managed.NAMES and (POLICY, name.lower()) in named else name
 
     if "attached" in entity:

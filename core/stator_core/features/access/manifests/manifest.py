@@ -23,7 +23,10 @@ Path = tuple[str | int, ...]
 
 
 class Flaw(Exception):
-    """`reason` is a condition's. `path` leads from the spec to what must change."""
+    """A mistake in a manifest.
+
+    `reason` is that of a Kubernetes condition. `path` leads from the spec to what must change.
+    """
 
     def __init__(self, reason: str, message: str, path: Path = ()) -> None:
         super().__init__(message)
@@ -37,7 +40,7 @@ class Flaw(Exception):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Manifest:
-    """`secret`: of an AccessKey, the entries of its Secret. `created`: epoch seconds."""
+    """One manifest. `secret` has the entries of an AccessKey's Secret; `created` is epoch time."""
 
     kind: str
     name: str
@@ -55,12 +58,12 @@ class Manifest:
 
 
 def secret_name(name: str, spec: Mapping[str, Any]) -> str:
-    """Of the AccessKey with this name and spec."""
+    """Return the name of the Secret that belongs to the AccessKey with this name and spec."""
     return str(spec.get("secretName") or name)
 
 
 def entries_of(secret: Mapping[str, Any]) -> dict[str, str]:
-    """The key in a Secret, without the line end that `echo` leaves. Raises Flaw."""
+    """Return the key in a Secret, without the line end that `echo` leaves. Raises Flaw."""
     name, entries = secret["metadata"]["name"], {}
     for entry in (KEY_ID, SECRET_KEY):
         for part in ("data", "stringData"):

@@ -41,7 +41,10 @@ _NOBODY: Final = {"Effect": "Deny", "Principal": {"Federated": "none"}, "Action"
 
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """Whose service accounts roles name. `issuer` is a provider's name; empty: it tells of none."""
+    """The Kubernetes cluster whose service accounts roles may name.
+
+    `issuer` is a provider's name, or empty if the cluster does not reveal its issuer.
+    """
 
     namespace: str
     issuer: str
@@ -49,7 +52,10 @@ class Cluster:
 
 
 def members_of(manifest: Manifest, number: str, cluster: Cluster | None) -> Members:
-    """Raises Flaw. `accounts/declared.py` checks lengths and ranges."""
+    """Convert a spec into an entity's members. Raises Flaw.
+
+    `accounts/declared.py` checks lengths and ranges.
+    """
     known = _KNOWN[manifest.kind]
     members: Members = {"uid": manifest.uid, "created": manifest.created}
     for name, value in manifest.spec.items():
@@ -80,13 +86,13 @@ def members_of(manifest: Manifest, number: str, cluster: Cluster | None) -> Memb
 
 
 def bounds_account(manifest: Manifest) -> bool:
-    """Whether it is an account policy. One that does not say so clearly counts as one."""
+    """Return whether a manifest is an account policy. An unclear `boundsAccount` means yes."""
     given = str(manifest.spec.get("boundsAccount", False)).lower()
     return manifest.kind == POLICY and _TRUTHS.get(given, True)
 
 
 def warning_of(manifest: Manifest, number: str) -> str | None:
-    """Of a manifest without a flaw: the first of its statements that cannot do its work."""
+    """Return a warning about the first ineffective statement of a flawless manifest, or None."""
     if manifest.spec.get("document") is None:
         return None
     policy = parse(manifest.spec["document"], Kind.IDENTITY, stored=True)
@@ -94,7 +100,7 @@ def warning_of(manifest: Manifest, number: str) -> str | None:
 
 
 def flaw_of(message: str) -> Flaw:
-    """What `accounts/declared.py` says of an entity, in the words of a spec."""
+    """Reword a message of `accounts/declared.py` as a flaw that names the spec's member."""
     member, _, cause = message.partition(": ")
     for name, (own, _) in _MEMBERS.items():
         if own == member:
@@ -107,7 +113,7 @@ def _only(known: list[str]) -> str:
 
 
 def _path_to(place: str) -> Path:
-    """`statement 2, Condition, Bool, "aws:X"` as steps into the document."""
+    """Convert a place such as `statement 2, Condition, Bool, "aws:X"` into a document's path."""
     first, *rest = place.split(", ")
     steps = tuple(each.strip('"') for each in rest)
     if first.startswith("statement "):
@@ -116,7 +122,7 @@ def _path_to(place: str) -> Path:
 
 
 def _trusting(accounts: list[str], number: str, cluster: Cluster | None) -> Members:
-    """Outside a cluster there are no service accounts, and the same manifest trusts none."""
+    """Return the statement that trusts service accounts. Outside a cluster it trusts nobody."""
     if cluster is None:
         return _NOBODY
     if not cluster.issuer:
@@ -180,7 +186,7 @@ def _whole(value: Any) -> int:
 
 
 def _seconds(value: Any) -> int:
-    """A time without a zone is UTC, and a date is its beginning."""
+    """Parse a time into epoch seconds. Without a zone it is UTC, and a date means its start."""
     try:
         moment = datetime.fromisoformat(str(value).upper())
     except ValueError:

@@ -31,7 +31,7 @@ WEB_REFUSAL: Final = f"Not authorized to perform {session_principals.WEB_ACTION}
 def for_principal(
     account: Account, caller: Principal, request: RoleRequest, context: Context, now: int
 ) -> Session:
-    """AssumeRole. Raises DynamoDBError."""
+    """Decide an AssumeRole, and return its session. Raises DynamoDBError."""
     role = account.at(Role, request.role_arn)
     inherited = str(caller.keys.get(keys.SOURCE_IDENTITY, ""))
     source, terms = request.source_identity or inherited, _with_inherited(request.terms, caller)
@@ -60,7 +60,7 @@ def for_principal(
 def for_token(
     account: Account, web: WebIdentity, request: RoleRequest, context: Context, now: int
 ) -> Session:
-    """AssumeRoleWithWebIdentity. Raises DynamoDBError."""
+    """Decide an AssumeRoleWithWebIdentity, and return its session. Raises DynamoDBError."""
     role = account.at(Role, request.role_arn)
     kept = {key: value for key, value in context.items() if isinstance(value, str)}
     kept[SESSION_NAME] = request.name
@@ -70,7 +70,7 @@ def for_token(
 
 
 def _refusal(caller: Principal, ask: AccessRequest) -> AccessDeniedException:
-    """Only the account policies' reason is given, because it says nothing about the role."""
+    """Return the refusal. It gives only an account policy's reason, which reveals no role."""
     decision = decide(caller, ask)
     reason = decision.reason if decision.is_by_account_policies else ""
     return AccessDeniedException(replace(decision, reason=reason).message(caller, ask).rstrip())

@@ -74,7 +74,7 @@ class RoleRequest:
 
 
 def assume_role(body: Members) -> RoleRequest:
-    """Raises DynamoDBError."""
+    """Parse an AssumeRole request. Raises DynamoDBError."""
     known, violations = _known(body, _ASSUME_ROLE), Violations()
     for name in ("Tags", "TransitiveTagKeys"):
         violations.length_without_value(path_name(name), known.get(name), 0, TAGS_MAX)
@@ -95,7 +95,7 @@ def assume_role(body: Members) -> RoleRequest:
 
 
 def assume_role_with_web_identity(body: Members) -> tuple[RoleRequest, str]:
-    """The request and its token. Raises DynamoDBError, which never repeats the token."""
+    """Return the parsed request and its token. Raises DynamoDBError, without the token in it."""
     known, violations = _known(body, _WEB), Violations()
     token = known.get("WebIdentityToken")
     violations.require("webIdentityToken", token)
@@ -104,7 +104,7 @@ def assume_role_with_web_identity(body: Members) -> tuple[RoleRequest, str]:
 
 
 def get_session_token(body: Members) -> int:
-    """The seconds that it is to last. Raises DynamoDBError."""
+    """Parse GetSessionToken, and return the session's length in seconds. Raises DynamoDBError."""
     seconds: int = _known(body, _KEY).get("DurationSeconds", KEY_SECONDS)
     violations = Violations()
     violations.range("durationSeconds", seconds, SECONDS_MIN, KEY_SECONDS_MAX)
@@ -164,7 +164,7 @@ def _terms(known: Members) -> Terms:
 
 
 def _refuse_codes(body: Members) -> None:
-    """Nobody has a device here, so every code is wrong."""
+    """Refuse any MFA code, because Stator has no MFA devices."""
     if "SerialNumber" in body or "TokenCode" in body:
         raise AccessDeniedException(
             "MultiFactorAuthentication failed, unable to validate MFA code. "

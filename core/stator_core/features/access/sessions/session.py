@@ -53,17 +53,18 @@ class Terms:
         )
 
     def percent(self) -> int:
-        """AWS's PackedPolicySize."""
+        """Return AWS's PackedPolicySize: the percentage of the size limit that these terms use."""
         return math.ceil(100 * len(self.packed()) / PACKED_BYTES_MAX)
 
 
 @dataclass(frozen=True, slots=True)
 class Session:
-    """Of a role, or without `role` of the key that asked for it. Times are epoch seconds.
+    """A session of a role or, without `role`, of the key that asked for it.
 
-    `role_id` tells the role from a later one of its name. `key` is the access key behind a session
-    without a role, and `key_mark` tells it from a later one of its id. With `web`, `context` is
-    that of the request that began it, so that a changed trust policy can be asked again.
+    Times are epoch seconds. `role_id` distinguishes the role from a later one of the same name.
+    `key` is the access key behind a session without a role, and `key_mark` distinguishes it from a
+    later one of the same id. With `web`, `context` is that of the request that began the session,
+    so that a changed trust policy can be evaluated again.
     """
 
     issued: int
@@ -86,7 +87,7 @@ class Session:
 
     @classmethod
     def decoded(cls, data: bytes) -> Session:
-        """Of bytes that passed authenticated decryption."""
+        """Decode a session from bytes that have passed authenticated decryption."""
         end = _LENGTH.size + _LENGTH.unpack_from(data)[0]
         *plain, web, context = orjson.loads(data[_LENGTH.size : end])
         terms = Terms()

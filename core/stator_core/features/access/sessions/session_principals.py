@@ -40,7 +40,7 @@ def trusts_token(account: Account, role: Role, web: WebIdentity, context: Contex
 
 
 def of_role(account: Account, session: Session) -> Principal | None:
-    """None: its role is gone, or no longer trusts its token."""
+    """Return a session's principal, or None if its role is gone or no longer trusts its token."""
     role = account.find(Role, session.role)
     if role is None or role.id != session.role_id:
         return None
@@ -63,7 +63,10 @@ def of_role(account: Account, session: Session) -> Principal | None:
 
 
 def of_key(principal: Principal, session: Session) -> Principal:
-    """As at AWS, a session without a second factor may do what its key may, but nothing in IAM."""
+    """Return the principal of a key's session.
+
+    As at AWS, a session without a second factor may do what its key may, but nothing in IAM.
+    """
     limit = Named("GetSessionToken", _read(_ALL_BUT_IAM))
     context = {**principal.context, **_own_keys(session)}
     return replace(principal, context=context, session_policies=(limit,))
@@ -92,7 +95,10 @@ def _claims(provider_arn: str, web: WebIdentity) -> dict[str, Value]:
 
 
 def _session_policies(account: Account, terms: Terms) -> tuple[Named, ...] | None:
-    """If one of them is gone, none allows anything: it may have had a Deny."""
+    """Return the session's policies, or None if it has none.
+
+    If one is gone or unreadable, the result allows nothing, because that one may have had a Deny.
+    """
     if not terms.policy and not terms.policy_arns:
         return None
     try:

@@ -41,7 +41,7 @@ class Use(NamedTuple):
 
 
 class AccountCache:
-    """A `gateway.access_keys.OtherKeys`."""
+    """A gateway's copy of the account. It implements `OtherKeys`, to find the account's keys."""
 
     def __init__(self, clock: Clock, patience_seconds: float = math.inf) -> None:
         self.newest: Account | None = None  # however old
@@ -54,7 +54,7 @@ class AccountCache:
         self._watchers: list[Callable[[], None]] = []
 
     def account(self) -> Account:
-        """The snapshot to authorize by. Raises ServiceUnavailable."""
+        """Return the snapshot to authorize by. Raises ServiceUnavailable."""
         if self.newest is None:
             raise ServiceUnavailable(NEVER_RECEIVED)
         if self.age() > self._patience:
@@ -62,11 +62,11 @@ class AccountCache:
         return self.newest
 
     def age(self) -> float:
-        """Seconds since the snapshot was known to be the newest; without one, since the start."""
+        """Return the seconds since the snapshot was known to be the newest, or since the start."""
         return max(0.0, self._clock.monotonic() - self._received_at)
 
     def take(self, account: Account, as_of: float | None = None) -> None:
-        """This was the newest at that monotonic time, or is now."""
+        """Accept a snapshot that was the newest at the monotonic time `as_of`, by default now."""
         self._received_at = self._clock.monotonic() if as_of is None else as_of
         if self._is_overdue:
             self._is_overdue = False
@@ -76,7 +76,7 @@ class AccountCache:
             self._tell()
 
     def watch(self, changed: Callable[[], None]) -> None:
-        """`changed` is called when what was derived from the account must be forgotten."""
+        """Have `changed` called whenever what was derived from the account must be forgotten."""
         self._watchers.append(changed)
 
     def review(self) -> None:
@@ -94,14 +94,14 @@ class AccountCache:
             self._tell()
 
     def knows(self, access_key_id: str, token: str) -> bool:
-        """Whether it is the account's, usable or not. Raises DynamoDBError."""
+        """Return whether the key belongs to the account, usable or not. Raises DynamoDBError."""
         account = self.newest
         if account is None:
             return False
         return access_key_id in account.keys or bool(self._session(account, access_key_id, token))
 
     def find(self, access_key_id: str, token: str) -> AccessKey | None:
-        """The key if it may sign. Raises DynamoDBError."""
+        """Return the key if it may sign, or else None. Raises DynamoDBError."""
         account = self.account()
         key = account.keys.get(access_key_id)
         if key is None:

@@ -59,7 +59,7 @@ _SECRET, _DECLARED, _ROLE_IDS, _USES = "secret", "declared", "role-ids", "uses/"
 
 
 class AccountStore:
-    """`directory` is that of this process' servers: it has each change at once."""
+    """The stored account. `directory`, the cache of this process, gets each change at once."""
 
     account: Account
     _references: References
@@ -74,7 +74,7 @@ class AccountStore:
         *,
         directory: AccountCache | None = None,
     ) -> None:
-        """`number`: the 12 digits of the account. Raises StorageFailed."""
+        """Load the account, whose 12 digits are `number`. Raises StorageFailed."""
         self._records = records = Records(store, "account", storage_failed)
         self._clock, self._number, self._noise = clock, number, noise
         self._secret = (
@@ -96,7 +96,7 @@ class AccountStore:
         return self._declaration
 
     def declare(self, declaration: Members, *, keep: bool = False) -> list[Problem]:
-        """All that is declared now, in the form of the core's `accounts/declared.py`.
+        """Replace all that is declared. The form is that of the core's `accounts/declared.py`.
 
         Returns `problems()`. With `keep` it holds after a restart too. The same again costs little
         and changes nothing. Raises DeclarationRefused, and with `keep` StorageFailed.
@@ -113,7 +113,7 @@ class AccountStore:
         return self.problems()
 
     async def keep_secret(self) -> None:
-        """Also while nothing else is stored: sessions must outlive this supervisor."""
+        """Store the secret even if nothing else is stored, so sessions outlive this supervisor."""
         while _SECRET not in self._records:
             try:
                 self._save({})
@@ -121,16 +121,19 @@ class AccountStore:
                 await asyncio.sleep(AGAIN_SECONDS)
 
     def problems(self) -> list[Problem]:
-        """What of the declaration does not hold. IAM's requests may free a name."""
+        """Return what does not take effect of the declaration. An IAM request may free a name."""
         return [*self._refused, *declared.conflicts(self.account, self._declared)]
 
     def archived(self) -> dict[str, Record]:
-        """What the API made, and the secret if anybody can have a session."""
+        """Return what to archive: what the API made, and the secret if sessions may exist."""
         made = {name: self._records[name] for name in self._made}
         return made | {_SECRET: {"secret": self._secret.hex()}} if made or self._declared else {}
 
     def restore(self, archived: Mapping[str, Record]) -> None:
-        """Of another pool. Its sessions hold again, and those begun here end."""
+        """Add another pool's archived account.
+
+        Its sessions work again, and those begun here end.
+        """
         new = {name: each for name, each in archived.items() if name not in self._made}
         self._records.save(new)
         self._secret = bytes.fromhex(archived[_SECRET]["secret"])
@@ -142,7 +145,7 @@ class AccountStore:
         return {name: partial(self._answer, name.partition(":")[2]) for name in OPERATIONS}
 
     def tell(self, asked: Members) -> bytes:
-        """The answer to `account_sync.py`. Raises KeyError, TypeError."""
+        """Answer a gateway's request from `account_sync.py`. Raises KeyError or TypeError."""
         for key, told in asked["uses"].items():
             use = Use(*told)
             self.directory.uses[key] = max(use, self.directory.uses.get(key, use))
@@ -193,7 +196,10 @@ class AccountStore:
         return {"version": version, "changes": told}
 
     def _with_role_ids(self, entities: list[Entity]) -> list[Entity]:
-        """A role that returns to a file gets a new id, so its old sessions do not return too."""
+        """Give roles their stored ids.
+
+        A role that returns to a file gets a new id, so that its old sessions do not return too.
+        """
         ids = {
             each.id: self._role_ids.get(each.id) or identifier(Role.PREFIX, self._noise(11))
             for each in entities
@@ -256,7 +262,11 @@ class AccountStore:
         self.directory.take(self.account)
 
     def _size_with(self, records: Mapping[str, Record | None]) -> int:
-        """What makes nothing larger is always taken, and so is the disabling of a key."""
+        """Return the account's size after a change. Raises LimitExceeded beyond the quota.
+
+        A change that deletes, makes nothing larger or only changes existing keys is always
+        accepted, so a key can be disabled in a full account.
+        """
         before = {name: self._records[name] for name in records if name in self._made}
         size = self._bytes
         after = size - _size(before) + _size(records)
@@ -281,7 +291,7 @@ class AccountStore:
 
 
 def stored_account(store: ItemStore, number: str, version: str) -> Account:
-    """The snapshot of a store that is only read."""
+    """Read the account's snapshot from a store, without writing to it."""
     records = Records(store, "account", lambda _: None)
     secret = bytes.fromhex(records[_SECRET]["secret"]) if _SECRET in records else b""
     of_objects, _ = declared.read(records.get(_DECLARED, {}), number)
@@ -289,12 +299,12 @@ def stored_account(store: ItemStore, number: str, version: str) -> Account:
 
 
 def _size(records: Mapping[str, Record | None]) -> int:
-    """Bytes that they take in one JSON object."""
+    """Return how many bytes the records take in one JSON object."""
     return sum(len(orjson.dumps({name: each})) - 1 for name, each in records.items() if each)
 
 
 def _entities(records: Records | ByName) -> dict[str, Entity]:
-    """One that cannot be read is missing, and who names it is refused everything."""
+    """Decode stored entities. An unreadable one is left out, and whoever names it is denied."""
     made = {}
     for place, record in records.items():
         kind, _, name = place.partition("/")
@@ -310,7 +320,10 @@ def archived_account(store: AccountStore) -> ArchivedRecords:
     """Offer the account to the archive, without what is declared: files or objects bring that."""
 
     def conflicts(archived: ByName) -> list[str]:
-        """Entities name each other, so a namesake would give or get rights that it never had."""
+        """Return the archived entities that differ from one of the same name here.
+
+        Entities name each other, so a namesake would give or get rights that it never had.
+        """
         own = {name.lower(): each for name, each in store.archived().items() if _kind(name)}
         return [name for name, each in archived.items() if own.get(name.lower(), each) != each]
 
@@ -336,7 +349,10 @@ def archived_account(store: AccountStore) -> ArchivedRecords:
 
 
 def _with_policies(archived: ByName, change: Callable[[str], str]) -> ByName:
-    """Every version of a managed policy is changed, because any may become the default."""
+    """Apply `change` to every inline and managed policy.
+
+    Every version of a managed policy is changed, because any may become the default.
+    """
     records = dict(archived)
     for name, entity in _entities(archived).items():
         if isinstance(entity, Holder):

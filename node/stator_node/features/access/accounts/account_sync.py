@@ -5,9 +5,9 @@
     answered  {} if that is the newest, else {"version": V, "changes": [[KIND, NAME, JSON or null]]}
               if the supervisor has them all, else the JSON of the `Account`
 
-Releases neither ask for changes nor answer with them. A gateway that would not apply the account's
-policies gets an account in which everybody is refused. While no supervisor answers, the account
-comes from `replica_account.py`.
+Older versions neither ask for changes nor answer with them. A gateway that would not apply the
+account's policies gets an account in which everybody is refused. While no supervisor answers, the
+account comes from `replica_account.py`.
 
 Invariants: one request is under way at a time, so an older snapshot never follows a newer; a
 snapshot is as old as its question; whoever answers has made sure that it still leads.
@@ -56,7 +56,7 @@ class AccountSync:
         replicas: ReplicaAccount | None = None,
         before_users: Callable[[], Awaitable[None]] | None = None,
     ) -> None:
-        """`number`: the 12 digits of the account.
+        """Prepare to fetch the account whose 12 digits are `number`.
 
         If the first snapshot has keys or roles, it is used only after `before_users` has returned.
         That may raise ServiceUnavailable.
@@ -73,7 +73,7 @@ class AccountSync:
         self._tasks = Tasks()
 
     def do_without(self) -> None:
-        """A gateway that is told of no supervisor knows administrators only."""
+        """Use an empty account. A gateway without a supervisor knows only administrators."""
         self._directory.take(self._nobody, math.inf)
         self._has_received.set()
 
@@ -87,7 +87,7 @@ class AccountSync:
         await wait_until_set(self._has_received, FIRST_SECONDS_MAX)
 
     def following(self, operations: Mapping[str, ApiOperation]) -> dict[str, ApiOperation]:
-        """The same operations; a change of the account holds here when it is answered."""
+        """Wrap operations, so that this gateway has a change of the account before it answers."""
 
         async def change(name: str, body: dict[str, Any], caller: Caller) -> bytes:
             answer = await answer_to(operations[name](body, caller))

@@ -23,14 +23,14 @@ _VERSION = "revision "  # no supervisor gives such a one
 
 class ReplicaAccount:
     def __init__(self, client: SystemClient, pool_key: PoolKey, number: str) -> None:
-        """`number`: the 12 digits of the account."""
+        """Prepare to read the account whose 12 digits are `number`."""
         self._client = client
         self._pool_key = pool_key
         self._number = number
         self._said = ""
 
     async def read(self, known: Account | None) -> Account | None:
-        """`known` itself if nothing has changed. None: it cannot be had now."""
+        """Return the account, `known` itself if it is unchanged, or None if it cannot be read."""
         if not self._client.view.epoch:
             return None  # The record has not moved in.
         try:

@@ -35,7 +35,7 @@ Execute = Callable[[str, dict[str, Any], Caller], bytes | Pending[bytes]]
 
 
 class Auditor:
-    """An `interfaces.Executor`."""
+    """An `interfaces.Executor` that passes each request on, and records it."""
 
     def __init__(
         self,
@@ -126,7 +126,10 @@ class Auditor:
         return answer
 
     async def _record_intent(self, act: AuditEvent) -> None:
-        """Raises NotRecorded, except for the recovery that the audit's own table may need."""
+        """Record a request before it is executed.
+
+        Raises NotRecorded, except for a quorum recovery, which the audit's own table may need.
+        """
         intent = self._record(act, None)
         may_follow = act.operation == "StatorRecoverQuorum" and self._is_in_table
         try:

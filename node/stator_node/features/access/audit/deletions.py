@@ -39,7 +39,7 @@ _AUDITED: Final = "audited"
 
 
 class UnauditedDeletions:
-    """The control role's side. Its methods raise StorageFailed."""
+    """Keeps deletions in the control role until a gateway audits them. Raises StorageFailed."""
 
     def __init__(self, records: Records, clock: Clock) -> None:
         self._records = records
@@ -49,7 +49,7 @@ class UnauditedDeletions:
         self._taken_at: dict[str, float] = {}
 
     def add(self, name: str, members: Members) -> None:
-        """A deletion that is tried again gets the same id."""
+        """Store a deletion for the audit. One that is tried again gets the same event id."""
         event_id = str(uuid.uuid5(uuid.NAMESPACE_OID, orjson.dumps([name, members]).decode()))
         changes: dict[str, Record | None] = {}
         if len(self._events) >= EVENTS_MAX:
@@ -81,7 +81,7 @@ class UnauditedDeletions:
 
 
 class DeletionAuditor:
-    """A gateway's side. `write` takes an event's id, name, members and time."""
+    """Fetches deletions at a gateway and audits them. `write` takes id, name, members and time."""
 
     def __init__(
         self,

@@ -29,7 +29,7 @@ OLDER_FILES: Final = 7
 
 
 class Lines:
-    """A `record_queue.Sink`. `append` raises OSError."""
+    """A `record_queue.Sink` that calls `append` in a thread. `append` may raise OSError."""
 
     def __init__(self, append: Callable[[bytes], None]) -> None:
         self._append = append
@@ -57,7 +57,7 @@ class Lines:
 
 
 class Output:
-    """A descriptor that somebody else has opened. It is synced if it is a file's."""
+    """Appends lines to a descriptor that is already open, and syncs it if it is a file's."""
 
     def __init__(self, descriptor: int) -> None:
         self._descriptor = descriptor
@@ -77,16 +77,16 @@ class Output:
 
 
 class RotatedFile:
-    """`path`, and `path.1` to `path.7` behind it. One that is moved or deleted is begun again."""
+    """A file that is rotated to `path.1` up to `path.7`, and made anew if moved or deleted."""
 
     def __init__(self, path: Path, bytes_max: int = FILE_BYTES_MAX) -> None:
-        """Raises OSError."""
+        """Open the file. Raises OSError."""
         self._path = path.resolve()
         self._bytes_max = bytes_max
         self._descriptor = self._open()
 
     def append(self, lines: bytes) -> None:
-        """All of them, synced, or none."""
+        """Append and sync all the lines, or none of them."""
         if not self._is_in_place():
             self._open_again()
         size = os.fstat(self._descriptor).st_size

@@ -28,16 +28,16 @@ CLOSE_SECONDS: Final = 2.0
 
 
 class NotRecorded(Exception):
-    """The text says why. Clients get it, so it names no path."""
+    """A record could not be written. Clients get the message, so it names no path."""
 
 
 class Sink(Protocol):
     async def write(self, records: Sequence[Record]) -> None:
-        """Returns when they are as durable as this sink can make them. Raises NotRecorded."""
+        """Return when the records are as durable as this sink can make them. Raises NotRecorded."""
 
 
 class RecordQueue:
-    """Make it on the loop."""
+    """Queues records and writes them to a sink. It must be created on the event loop."""
 
     def __init__(self, sink: Sink) -> None:
         self.written = self.dropped = 0
@@ -52,7 +52,7 @@ class RecordQueue:
         self._writing = periodic.start(self._run)
 
     def offer(self, record: Record) -> None:
-        """It is dropped if the queue is full."""
+        """Queue a record, or drop it if the queue is full."""
         if len(record.line) > self._room:
             if self.dropped == self._dropped_logged:
                 log.error("the audit's queue is full: records of items and reads are dropped")

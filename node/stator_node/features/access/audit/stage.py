@@ -21,7 +21,10 @@ from stator_node.roles.role import CannotStart
 
 
 def auditor(role: GatewayRole, settings: AuditSettings, inner: Executor) -> Executor:
-    """A table of records is written behind the authorization. Raises CannotStart."""
+    """Return the executor that audits `inner`. Raises CannotStart.
+
+    Writes to an audit table enter behind the authorization, so no policy stops them.
+    """
     caller = Caller("stator", role.settings.account, role.settings.region)
     sink = sink_of(settings.sink, role.stages["forwarding"], lambda: role.known.tables, caller)
     trail = RecordQueue(sink)

@@ -59,9 +59,9 @@ _DEFINITION: Final = {
 
 
 class AuditTable:
-    """A `record_queue.Sink`.
+    """A `record_queue.Sink` that writes to a table.
 
-    Time to live is switched on once, so whoever switches it off keeps all.
+    Time to live is switched on only once, so whoever switches it off keeps all records.
     """
 
     def __init__(
@@ -103,7 +103,7 @@ class AuditTable:
                 self._lacks_expiry = False
 
     async def _outlast_deletion(self) -> None:
-        """A table that is being deleted still takes writes, and takes them along."""
+        """Wait while the table is being deleted, as it would still accept writes and lose them."""
         while True:
             table = self._tables().get(self._name)
             if table is None or table.status != "DELETING":

@@ -40,7 +40,7 @@ _ACROSS_REGIONS: Final = frozenset(
 
 
 class Authorizer:
-    """An `interfaces.Executor`."""
+    """An `interfaces.Executor` that passes on only the requests that the caller may make."""
 
     def __init__(self, executor: Executor, parts: GatewayParts) -> None:
         self.operations = executor.operations | EXPLAIN_OPERATIONS
@@ -95,7 +95,7 @@ class Authorizer:
     def _fast_path(
         self, who: Principal | None, operation: str, name: str, index: str | None
     ) -> FastPath:
-        """Raises KeyError for what is not the name of a table, or of an index that is read."""
+        """Return the cached fast path. Raises KeyError unless the table or read index exists."""
         table = self._known.tables[name]
         fast_path = self._fast_paths.get((who, operation, name, index))
         if fast_path is None or fast_path.table is not table:
@@ -106,7 +106,7 @@ class Authorizer:
         return fast_path
 
     def _full_evaluation(self) -> FullEvaluation:
-        """It is loaded at its first use, because most servers on a laptop have no policy."""
+        """Return the full evaluation, loaded at first use since most laptops have no policy."""
         if self._loaded is None:
             from stator_node.features.access.authorization.full_evaluation import FullEvaluation
 

@@ -26,7 +26,10 @@ LookUp = Callable[[dict[str, Any], Caller], bytes | Pending[bytes]]  # `Resource
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """`others`: the Regions that requests are forwarded to. None: the server has no Regions."""
+    """The account and Region of a server.
+
+    `others` are the Regions that requests are forwarded to, or None if the server has no Regions.
+    """
 
     account: str
     region: str

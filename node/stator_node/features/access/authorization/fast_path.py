@@ -48,7 +48,10 @@ def fast_path_of(
     shared: Shared | None,
     clock: Clock,
 ) -> FastPath:
-    """`read` is the key of the table or index. `shared` is None for the parts of a batch."""
+    """Build the fast path for a plan.
+
+    `read` is the key schema of the table or index. `shared` is None for the parts of a batch.
+    """
     allows, name, region = plan.allows, read.hash[0].name, region_of(table.arn)
     needs_keys, needs_shape = LEADING_KEYS in plan.needs, bool(plan.needs & _OF_SHAPE)
     needs_setting = bool(plan.needs & _OF_SETTING)

@@ -99,7 +99,10 @@ class FullEvaluation:
     def fast_path(
         self, who: Principal | None, operation: str, table: Table, index: str | None
     ) -> FastPath:
-        """Raises KeyError for a table in doubt, and for an index that is missing or ignored."""
+        """Build the fast path for one principal, operation and table.
+
+        Raises KeyError for a table in doubt, and for an index that is missing or ignored.
+        """
         if self._is_in_doubt(table, who):
             raise KeyError(table.name)
         read = table if index is None else table.index(index)
@@ -116,7 +119,7 @@ class FullEvaluation:
         return fast_path_of(plan, table, schema, OF_ONE_TABLE[operation], shared, self._clock)
 
     def execute(self, operation: str, body: Body, caller: Caller) -> Answer:
-        """Raises AccessDeniedException, and what the operation's parser raises."""
+        """Authorize and execute a request. Raises AccessDeniedException, or its parser's error."""
         if operation in EXPLAIN_OPERATIONS:
             return orjson.dumps(self._explained(operation, body, caller))
         if may_have_arn(operation, body):
@@ -142,7 +145,7 @@ class FullEvaluation:
         return self._authorized(operation, body, caller, table_lookup, needs)
 
     def check_account(self, operation: str, body: Body, caller: Caller) -> None:
-        """Raises AccessDeniedException if a verified caller names another account's table.
+        """Raise AccessDeniedException if a verified caller names another account's table.
 
         Each of several Regions has an account of its own, and checks it in `own_region.py`.
         """
@@ -195,9 +198,10 @@ class FullEvaluation:
         return explain_access.answer(body, account, table_lookup, self._readers, setting)
 
     def _is_in_doubt(self, table: Table, who: Principal | None) -> bool:
-        """Only a policy binds administrators, so they are served where none can have been missed.
+        """Return whether this gateway may have missed a change of the table's policy or tags.
 
-        That is so for a table that was made while this gateway ran.
+        Only a resource policy binds administrators, so they are served where none can have been
+        missed. That is so for a table that was made while this gateway ran.
         """
         known = self._known
         is_bound = who or table.policies
@@ -240,7 +244,7 @@ class FullEvaluation:
         own = [need for need in needs if need.table is not None and need.table.name == name]
         found: Found = None
         if not any("/stream/" in need.resource for need in own):  # A lookup lacks their policies.
-            with suppress(DynamoDBError):  # The supervisor of an early release cannot look up.
+            with suppress(DynamoDBError):  # An older version's supervisor has no lookups.
                 found = await self._recorded(name, caller)
         if found == [] and caller.principal is None and not any(need.policy for need in own):
             return  # The table was deleted, and an administrator may make another of its name.
@@ -336,7 +340,7 @@ class FullEvaluation:
         table_lookup: TableLookup,
         needs: list[Permission],
     ) -> Refusals:
-        """Of a batch's statements. Raises DynamoDBError where the whole request is refused."""
+        """Return a batch's refused statements. Raises DynamoDBError if all of it is refused."""
         principal, now = caller.principal or self._administrator, self._clock.now()
         refused: Refusals = {}
         settings: dict[str, Context] = {}
@@ -385,7 +389,7 @@ class FullEvaluation:
         )
 
     def _partly(self, operation: str, body: Body, caller: Caller, refused: Refusals) -> Answer:
-        """The other statements of the batch run."""
+        """Run the allowed statements of a batch, and put the refusals into its answer."""
         rest = [each for number, each in enumerate(body["Statements"]) if number not in refused]
         if not rest:
             is_counted = (body.get("ReturnConsumedCapacity") or NONE) != NONE
@@ -395,7 +399,10 @@ class FullEvaluation:
         return then(as_pending(answer), partial(_with_refusals, refused))
 
     def _are_regions_one(self, operation: str) -> bool:
-        """`--strict` keeps apart only what belongs to a table, and not for Stator's operations."""
+        """Return whether all Regions count as one for this operation.
+
+        `--strict` keeps apart only what belongs to a table, and not for Stator's own operations.
+        """
         place = self._place
         is_apart = place.is_strict and not operation.startswith(("Stator", *_IN_NO_REGION))
         return place.others is None and not is_apart
@@ -435,7 +442,10 @@ class FullEvaluation:
         return table and as_authorized(table)
 
     def _replica(self, region: str, name: str) -> Table | None:
-        """Another Region's table has the keys of this one's only if they are one global table."""
+        """Return the table as `region` has it, or None if it is no replica of the table here.
+
+        Only then are its keys known to be the same.
+        """
         table = self._known.tables.get(name)
         if table is None or table.replication is None:
             return None

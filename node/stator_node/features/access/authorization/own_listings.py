@@ -1,7 +1,7 @@
 """Answers ListTables and ListStreams for a principal with a table prefix, such as a team's user.
 
 Such a principal needs the action only on `table/PREFIX*`, and is shown the tables of that prefix
-on which it has it. Its policy thus allows no listing of all tables, so an earlier release refuses.
+on which it has it. Its policy allows no listing of all tables, so an older version refuses it.
 """
 
 from __future__ import annotations
@@ -20,7 +20,10 @@ from stator_core.requests.tables import list_tables
 
 @dataclass(frozen=True, slots=True)
 class Listing:
-    """`member` has an answer's entries, and `position` ends the names of its paging members."""
+    """How a listing is paged.
+
+    `member` holds an answer's entries, and the names of its paging members end in `position`.
+    """
 
     parse: Callable[[Body], object]
     member: str

@@ -34,7 +34,7 @@ class _Stored(NamedTuple):
 
 
 async def warn_forever(account: Callable[[], Account], tables: Mapping[str, Table]) -> None:
-    """Once for each document. Runs where the catalog is."""
+    """Log one warning for each ineffective policy document. It runs where the catalog is."""
     seen: set[_Stored] = set()
     version, of_account = None, []
     while True:

@@ -3,7 +3,7 @@
     asked      {"Lookups": [[REGION, KIND, NAME]]}
     answered   {"Found": [[[ARN, TAGS, POLICY, perhaps KEYS]], or why the Region is away, or null]}
 
-Another Region is sent {"resources": [[KIND, NAME]]}. An earlier release ignores that member.
+Another Region is sent {"resources": [[KIND, NAME]]}. An older version ignores that member.
 """
 
 from __future__ import annotations
@@ -39,7 +39,10 @@ def as_authorized(table: Table) -> Table:
 
 
 class ResourceLookup:
-    """`finders` has a function for each kind but tables. `ask_region` is None without Regions."""
+    """Answers gateways' lookups of resources.
+
+    `finders` has a function for each kind but tables. `ask_region` is None without Regions.
+    """
 
     def __init__(
         self,
@@ -55,11 +58,11 @@ class ResourceLookup:
         self._tasks = Tasks()
 
     def look_up(self, body: Members, _: Caller) -> Pending[bytes]:
-        """The operation `LOOK_UP`."""
+        """Answer the operation `LOOK_UP`."""
         return self._tasks.start(self._look_up([Lookup(*each) for each in body["Lookups"]]))
 
     async def receive(self, _sender: str, asked: list[list[str]]) -> Members:
-        """Another Region's `MESSAGE`."""
+        """Answer a `MESSAGE` from another Region."""
         return {MESSAGE: [await self._find(kind, name) for kind, name in asked]}
 
     async def _look_up(self, lookups: list[Lookup]) -> bytes:

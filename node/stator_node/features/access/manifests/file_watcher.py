@@ -25,7 +25,7 @@ _Seen = dict[Path, tuple[int, ...]] | str  # a text: why the directory cannot be
 
 
 class AccessFiles:
-    """A file or directory. Raises FileRefused. `number`: the 12 digits of the account."""
+    """Watches an access file or directory. Raises FileRefused. `number` is the account's id."""
 
     def __init__(self, path: Path, number: str) -> None:
         self._path, self._number = path, number
@@ -36,7 +36,7 @@ class AccessFiles:
         self._reads_again = False
 
     def hand_to(self, book: AccountStore, is_administrators: Callable[[str], bool]) -> None:
-        """Now, and after each change that `run` finds."""
+        """Declare the files' content in `book` now, and after each change that `run` finds."""
         self._store, self._is_administrators = book, is_administrators
         self._declare(self._declaration)
 
@@ -50,7 +50,10 @@ class AccessFiles:
                 logger.exception("access unchanged: %s could not be read", self._path)
 
     def look(self) -> Members | None:
-        """The declaration, if there is a new one. It reads files, and touches nothing else."""
+        """Return the declaration if there is a new one.
+
+        It reads files, and touches nothing else.
+        """
         before, self._seen = self._seen, self._now()
         has_changed = self._seen != self._last_read
         if self._seen != before or not (has_changed or self._reads_again):

@@ -69,7 +69,10 @@ _FILE_NAME: Final = re.compile(r"file://(.+)|([^{\n]+\.(?:json|ya?ml))", re.IGNO
 
 
 def read(path: Path, number: str, opened: set[Path]) -> dict[str, Any]:
-    """The declaration for that account. `opened` gets every file tried. Raises FileRefused."""
+    """Read the declaration for the account `number`. Raises FileRefused.
+
+    Every file that is tried is added to `opened`.
+    """
     reading = _Reading(opened)
     for file in files_of(path):
         for document in reading.documents(file, Place(str(file))):
@@ -88,7 +91,7 @@ def read(path: Path, number: str, opened: set[Path]) -> dict[str, Any]:
 
 
 def files_of(path: Path) -> list[Path]:
-    """The file, or those in and below the directory that are not hidden. Raises FileRefused."""
+    """Return the file, or all files below the directory but hidden ones. Raises FileRefused."""
     if not os.path.isdir(path):
         return [path]
 
@@ -112,7 +115,7 @@ def files_of(path: Path) -> list[Path]:
 
 
 def _content_of(file: Path) -> bytes:
-    """At most a byte too many. Raises OSError."""
+    """Read a file, up to one byte beyond the limit. Raises OSError."""
     if file.exists() and not file.is_file():  # A pipe would wait for ever.
         raise OSError(0, "Not a regular file")
     with file.open("rb") as opened:
@@ -125,7 +128,7 @@ def _is_key_set(document: Members) -> bool:
 
 
 def _inner(outer: Members, key: str) -> Members:
-    """A copy of the mapping under that key, which begins at the key. Raises FileRefused."""
+    """Return a copy of the mapping under `key`, placed at the key's line. Raises FileRefused."""
     place, given = outer.places.get(key, outer.place), outer.get(key)
     if given is not None and not isinstance(given, Members):
         raise FileRefused(place, f"{key} must be a mapping, with lines of `name: value`")
@@ -137,7 +140,7 @@ def _inner(outer: Members, key: str) -> Members:
 
 
 class _Reading:
-    """What has been found so far."""
+    """Collects the manifests, Secrets and providers of the files that are read."""
 
     def __init__(self, opened: set[Path]) -> None:
         self._opened = opened
@@ -266,7 +269,7 @@ class _Reading:
 
 
 def _provider_of(url: str, spec: Members, number: str) -> tuple[str, dict[str, Any]]:
-    """A token issuer's name, and its members in a declaration. Raises FileRefused.
+    """Return a token issuer's name, and its members in a declaration. Raises FileRefused.
 
     The URL may lack `https://`. On Kubernetes the operator supplies the cluster's issuer.
     """

@@ -48,7 +48,10 @@ class _Verdict:
 
 
 class Bearers:
-    """The `Bearers` of `api/grpc/calls.py`."""
+    """Verifies bearer tokens and caches the results.
+
+    It implements `api/grpc/calls.py`'s `Bearers`.
+    """
 
     def __init__(self, directory: AccountCache, clock: Clock) -> None:
         self._directory = directory
@@ -62,7 +65,7 @@ class Bearers:
         return newest is not None and bool(newest.providers)
 
     def caller(self, token: str, role: str, nobody: Caller) -> Caller:
-        """`role`: a name, an ARN, or empty. Raises DynamoDBError."""
+        """Return a token's caller. `role` is a name, an ARN or empty. Raises DynamoDBError."""
         if not nobody.origin.is_secure:
             raise UnrecognizedClientException(NEEDS_TLS)
         digest = hashlib.sha256(token.encode(errors="surrogatepass")).digest()  # A token is long.
@@ -101,7 +104,7 @@ class Bearers:
 
 
 def session_name(subject: str) -> str:
-    """`NAMESPACE.NAME` for a service account."""
+    """Make a session name of a token's subject: `NAMESPACE.NAME` for a service account."""
     name = subject.removeprefix("system:serviceaccount:")
     return re.sub(r"[^\w+=,.@-]", ".", name, flags=re.ASCII)[-64:]
 

@@ -39,7 +39,7 @@ class Ends:
         self._passed: dict[str, None] = {}
 
     def check(self, name: str, ends: float) -> None:
-        """Raises ExpiredTokenException."""
+        """Raise ExpiredTokenException if `ends` has passed, or `name` has expired before."""
         if self._now() < ends and name not in self._passed:
             return
         self._passed[name] = None
@@ -64,7 +64,7 @@ class SessionKeys:
         access_keys.watch(self._known.clear)
 
     def issue(self, account: Account, session: Session) -> AccessKey:
-        """Raises DynamoDBError."""
+        """Return new credentials for a session. Raises DynamoDBError."""
         if not account.secret:
             raise ServiceUnavailable("Sessions need a supervisor of this release.")
         key_id = identifier(PREFIX, self._noise(11), 16)
@@ -74,7 +74,7 @@ class SessionKeys:
         return self._key(account, key_id, token, session)
 
     def of_key(self, account: Account, key_id: str, seconds: int) -> Session:
-        """A session that lives no longer than this key, which has just signed."""
+        """Return a session that lives no longer than this key, which has just signed."""
         now, key = int(self._clock.now()), self._access_keys.find(key_id)
         if key is None:  # Any key is taken.
             return Session(now, now + seconds)
@@ -83,7 +83,7 @@ class SessionKeys:
         return Session(now, ends, key=key_id, key_mark=mark)
 
     def find(self, account: Account, key_id: str, token: str) -> AccessKey | None:
-        """An `accounts.directory.Sessions`."""
+        """Return the access key in a session token, or None. This is the cache's `Sessions`."""
         known = self._known.get((key_id, token))
         if known is None:
             session = None

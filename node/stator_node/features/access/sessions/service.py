@@ -27,7 +27,7 @@ from stator_node.pending import Pending
 
 
 class TokenService:
-    """An `interfaces.Executor`. `account` raises ServiceUnavailable."""
+    """An `interfaces.Executor` that answers STS. `account` may raise ServiceUnavailable."""
 
     def __init__(
         self, executor: Executor, account: Callable[[], Account], keys: SessionKeys, clock: Clock

@@ -28,7 +28,7 @@ def secret_access_key(secret: bytes, key_id: str) -> str:
 
 
 def mark(secret: bytes, secret_access_key: str) -> str:
-    """Tells an access key from another of its id, and nothing of its secret."""
+    """Return a digest that tells a key from another of the same id, but hides its secret."""
     return _derived(secret, "mark", secret_access_key)[:8].hex()
 
 
@@ -38,7 +38,7 @@ def encrypt_token(secret: bytes, key_id: str, session: Session, nonce: bytes) ->
 
 
 def decrypt_token(secret: bytes, key_id: str, token: bytes) -> Session | None:
-    """None: it was not encrypted with this secret for this id."""
+    """Return a token's session, or None if it was not encrypted with this secret for this id."""
     from cryptography.exceptions import InvalidTag
 
     try:

@@ -37,7 +37,10 @@ def invalid(message: str) -> ServiceError:
 
 
 def verified(token: str, providers: Mapping[str, Provider], now: float) -> WebIdentity:
-    """Raises ServiceError: InvalidIdentityToken, ExpiredTokenException."""
+    """Verify a token, and return its identity.
+
+    Raises ServiceError with the code InvalidIdentityToken or ExpiredTokenException.
+    """
     import jwt
 
     try:
@@ -96,7 +99,7 @@ def _times(claims: dict[str, Any], now: float) -> tuple[int, int]:
 
 @lru_cache(maxsize=128)
 def public_keys(jwks: str) -> tuple[PyJWK, ...]:
-    """Those of the set that verify signatures by one of `ALGORITHMS`."""
+    """Return the public keys of a key set that verify signatures by one of `ALGORITHMS`."""
     import jwt
 
     usable = []
