@@ -49,7 +49,7 @@ class Contents:
         return not self._fills and not self.entries
 
     def hit(self, key: bytes, now: float) -> Entry | None:
-        """The entry, if it may be served now. The caller compares its table."""
+        """Return the entry if it may be served now. The caller must still compare its table."""
         entry = self.entries.get(key)
         if entry is None or entry.expires <= now:
             return None

@@ -41,7 +41,7 @@ class Entry(bytes):
 
 
 def groups_of(key: bytes) -> tuple[bytes, bytes]:
-    """Those that a change of this stored key outdates."""
+    """Return the groups of entries that a change of this stored key outdates."""
     return key[:PREFIX_BYTES], key[:IDENTIFIER_BYTES]
 
 
@@ -59,7 +59,7 @@ class Entries:
         return len(self._by_key)
 
     def put(self, entry: Entry) -> None:
-        """In the place of what its key had. One that is too large for the cache is not kept."""
+        """Store an entry, replacing that of its key. One too large for the cache is not kept."""
         self.drop(entry.key)
         if entry.size > self.bytes_max:
             return
@@ -69,7 +69,7 @@ class Entries:
         self._grow(entry.size)
 
     def keep_encoded(self, entry: Entry, encoded: bytes) -> None:
-        """The next hit by DAX's protocol need not encode it again."""
+        """Keep an entry's form in DAX's protocol, so that the next hit need not encode it again."""
         if entry.encoded is None and self._by_key.get(entry.key) is entry:
             entry.encoded = encoded
             self._grow(len(encoded))

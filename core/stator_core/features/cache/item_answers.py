@@ -23,18 +23,21 @@ def answer_of(payload: bytes) -> bytes:
 
 
 def payload_in(answer: bytes) -> bytes:
-    """The item's JSON; empty where there is none."""
+    """Return the item's JSON from a kept answer. It is empty if there is no item."""
     return answer[len(_OPENING) : -1]
 
 
 def item_and_units(counted: bytes) -> tuple[bytes, float]:
-    """Of the answer of a GetItem with ReturnConsumedCapacity TOTAL, which comes last in it."""
+    """Split a GetItem's answer into the form to keep and its units.
+
+    The request must have had ReturnConsumedCapacity TOTAL, whose member comes last in the answer.
+    """
     item, _, units = counted.rpartition(_UNITS)
     return item.removesuffix(b",") + b"}", orjson.loads(units[:-1])["CapacityUnits"]
 
 
 def as_asked(request: GetItem, answer: bytes, units: float) -> bytes:
-    """With the request's projection, and its units if it wants them."""
+    """Return a kept answer with the request's projection, and with its units if it wants them."""
     name = request.sent_name or request.table_name
     consumed = capacity.consumed(name, request.return_consumed_capacity, units)
     if request.projection is None and consumed is None:
@@ -51,7 +54,7 @@ def as_asked(request: GetItem, answer: bytes, units: float) -> bytes:
 
 
 def without_units(page: bytes) -> bytes:
-    """Of a Query or Scan that has asked for its units."""
+    """Return the page of a Query or Scan with its consumed units set to zero."""
     members = orjson.loads(page)
     _zero(members.get("ConsumedCapacity", {}))
     return orjson.dumps(members)

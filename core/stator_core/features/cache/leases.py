@@ -45,7 +45,7 @@ class Grant(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class Lease:
-    """`session` is that of the storage node which has granted it. Times are monotonic."""
+    """A grant as a cache holds it. `session` is the granting node's. Times are monotonic."""
 
     session: str
     grant: Grant
@@ -69,7 +69,7 @@ class Leases:
     def over(
         self, partition_ids: Iterable[int], start: int, end: int, now: float
     ) -> tuple[Lease, ...] | None:
-        """The running leases of these partitions, if they leave no gap in the hashes."""
+        """Return the running leases of these partitions, or None if they miss some hashes."""
         found, reached = [], (start, b"")
         for partition_id in partition_ids:
             lease = self._leases.get(partition_id)

@@ -33,7 +33,10 @@ class Member(NamedTuple):
 
 
 class Watch(NamedTuple):
-    """With `partitions` it asks for their leases. Without, it is held until there is news."""
+    """A cache node's request for changes.
+
+    With `partitions` it asks for their leases. Without, it is held until there is news.
+    """
 
     member: Member
     session: str
@@ -52,7 +55,7 @@ class News(NamedTuple):
 
 
 def digest_of(payload: bytes) -> bytes:
-    """Of an item's JSON, which is empty where there is no item."""
+    """Return the digest of an item's JSON, which is empty if there is no item."""
     return xxh3_64_digest(payload)
 
 
@@ -65,7 +68,7 @@ def change(key: bytes, digest: bytes) -> bytes:
 
 
 def changes_in(data: bytes, at: int = 0) -> Iterator[tuple[bytes, bytes]]:
-    """Keys with their digests."""
+    """Yield the changed keys in a message, each with its item's digest."""
     while at < len(data):
         key_end = at + 2 + (data[at] << 8 | data[at + 1])
         yield data[at + 2 : key_end], data[key_end : key_end + DIGEST_BYTES]
@@ -90,7 +93,7 @@ def news_bytes(news: News) -> bytes:
 
 
 def _grant_row(grant: Grant) -> list[int | str]:
-    """The end is sent less one, because it may have 65 bits, and JSON's numbers have 64."""
+    """Return a grant as JSON. The end is sent less one: it may need 65 bits, and JSON has 64."""
     rests = [grant.start_rest.hex(), grant.end_rest.hex()]
     return [*grant[:4], grant.end - 1, *(rests if any(rests) else ())]
 

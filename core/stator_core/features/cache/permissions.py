@@ -22,7 +22,7 @@ TRANSACTIONS: Final = ("TransactGetItems", "TransactWriteItems")
 
 
 def actions_of(operation: str, body: dict[str, Any]) -> list[str]:
-    """The body was made of DAX's request, so it has the right shape."""
+    """Return the actions that a request needs. The body is translated, so its shape is right."""
     if operation == "TransactWriteItems":
         kinds = {kind for each in body["TransactItems"] for kind in each}
         return [f"dax:{action}" for kind, action in _OF_WRITES.items() if kind in kinds]

@@ -16,7 +16,7 @@ _NAME: Final = re.compile(r"(?=.{1,20}\Z)[A-Za-z](?:-?[A-Za-z0-9])*")
 
 @dataclass(frozen=True, slots=True)
 class CacheRules:
-    """A time to live of 0 is as in DAX: items never expire, and queries are not kept.
+    """A cache's settings. As in DAX, a time to live of 0 keeps items for ever, and no queries.
 
     Unless `is_fresh`, only writes through the cache change it, and only its items.
     """

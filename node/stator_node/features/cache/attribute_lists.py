@@ -3,7 +3,7 @@
     attribute-list/RANDOM   a record of `records.py`, version 1:
                             {"id": ID, "names": [NAME, ...], "owner": OWNER, "used_day": DAY}
 
-DAY counts from 1970. A record of the first release with lists has none, and gets the day on which
+DAY counts from 1970. A record that version 0.2.0 wrote has none, and gets the day on which
 this code first reads it. Gateways report hourly which lists they have used, and forget a list well
 before the control role may delete it, so that they give no client the id of a deleted one.
 
@@ -72,7 +72,7 @@ AWAY: Final = "A new list of attribute names cannot be looked up while no superv
 
 
 def attach(role: ControlRole) -> None:
-    """Raises StorageFailed."""
+    """Add the stored attribute lists to a control role. Raises StorageFailed."""
     stored = StoredLists(Records(role.store, KIND, role.life.storage_failed), role.clock)
     role.internal[DEFINE] = stored.define
     role.add_metrics(stored.families)
@@ -102,7 +102,7 @@ class StoredLists:
         self._archive_at = clock.monotonic()
 
     def define(self, body: dict[str, Any], caller: Caller) -> bytes:
-        """The pairs of id and names: for each of `names`, and for those of `ids` that exist.
+        """Return pairs of id and names for all `names`, storing new ones, and for known `ids`.
 
         `used`, if it is there, has the ids that a gateway has used lately. Raises
         ValidationException, StorageFailed.
@@ -129,7 +129,7 @@ class StoredLists:
         yield Family("stator_dax_attribute_lists_fullness", "gauge", said, by("limit", by_limit))
 
     def archived(self) -> ByName:
-        """The more lists there are, the later it shows a new one."""
+        """Return the records to archive. The more lists there are, the later a new one shows."""
         now = self._clock.monotonic()
         if self._has_changed and now >= self._archive_at:
             self._archived, self._has_changed = dict(self._records), False
@@ -210,7 +210,7 @@ class StoredLists:
             del self._record_names[list_id], self._used_days[list_id], self._unused[list_id]
 
     def _shares_in_use(self) -> dict[str, float]:
-        """By owner and for the pool: how much of the limit no new list could take."""
+        """Return the share of its limit that each owner, and the pool, fills with lists in use."""
         self._begin_day()
         amounts = {**self._owned, _POOL: self._lists.amount}
         for list_id in self._unused:
@@ -240,7 +240,7 @@ class StoredLists:
 
 
 class RememberedLists:
-    """A gateway's. `define` is the control role's operation."""
+    """The attribute lists that a gateway remembers. `define` is the control role's operation."""
 
     def __init__(self, define: ApiOperation, monotonic: Callable[[], float]) -> None:
         self.known = Lists()
@@ -253,7 +253,10 @@ class RememberedLists:
         self._tasks = Tasks()
 
     def lookup(self, caller: Caller) -> Lookup:
-        """For one request or answer. Once an hour it also begins a report."""
+        """Return a lookup for one request or answer.
+
+        Once an hour it also starts a report of use.
+        """
         if (now := self._monotonic()) >= self._reported_at + REPORT_SECONDS:
             known = self.known
             self._used_at |= dict.fromkeys(known.used, self._reported_at)
@@ -273,7 +276,7 @@ class RememberedLists:
         self._tasks.cancel()
 
     async def _report(self, caller: Caller) -> None:
-        """What cannot be reported now is reported in an hour."""
+        """Report the ids that were used. What cannot be reported now is reported in an hour."""
         with suppress(DynamoDBError, StorageFailed):
             while used := list(islice(self._unreported, IDS_AT_ONCE)):
                 body = {"ids": [], "names": [], "owner": ANSWERS, "used": used}
@@ -287,7 +290,10 @@ class RememberedLists:
         await self._ask(lookup, caller, ADMINISTRATORS if who is None else who.role_arn or who.arn)
 
     async def complete_answer(self, lookup: Lookup, caller: Caller) -> bool:
-        """Whether its lists are all stored. If not, the answer is good for the moment only."""
+        """Get ids for an answer's missing lists, and return whether they are all stored.
+
+        If they are not, the answer is valid only for the moment.
+        """
         if self._monotonic() >= self._ask_again_at:
             with suppress(DynamoDBError, TimeoutError):
                 async with asyncio.timeout(ANSWER_SECONDS_MAX):
@@ -319,7 +325,7 @@ class RememberedLists:
 
 
 def _with_ids(wanted: Iterable[Names], *others: Lists) -> list[tuple[int, Names]]:
-    """No id is given to two lists."""
+    """Give each of the wanted lists an id that no other list has."""
     given: dict[int, Names] = {}
     taken = [given, *(each.names for each in others)]
     for names in wanted:

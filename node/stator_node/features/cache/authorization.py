@@ -23,7 +23,10 @@ PLANS_MAX: Final = 8_192
 
 
 class DaxAuthorizer:
-    """An `interfaces.Executor` once it is `before` one. `arn` gives the cache's."""
+    """A stage that checks `dax:` actions. `arn` returns the cache's ARN.
+
+    It is an `interfaces.Executor` once `before` has given it the next one.
+    """
 
     operations: frozenset[str]
 
@@ -39,7 +42,7 @@ class DaxAuthorizer:
         return self
 
     def forget(self) -> None:
-        """Policies have changed, or the cache's name."""
+        """Forget cached decisions, because policies or the cache's name have changed."""
         self._evaluator.plans.clear()
         self._always.clear()
 
@@ -54,7 +57,7 @@ class DaxAuthorizer:
         return self._execute(operation, body, caller)
 
     def admit(self, caller: Caller) -> None:
-        """Raises AccessDeniedException unless the caller may use the cache in some way."""
+        """Raise AccessDeniedException unless the caller may use the cache in some way."""
         if (who := caller.principal) is None:
             return
         refusals = []

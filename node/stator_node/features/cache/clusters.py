@@ -54,7 +54,10 @@ class Clusters:
     def __init__(
         self, role: ControlRole, local: GatewayCache | None, *, has_operator: bool
     ) -> None:
-        """`local` is the cache of `stator local`, if that has a DAX port. Raises StorageFailed."""
+        """Load the clusters. Raises StorageFailed.
+
+        `local` is the cache of `stator local`, if that has a DAX port.
+        """
         self._records = Records(role.store, KIND, role.life.storage_failed)
         self._clock, self._local = role.clock, local
         self._rules = None if local is None else local.rules
@@ -64,7 +67,10 @@ class Clusters:
         self._configure(self._draft())
 
     def answer(self, operation: str, body: Json, _: Caller) -> bytes:
-        """Raises DynamoDBError. ARNs have the server's Region, by which a cache judges hits."""
+        """Answer an operation of `aws dax`. Raises DynamoDBError.
+
+        ARNs have the server's Region, because a cache authorizes its hits in that Region.
+        """
         port = None if self._local is None else Port(*self._local.endpoint())
         site = replace(self._site, port=port)
         draft = self._draft()
@@ -93,7 +99,7 @@ class Clusters:
         return changes
 
     async def wait_for_changes(self, seconds: float) -> None:
-        """Until there are any that the operator has not been given."""
+        """Wait up to `seconds` for changes that the operator has not been given."""
         await wait_until_set(self._changed, seconds)
 
     def refuse(self, why: str) -> None:
@@ -101,7 +107,7 @@ class Clusters:
         self._site = replace(self._site, refusal=why)
 
     def resources(self, name: str) -> Iterator[Resource]:
-        """The cluster of this name, as policies see it."""
+        """Yield the cluster of this name, as policies see it."""
         if (cluster := self._draft().clusters.get(name)) is not None:
             yield Resource(cluster.arn, tuple(cluster.tags.items()))
 
@@ -111,7 +117,7 @@ class Clusters:
         return self._offered
 
     def restore(self, records: ByName) -> None:
-        """Raises StorageFailed."""
+        """Restore archived records, and log those that are left out. Raises StorageFailed."""
         draft = self._draft()
         for why in archived.restore(draft, self._site, records):
             logger.error("not restored: %s", why)
@@ -144,7 +150,7 @@ class Clusters:
 
 
 def attach(role: ControlRole, local: GatewayCache | None, *, has_operator: bool) -> Clusters:
-    """`local` may be configured at once."""
+    """Add the operations of `aws dax` to a control role. This may configure `local` at once."""
     clusters = Clusters(role, local, has_operator=has_operator)
     role.operations |= {f"{DAX}:{name}": partial(clusters.answer, name) for name in _OPERATIONS}
     role.finders[CACHE] = clusters.resources

@@ -102,7 +102,7 @@ def settings_of(
 
 
 def _address(text: str) -> Seed:
-    """Port 0 stands for the one that is listened on."""
+    """Parse a host with an optional port. Port 0 stands for the one that is listened on."""
     has_port = text.count(":") == 1 or "]:" in text
     found = seeds_of(text if has_port else f"{text}:0")
     if len(found) > 1:

@@ -18,7 +18,7 @@ from stator_node.pending import Pending
 
 
 class Hashes(NamedTuple):
-    """[start, end) of a table or global index."""
+    """The range of hashes [start, end) of a table or global index."""
 
     identifier: int
     start: int
@@ -44,7 +44,7 @@ class Freshness(Protocol):
 
 
 class OneProcess:
-    """Each write outdates the cache before it is answered, so entries need no leases."""
+    """Freshness in one process: writes outdate entries before they are answered, without leases."""
 
     def __init__(self, commit: GroupCommit, contents: Contents) -> None:
         self._contents = contents

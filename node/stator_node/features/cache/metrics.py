@@ -51,7 +51,7 @@ class CacheMetrics:
             yield Family(f"stator_cache_{name}", "gauge", said, [(own, figure)])
 
     def samples(self) -> Iterator[Sample]:
-        """What is new since the last call, for the cache and for this node."""
+        """Yield what is new since the last call, for the cache and for this node."""
         cluster = {CLUSTER_ID: self._contents.rules.name}
         for metric, point in self._points():
             yield series(metric, **cluster), point

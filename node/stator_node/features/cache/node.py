@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 
 class GatewayCache:
-    """`rules` are those of the flags. It can be configured before it is attached."""
+    """A gateway's cache. Its `rules` are the flags'. It can be configured before it is attached."""
 
     _role: GatewayRole
     _freshness: Freshness
@@ -120,7 +120,7 @@ class GatewayCache:
         return f"The cache is at {' and '.join(urls)}"
 
     def roster(self) -> list[CacheNode]:
-        """Another node can be named only if it says where it is."""
+        """Return this node, and then the other nodes that have told their address."""
         return [self._own, *(each for each in self._freshness.others() if each.host)]
 
     # For `aws dax`, where the process has the control role too.
@@ -137,7 +137,7 @@ class GatewayCache:
         self.contents.clear()
 
     def endpoint(self) -> tuple[str, int, bool]:
-        """The host, the port, and whether it speaks TLS."""
+        """Return the DAX port's host and number, and whether it speaks TLS."""
         return self._own.host or reachable(self._host), self._own.port, self._is_tls
 
     def _dax_server(self, keys: AccessKeys) -> DaxServer:

@@ -32,7 +32,7 @@ async def wait_for_changes(clusters: Clusters, _: OperatorRequest) -> Members:
 
 
 async def put_caches(clusters: Clusters, request: OperatorRequest) -> Members:
-    """The changes that clients have asked for. Raises Refused."""
+    """Take the operator's report, and return the changes that clients want. Raises Refused."""
     if "refusal" in request.members:
         clusters.refuse(check_members(request.members, {"refusal": str})["refusal"])
         return {"changes": []}

@@ -42,7 +42,7 @@ _PAGE: Final = b"\xff" * IDENTIFIER_BYTES
 
 @dataclass(slots=True)
 class Miss:
-    """`read` asks the leaders, and `kept` makes of its answer what is kept."""
+    """A read that the cache lacks. `read` asks the leaders; `kept` makes an entry of the answer."""
 
     key: bytes
     group: bytes | None
@@ -54,7 +54,10 @@ class Miss:
 
 
 class Reads:
-    """`at_leaders` executes reads where they are up to date, at the price that they ask for."""
+    """Answers reads from the cache.
+
+    `at_leaders` executes reads where they are up to date, and charges them as they were asked.
+    """
 
     def __init__(
         self,
@@ -104,7 +107,7 @@ class Reads:
         return self._miss(Miss(key, None, table, hashes_of(key), self._counters.items, read, _item))
 
     def _batch_get_item(self, body: Body, caller: Caller) -> Answer:
-        """Key by key. A throttled one is handed back, unless all are."""
+        """Answer a batch key by key. A throttled key is returned as unprocessed, unless all are."""
         request = batch_get_item.parse(body)
         tables = [self._serving(wanted.table_name) for wanted in request.tables]
         for wanted, table in zip(request.tables, tables, strict=True):
@@ -125,7 +128,10 @@ class Reads:
     # Pages.
 
     def _page(self, operation: str, lookups: Lookups, body: Body, caller: Caller) -> Answer:
-        """The same body was valid before, if its table is the same: a hit is not parsed."""
+        """Answer a Query or Scan.
+
+        A hit is not parsed, because the same body was valid before and the table is unchanged.
+        """
         if body.get("ConsistentRead") or not self._contents.rules.query_ttl_seconds:
             return self._at_leaders(operation, body, caller)
         try:
@@ -188,7 +194,11 @@ class Reads:
 
 
 def _whole(table: Table, key: Item) -> Body:
-    """With its units it also takes the way on which a leader charges what the request says."""
+    """Return a GetItem of the whole item.
+
+    Asking for its units also makes it take the path on which a leader charges what the request
+    says.
+    """
     return {"TableName": table.name, "Key": key, "ReturnConsumedCapacity": "TOTAL"}
 
 

@@ -29,7 +29,7 @@ from stator_node.roles.gateway import GatewayRole
 
 
 class CacheStage:
-    """An `interfaces.Executor`."""
+    """An `interfaces.Executor` that sends the requests of the cache's ports through the cache."""
 
     def __init__(
         self,
@@ -68,7 +68,7 @@ class CacheStage:
         return cached(body, caller) if cached else self._execute(operation, body, caller)
 
     def _of_statement(self, operation: str, body: Body, caller: Caller) -> Answer:
-        """PartiQL reads the answers, for which they must be plain bytes."""
+        """Execute a statement's request, and return plain bytes, because PartiQL parses them."""
         answer = self._through_cache(operation, body, caller)
         return bytes(answer) if isinstance(answer, bytes) else then(answer, bytes)
 

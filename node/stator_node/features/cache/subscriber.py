@@ -37,7 +37,7 @@ class Granted:
 
 
 class Subscriber:
-    """`nodes` returns the nodes of the cache with a given name."""
+    """One cache node's grants and changes. `nodes` returns the nodes of the cache of a name."""
 
     def __init__(
         self, member: Member, session: str, clock: Clock, nodes: Callable[[str], list[CacheNode]]

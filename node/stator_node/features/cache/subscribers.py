@@ -38,7 +38,10 @@ CHANGES_BYTES_MAX: Final = 4 * 2**20  # of one subscriber
 
 
 class Subscribers:
-    """Create this before the node starts. It does nothing until a cache subscribes."""
+    """The cache nodes that subscribe to a storage node.
+
+    Create this before the node starts. It does nothing until a cache subscribes.
+    """
 
     def __init__(self, node: Node) -> None:
         self._host = node.host

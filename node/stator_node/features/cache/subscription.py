@@ -59,7 +59,10 @@ class Asking:
 
 
 class Subscription:
-    """A `freshness.Freshness`. `member` may change: storage nodes hear of it within a second."""
+    """A `freshness.Freshness` that holds leases from storage nodes.
+
+    `member` may change, and storage nodes hear of that within a second.
+    """
 
     def __init__(
         self,

@@ -74,7 +74,10 @@ class Writes:
         return self._through(operation, body, caller, written, results)
 
     def _update_item(self, body: Body, caller: Caller) -> Answer:
-        """Where the client wants nothing back, the new item is asked for, and left out again."""
+        """Update an item.
+
+        If the client wants nothing back, fetch the new item only for the cache.
+        """
         wanted = body.get("ReturnValues") or NONE
         written = _or_none(self._of_update, body)
         if written and wanted == NONE:
@@ -98,7 +101,10 @@ class Writes:
         written: list[Written],
         results: Callable[[bytes], tuple[bytes, list[bytes | None]]],
     ) -> Answer:
-        """`results` makes the client's answer, and what is kept of each item."""
+        """Execute a write, update the cache, and then answer.
+
+        `results` makes the client's answer, and what is kept of each item.
+        """
         if not written:
             return self._execute(operation, body, caller)
         fills = [self._begin(table, key, caller) for table, key, _ in written]
@@ -123,7 +129,7 @@ class Writes:
         return answer
 
     def _begin(self, table: Table, key: bytes, caller: Caller) -> Fill:
-        """The answer of an SDK's repeated call may be an old one: its item is not kept."""
+        """Begin a write's fill. An SDK's repeated call is not kept, as its answer may be old."""
         leases = None
         if not caller.invocation and (leases := self._freshness.leases(hashes_of(key))) is None:
             self._freshness.acquire(hashes_of(key))  # for the next one
@@ -165,7 +171,9 @@ class Writes:
 
 
 def _or_none(read: Callable[[Body], list[Written]], body: Body) -> list[Written]:
-    """Nothing for a bad request: the router refuses it, with DynamoDB's first error.
+    """Return the items that a request writes, or none if it is invalid.
+
+    The router then refuses it, with DynamoDB's first error.
 
     Parsers make values canonical in place, so `read` gets a copy.
     """

@@ -20,7 +20,7 @@ VERSION: Final = 1
 
 
 def offered(draft: Draft) -> dict[str, Json]:
-    """Nothing in it changes unless somebody asks for it."""
+    """Return the records to archive. They leave out state that changes without a request."""
     kept = Draft({}, draft.now)
     kept.parameter_groups, kept.subnet_groups = draft.parameter_groups, draft.subnet_groups
     kept.clusters = {

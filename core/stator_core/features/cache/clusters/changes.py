@@ -30,7 +30,7 @@ def change(
 
 
 def _nodes(cluster: Cluster, zones: list[str], region: str, now: float) -> list[Node]:
-    """As many as are wanted. All stand for the one port."""
+    """Return as many nodes as the spec wants. All of them stand for the same port."""
     nodes = {it.node_id: it for it in cluster.nodes if it.node_id not in cluster.removing}
     for number, letter in enumerate(ascii_lowercase):
         name = f"{cluster.name}-{letter}"

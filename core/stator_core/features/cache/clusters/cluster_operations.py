@@ -168,7 +168,7 @@ def _decrease(draft: Draft, site: Site, asked: Json) -> Json:
 
 
 def _reboot(draft: Draft, site: Site, asked: Json) -> Json:
-    """One node at a time, so that the others serve."""
+    """Reboot a node. Only one may reboot at a time, so that the others keep serving."""
     cluster = _changeable(draft, asked)
     node = _node(cluster, asked["NodeId"])
     if cluster.status != "available":
@@ -225,7 +225,7 @@ def _named(draft: Draft, name: str) -> Cluster:
 
 
 def _asked_for(draft: Draft, asked: Json) -> Cluster:
-    """An ARN of another Region or account names none."""
+    """Return the cluster that a request names. An ARN of another Region or account names none."""
     [name] = cluster_names(asked)
     cluster = _named(draft, name)
     if asked.get("ResourceName", cluster.arn).split(":")[3:5] != cluster.arn.split(":")[3:5]:

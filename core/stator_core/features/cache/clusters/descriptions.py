@@ -54,7 +54,7 @@ def described(cluster: Cluster, site: Site) -> Json:
 
 
 def _endpoint(host: str, port: int, *, is_tls: bool) -> Json:
-    """As at AWS, the URL leaves out the port that its scheme stands for."""
+    """Describe an endpoint. As at AWS, the URL leaves out its scheme's default port."""
     scheme, usual = ("daxs", DAX_TLS_PORT) if is_tls else ("dax", DAX_PORT)
     url = f"{scheme}://[{host}]" if ":" in host else f"{scheme}://{host}"
     return {"Address": host, "Port": port, "URL": url if port == usual else f"{url}:{port}"}

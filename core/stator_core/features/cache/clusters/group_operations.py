@@ -59,7 +59,7 @@ def subnet_group(draft: Draft, name: str) -> SubnetGroup:
 
 
 def times_to_live(group: ParameterGroup) -> dict[str, int]:
-    """As members of a cluster's spec."""
+    """Return a parameter group's times to live, as members of a cluster's spec."""
     return {of_spec: group.values.get(it, TTL_MILLIS) for it, (of_spec, _) in _PARAMETERS.items()}
 
 
@@ -223,7 +223,7 @@ def _check_name(name: str) -> None:
 
 
 def _describe_events(draft: Draft, _: Site, asked: Json) -> Json:
-    """The oldest first."""
+    """Answer DescribeEvents, with the oldest event first."""
     if "Duration" in asked and ("StartTime" in asked or "EndTime" in asked):
         raise contradictory("Give either Duration, or StartTime and EndTime.")
     seconds = asked.get("Duration", EVENT_MINUTES) * 60

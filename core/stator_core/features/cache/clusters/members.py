@@ -102,7 +102,7 @@ OPERATIONS: Final = named(DAX, *MEMBERS)
 
 
 def checked(operation: str, body: Json) -> Json:
-    """The members that the operation knows, with names in small letters. Raises DynamoDBError."""
+    """Return the operation's checked members, with names in lower case. Raises DynamoDBError."""
     required, optional = (each.split() for each in MEMBERS[operation])
     shapes = {name: _SHAPES.get(name, STRING) for name in (*required, *optional)}
     check(body, Structure("Request", shapes))
@@ -113,7 +113,7 @@ def checked(operation: str, body: Json) -> Json:
 
 
 def cluster_names(asked: Json) -> list[str]:
-    """The clusters that a checked request names. Raises ServiceError."""
+    """Return the clusters that a checked request names. Raises ServiceError."""
     if "ResourceName" in asked:
         match = _ARN.fullmatch(asked["ResourceName"])
         if match is None or not is_cache_name(match[1]):
@@ -124,7 +124,7 @@ def cluster_names(asked: Json) -> list[str]:
 
 
 def page(names: Iterable[str], asked: Json) -> tuple[list[str], Json]:
-    """Those that are asked for, and the member that says where to go on."""
+    """Return one page of the names, and the NextToken member if more follow."""
     rest = sorted({each for each in names if each > asked.get("NextToken", "")})
     shown = rest[: asked.get("MaxResults", PAGE_MAX)]
     return shown, {"NextToken": shown[-1]} if len(rest) > len(shown) else {}

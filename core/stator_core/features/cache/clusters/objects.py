@@ -30,7 +30,7 @@ MISSING = (
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """One object. `is_ready`: all its nodes serve as its spec says."""
+    """The operator's report of one Cache object. `is_ready` means that all its nodes serve."""
 
     uid: str
     mark: str
@@ -42,7 +42,10 @@ class Report:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """Without a `uid` the object is to be made. `spec` has the members of a Spec to be written."""
+    """A change that the operator must write into a Cache object.
+
+    Without a `uid` the object must be created. `spec` has the members of a Spec to write.
+    """
 
     name: str
     uid: str
@@ -54,7 +57,7 @@ class Change:
 
 
 def report_of(told: Json) -> Report:
-    """Of its JSON. Raises KeyError or TypeError."""
+    """Read a report from its JSON. Raises KeyError or TypeError."""
     return Report(**with_types(told))
 
 
@@ -65,7 +68,9 @@ def follow(
     problems: Mapping[str, str],
     kept: Collection[str] = (),
 ) -> list[Change]:
-    """`reports` are of all objects of the pool, and `problems` say what holds clusters up.
+    """Update the clusters from the operator's reports, and return the changes for it to write.
+
+    `reports` cover all objects of the pool, and `problems` say what holds clusters up.
 
     The objects of the `kept` clusters were lost or restored, and not deleted.
     """
@@ -95,7 +100,7 @@ def follow(
 
 
 def _end(cluster: Cluster, report: Report | None, site: Site) -> str | None:
-    """Why the cluster is no more."""
+    """Return the event's text if the cluster has ceased to exist, or else None."""
     if cluster.uid:
         return None if report and report.uid == cluster.uid else "Cluster deleted"
     if report is not None and _revision_in(report, cluster):

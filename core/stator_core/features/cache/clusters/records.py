@@ -24,7 +24,7 @@ EVENT_SECONDS_MAX: Final = 14 * 86_400
 
 @dataclass(frozen=True, slots=True)
 class Spec:
-    """What a `Cache` object says too."""
+    """The settings that a cluster shares with its `Cache` object."""
 
     nodes: int
     memory_bytes: int
@@ -35,7 +35,7 @@ class Spec:
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """`host` is empty while its pod has no address, and in one process."""
+    """A node of a cluster. `host` is empty while its pod has no address, and in one process."""
 
     node_id: str
     created: float
@@ -46,7 +46,7 @@ class Node:
 
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """`settings` are the members of requests that are kept and shown, and change nothing.
+    """A stored DAX cluster. `settings` are request members that are only kept and shown.
 
     Each change that the operator must write has the next `revision`. Until the object says that it
     has it, `unwritten` names the members of `spec` that the object lacks.
@@ -131,7 +131,7 @@ class Draft:
             del self.events[min(self.events)]
 
     def changes(self) -> dict[str, Json | None]:
-        """None removes."""
+        """Return the records that have changed, by key. None removes a record."""
         things: tuple[Any, ...] = (
             *self.clusters.values(),
             *self.parameter_groups.values(),
@@ -152,5 +152,5 @@ def _cluster(record: Json) -> Cluster:
 
 
 def with_types(told: Json) -> Json:
-    """With its `spec` and `nodes` as objects. Raises KeyError or TypeError."""
+    """Return the JSON with `spec` and `nodes` as objects. Raises KeyError or TypeError."""
     return told | {"spec": Spec(**told["spec"]), "nodes": [Node(**it) for it in told["nodes"]]}

@@ -38,7 +38,7 @@ class Port(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """With a `port`, one cluster stands for it. Without, each cluster is a `Cache` object.
+    """Where clusters run. With a `port`, one cluster stands for it; else each is a Cache object.
 
     `refusal` says why none can be made, and `taken` has the names of other pools' objects.
     """
@@ -52,7 +52,7 @@ class Site:
 
 
 def memory_of(node_type: str) -> int:
-    """Raises ServiceError."""
+    """Return the memory of a node type, in bytes. Raises ServiceError."""
     match = _NODE_TYPE.fullmatch(node_type)
     if match is None:
         raise invalid(f"{node_type} is no NodeType. Name one such as {', '.join(NODE_TYPES)}.")
@@ -60,7 +60,7 @@ def memory_of(node_type: str) -> int:
 
 
 def node_type_of(memory_bytes: int, asked: str | None) -> str:
-    """The one that was asked for while it fits, or else the smallest that has so much."""
+    """Return the `asked` node type if it has this memory, or else the smallest with enough."""
     if asked is not None and memory_of(asked) == memory_bytes:
         return asked
     fitting = (name for name, memory in NODE_TYPES.items() if memory >= memory_bytes)

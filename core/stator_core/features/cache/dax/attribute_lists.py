@@ -53,7 +53,10 @@ def size_of(names: Names) -> int:
 
 
 def free_id(names: Names, taken: Collection[Mapping[int, Names]]) -> int:
-    """The first of this list's ids that no other list has. DO NOT CHANGE: clients keep them."""
+    """Return the first of this list's candidate ids that no other list has.
+
+    DO NOT CHANGE the candidates: clients keep the ids.
+    """
     text = orjson.dumps(names)
     digests = (sha256(b"%d%b" % (attempt, text)).digest() for attempt in count())
     ids = (int.from_bytes(digest[:8]) >> 64 - ID_BITS for digest in digests)
@@ -65,7 +68,7 @@ def free_id(names: Names, taken: Collection[Mapping[int, Names]]) -> int:
 
 
 def check_room(of_owner: Amount, of_pool: Amount) -> None:
-    """Both are with the new lists. Raises ValidationException."""
+    """Raise ValidationException if an amount, with the new lists included, exceeds its limit."""
     for amount, limit, whose in (
         (of_owner, OWNER_MAX, "one user or role"),
         (of_pool, POOL_MAX, "all clients together"),
@@ -80,7 +83,7 @@ def check_room(of_owner: Amount, of_pool: Amount) -> None:
 
 
 class Lists:
-    """Some lists, by id and by names. `names` is in the order of their last use.
+    """Attribute lists, by id and by names. `names` is in the order of their last use.
 
     `used` has the ids that a `Lookup` has met since its owner last emptied it.
     """
@@ -155,7 +158,7 @@ class Lookup:
         return list_id
 
     def learn(self, lists: Iterable[tuple[int, Names]]) -> None:
-        """Raises ValidationException where an id is still missing."""
+        """Add lists that were missing. Raises ValidationException if an id is still missing."""
         for list_id, names in lists:
             self.own[list_id] = self.own[names] = list_id, names
         for list_id in self.missing_ids:

@@ -39,7 +39,7 @@ _ONE_BYTE: Final = [bytes([each]) for each in range(256)]
 
 
 class Malformed(SerializationException):
-    """No client sends this. Its connection ends."""
+    """The bytes are not what any DAX client sends, so the connection is ended."""
 
     @classmethod
     def name(cls) -> str:
@@ -60,7 +60,7 @@ class Reader:
         self._left = VALUES_MAX
 
     def all(self, data: Any) -> list[Any]:
-        """The values that follow each other in a byte string."""
+        """Return all the values that follow each other in a byte string."""
         values, at, end = [], 0, len(checked(data, bytes))
         while at < end:
             value, at = self.first(data, at)
@@ -74,7 +74,7 @@ class Reader:
         return value
 
     def first(self, data: bytes, at: int = 0) -> tuple[Any, int]:
-        """The value that begins there, and its end."""
+        """Return the value that begins at `at`, and its end."""
         try:
             return self._read(data, at, DEPTH_MAX)
         except (IndexError, struct.error):
@@ -113,7 +113,7 @@ class Reader:
 
 
 def argument(data: bytes | bytearray, first: int, at: int) -> tuple[int, int]:
-    """The number after a first byte that has no room for it, and its end. -1: OPEN.
+    """Return the number that follows a first byte, and its end. An OPEN length gives -1.
 
     Raises IndexError where the data end before it, and Malformed.
     """
@@ -127,7 +127,7 @@ def argument(data: bytes | bytearray, first: int, at: int) -> tuple[int, int]:
 
 
 def short_string(data: bytes, at: int, major: int) -> tuple[bytes, int] | None:
-    """A fast path: the content and the end, if a whole string of under 256 bytes begins there."""
+    """Return the content and end of a whole string under 256 bytes, or None. It is a fast path."""
     if at >= len(data) or not 0 <= (size := data[at] - major) <= 24:
         return None
     if size == 24:
@@ -144,7 +144,7 @@ def checked(value: Any, kind: type) -> Any:
 
 
 def utf8(value: Any) -> str:
-    """Clients send some names as bytes, and some as text."""
+    """Return a name as text. Clients send some names as bytes, and some as text."""
     try:
         return value if type(value) is str else str(checked(value, bytes), "utf-8")
     except UnicodeDecodeError:
@@ -169,7 +169,11 @@ def _tagged(tag: int, value: Any) -> Any:
 
 
 def _map(values: list[Any]) -> dict[int | str, Any]:
-    """Of equal keys the last counts: Python's client sends a condition's text, then its tree."""
+    """Build a map from alternating keys and values.
+
+    Of equal keys the last counts, because Python's client sends a condition's text and then its
+    tree.
+    """
     keys = values[::2]
     # Large integers can be chosen so that their hashes are equal, and none is a key here.
     if len(values) % 2 or not all(
@@ -210,7 +214,7 @@ def text(value: str) -> bytes:
 
 
 def array(values: list[bytes]) -> bytes:
-    """Of values that are written already, like those of the maps."""
+    """Encode an array of values that are already encoded."""
     return head(ARRAY, len(values)) + b"".join(values)
 
 

@@ -62,7 +62,7 @@ class MayBeWritten(ServiceError):
 
 
 def write_error(error: DynamoDBError, request_id: str, agent: str, reasons: bytes = b"") -> bytes:
-    """`reasons` are those of `write_reasons`."""
+    """Encode an error. `reasons` is what `write_reasons` returned."""
     name, status = error.name(), error.http_status
     codes = _CODES.get(name, (CALLERS if status < 500 else AGAIN, *_SERVICE))
     if isinstance(error, MayBeWritten):
@@ -78,7 +78,7 @@ def write_error(error: DynamoDBError, request_id: str, agent: str, reasons: byte
 
 
 def write_reasons(call: Call, error: DynamoDBError, lists: Lookup) -> bytes:
-    """Those of a cancelled transaction, else nothing."""
+    """Encode the reasons of a cancelled transaction. Any other error gives no bytes."""
     if not (reasons := error.members.get("CancellationReasons")):
         return b""
     flat = []

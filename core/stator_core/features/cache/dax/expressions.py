@@ -49,7 +49,7 @@ class Printer:
         self._placed: dict[int, str] = {}  # their placeholders
 
     def placeholders(self) -> dict[str, Any]:
-        """The members of a request that say what those printed so far mean."""
+        """Return the request members that define the placeholders printed so far."""
         members: dict[str, Any] = {}
         if self._names:
             members["ExpressionAttributeNames"] = {to: name for name, to in self._names.items()}
@@ -75,7 +75,7 @@ class Printer:
         return " ".join(f"{word} {','.join(each)}" for word, each in clauses.items())
 
     def projection(self, data: Any) -> tuple[str, Paths]:
-        """The text, and the paths as they were sent.
+        """Return a projection's text, and its paths as they were sent.
 
         DynamoDB closes up the lists that it projects, and clients want each value by its path.
         So the text asks for whole lists, and `pick` takes the elements.
@@ -100,7 +100,10 @@ class Printer:
         return tree
 
     def _node(self, node: Any, binding: int) -> str:
-        """`binding` is that of the operator around it. One frame for each level of the tree."""
+        """Print a node of the tree. `binding` is the precedence of the operator around it.
+
+        It takes only one stack frame for each level of the tree.
+        """
         if type(node) is not list or len(node) < 2 or type(code := node[0]) is not int:
             raise Malformed(_MALFORMED)
         if code == PATH:
@@ -167,7 +170,7 @@ def _element(value: Any) -> str | int:
 
 
 def _before_lists(path: Elements) -> Elements:
-    """One that is too deep stays, to be refused as such."""
+    """Cut a path before its first list index. One that is too deep stays whole, to be refused."""
     if len(path) > PATH_ELEMENTS_MAX:
         return path
     return tuple(takewhile(lambda each: type(each) is str, path))
@@ -178,7 +181,7 @@ def reach_into_lists(paths: Paths) -> bool:
 
 
 def pick(item: Item, path: Elements) -> AttributeValue | None:
-    """The value at a path, if there is one."""
+    """Return the value at a path, if there is one."""
     value: Any = {"M": item}
     for each in path:
         if isinstance(each, int):

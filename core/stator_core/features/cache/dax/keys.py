@@ -28,7 +28,7 @@ _NUMBER_BYTES_MAX: Final = 256
 
 
 def read_key(schema: KeySchema, data: Any) -> Item:
-    """Raises Malformed, ValidationException."""
+    """Decode a key by its table's schema. Raises Malformed or ValidationException."""
     first = schema.hash[0]
     cbor.checked(data, bytes)
     try:
@@ -79,7 +79,7 @@ def _write_bare(value: AttributeValue) -> bytes:
 
 
 def read_sort_number(data: bytes) -> str:
-    """Raises ValueError."""
+    """Decode a number from the ordered form of a sort key. Raises ValueError."""
     if data in _ZEROS:
         return "0"
     if not 1 < len(data) <= _NUMBER_BYTES_MAX:
@@ -105,7 +105,7 @@ def read_sort_number(data: bytes) -> str:
 
 
 def write_sort_number(text: str) -> bytes:
-    """Of a canonical text."""
+    """Encode a canonical number in the ordered form of a sort key."""
     if text == "0":
         return _ZEROS[0]
     digits, exponent = values.digits_of(text)

@@ -73,7 +73,9 @@ _OPTIONS: Final[dict[int, tuple[str, Callable[[Any], Any]]]] = {
 
 
 class Dialect(Enum):
-    """Go's client says ALL_ATTRIBUTES where its caller gave no Select, and the other way round.
+    """A client's way of sending Select.
+
+    Go's client says ALL_ATTRIBUTES where its caller gave no Select, and the other way round.
 
     A later version may fix that. Then its silence must not be taken for ALL_ATTRIBUTES.
     """
@@ -101,7 +103,7 @@ class Shape:
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """`shapes` has one for each table of a batch, and for each action of a transaction."""
+    """A translated request. `shapes` has one for each table of a batch or transaction's action."""
 
     operation: str
     body: Body
@@ -109,7 +111,7 @@ class Call:
 
 
 def plain_get(data: bytes) -> tuple[str, bytes] | None:
-    """The table and key, if these bytes are one GetItem of the usual form and nothing else."""
+    """Return the table and key if the bytes are exactly one GetItem of the usual form."""
     if not data.startswith(_GET_ITEM):
         return None
     table = cbor.short_string(data, len(_GET_ITEM), cbor.BYTES)
@@ -120,7 +122,7 @@ def plain_get(data: bytes) -> tuple[str, bytes] | None:
 
 
 def translate(request: Request, dialect: Dialect, schema_of: SchemaOf, lists: Lookup) -> Call:
-    """Raises DynamoDBError."""
+    """Translate a DAX request into one of DynamoDB's JSON API. Raises DynamoDBError."""
     translation, arguments = _Translation(schema_of, lists), request.arguments
     options = {} if arguments[-1] is None else checked(arguments[-1], dict)
     body = {
@@ -243,14 +245,14 @@ class _Translation:
 
 
 def read_list_id(value: Any) -> int:
-    """Raises Malformed."""
+    """Check and return the id of an attribute list. Raises Malformed."""
     if not 0 <= checked(value, int) < 1 << ID_BITS:
         raise Malformed("This is no id of an attribute list")
     return int(value)
 
 
 def read_names(value: Any) -> tuple[str, ...]:
-    """Of an attribute list. Java's client sends it as a set. Raises Malformed."""
+    """Decode an attribute list's names, which Java's client sends as a set. Raises Malformed."""
     names = checked(value.value if type(value) is cbor.Tagged else value, list)
     if len({checked(name, str) for name in names}) != len(names):
         raise Malformed("An attribute list has a name twice")
@@ -258,7 +260,7 @@ def read_names(value: Any) -> tuple[str, ...]:
 
 
 def _side_by_side(first: Any, *others: Any) -> list[tuple[Any, ...]]:
-    """The rows of arrays of one length. Null stands for an array of nulls."""
+    """Zip arrays of equal length into rows. Null stands for an array of nulls."""
     nulls = [None] * len(checked(first, list))
     columns = [nulls if each is None else checked(each, list) for each in others]
     if any(len(each) != len(first) for each in columns):

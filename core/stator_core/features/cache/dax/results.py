@@ -27,19 +27,25 @@ _LEADER: Final = 1
 
 
 def write_result(call: Call, answer: Body, lists: Lookup) -> bytes:
-    """A BatchWriteItem must have left nothing unprocessed: most clients cannot read that."""
+    """Encode the answer of a call.
+
+    A BatchWriteItem must have left nothing unprocessed, because most clients cannot read that.
+    """
     return SUCCESS + _WRITERS.get(call.operation, _single)(call, answer, lists)
 
 
 def write_rest(shape: Shape, item: Item, lists: Lookup) -> bytes:
-    """The names are sorted, as clients sort theirs, so that equal items share a list."""
+    """Encode an item's attributes other than its key.
+
+    The names are sorted, as clients sort theirs, so that equal items share an attribute list.
+    """
     names = tuple(sorted(item.keys() - shape.schema.names))
     values = [write_value(item[name]) for name in names]
     return cbor.binary(cbor.integer(lists.id_of(names)) + b"".join(values))
 
 
 def write_endpoints(nodes: Iterable[tuple[CacheNode, bytes]]) -> bytes:
-    """Each with its packed IP address. Python's client wants exactly these members."""
+    """Encode nodes with their packed IP addresses. Python's client wants exactly these members."""
     written = [
         [
             *(cbor.integer(node.node_id), cbor.text(node.host), cbor.binary(address)),
@@ -108,7 +114,7 @@ def _transact_write(_call: Call, answer: Body, _lists: Lookup) -> bytes:
 
 
 def _item(shape: Shape, item: Item, lists: Lookup) -> bytes:
-    """A rest; of a projection, the values by the numbers of their paths."""
+    """Encode an item without its key, or a projection's values by the numbers of their paths."""
     if shape.paths is None:
         return write_rest(shape, item, lists)
     values = enumerate(pick(item, path) for path in shape.paths)
@@ -116,7 +122,7 @@ def _item(shape: Shape, item: Item, lists: Lookup) -> bytes:
 
 
 def _found(shape: Shape, item: Item, lists: Lookup) -> bytes:
-    """Where the client cannot know the key."""
+    """Encode an item whose key the client cannot know. The key comes first, unless projected."""
     key = write_key(shape.schema, item) if shape.paths is None else b""
     return key + _item(shape, item, lists)
 

@@ -21,7 +21,7 @@ DEPTH_MAX: Final = 80
 
 
 class Method(IntEnum):
-    """Those of DynamoDB have the names of their operations."""
+    """The numbers of DAX's methods. Those that DynamoDB has too are named as its operations."""
 
     AUTHORIZE_CONNECTION = 1489122155
     ENDPOINTS = 455855874
@@ -60,7 +60,7 @@ ARGUMENTS: Final[dict[int, int]] = {
 
 
 class Greeting(NamedTuple):
-    """`is_framed`: the client wants its answers in frames, as Java's does."""
+    """A client's first message. `is_framed` asks for answers in frames, as Java's client does."""
 
     is_framed: bool
     agent: str
@@ -72,7 +72,7 @@ class Request(NamedTuple):
 
 
 def read_greeting(data: bytes) -> Greeting:
-    """Raises Malformed."""
+    """Decode a greeting. Raises Malformed."""
     _, layering, _, header, _ = Reader().all(data)
     if layering not in (0, 1):
         raise Malformed("This layering is not spoken here")
@@ -81,18 +81,18 @@ def read_greeting(data: bytes) -> Greeting:
 
 
 def read_request(data: bytes) -> Request:
-    """Of what a `Stream` has cut. Raises Malformed."""
+    """Decode a request that a `Stream` has cut out. Raises Malformed."""
     _, method, *arguments = Reader().all(data)
     return Request(Method(method), arguments)
 
 
 def framed(answer: bytes) -> bytes:
-    """As one frame: its length with these eight bytes, and the mark of an answer's last."""
+    """Wrap an answer in one frame, whose header has the total length and marks it as the last."""
     return (len(answer) + 8).to_bytes(4) + b"\x01\0\0\0" + answer
 
 
 class Stream:
-    """Add what is received to `buffer`."""
+    """Finds whole messages in the bytes of a connection. Add what is received to `buffer`."""
 
     __slots__ = ("_at", "_awaited", "_has_method", "_is_greeted", "_values", "buffer")
 
@@ -104,7 +104,7 @@ class Stream:
         self._has_method = True
 
     def take(self, bytes_max: int, values_max: int = cbor.VALUES_MAX) -> bytes | None:
-        """The greeting, then each request; None while it is not whole.
+        """Return the greeting first and then each request, or None while it is incomplete.
 
         Raises DynamoDBError, after which nothing that follows can be understood.
         """
@@ -131,7 +131,7 @@ class Stream:
         return ARGUMENTS[method]
 
     def _walk(self, bytes_max: int, values_max: int) -> bool:
-        """Whether all values that are awaited have come."""
+        """Skip over the values received, and return whether all awaited ones have come."""
         buffer, awaited, at = self.buffer, self._awaited, self._at
         while awaited:
             if awaited[-1] == 0:

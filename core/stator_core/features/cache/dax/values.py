@@ -22,7 +22,7 @@ _DECIMAL: Final = cbor.head(cbor.TAG, cbor.DECIMAL) + cbor.head(cbor.ARRAY, 2)
 
 
 def read_value(value: Any, levels: int = _LEVELS_MAX) -> AttributeValue:
-    """Raises Malformed, ValidationException."""
+    """Convert a CBOR value into an attribute value. Raises Malformed or ValidationException."""
     kind = type(value)
     if kind is str:
         return {"S": value}
@@ -72,7 +72,7 @@ def write_value(value: AttributeValue) -> bytes:
 
 
 def write_number(text: str) -> bytes:
-    """Of a canonical text."""
+    """Encode a canonical number as an integer or a decimal fraction."""
     if "." not in text and len(text) <= NUMBER_DIGITS_MAX:
         return cbor.integer(int(text))
     digits, exponent = digits_of(text)
@@ -82,8 +82,10 @@ def write_number(text: str) -> bytes:
 
 
 def digits_of(text: str) -> tuple[str, int]:
-    """Those of a canonical text, and the exponent of the last. Python's client takes no more
-    than 38, though they be zeros."""
+    """Return a canonical number's digits, and the exponent of the last one.
+
+    Python's client takes no more than 38 digits, even if the others are zeros.
+    """
     whole, _, fraction = text.lstrip("-").partition(".")
     digits = (whole + fraction).lstrip("0")
     kept = digits if len(digits) <= NUMBER_DIGITS_MAX else digits.rstrip("0")

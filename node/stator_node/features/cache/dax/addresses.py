@@ -31,7 +31,9 @@ class Addresses:
         self._asked: dict[_Name, tuple[float, asyncio.Task[None]]] = {}
 
     async def of(self, nodes: Sequence[CacheNode], own: str) -> list[tuple[CacheNode, bytes]]:
-        """`own` is the address that the client came by, and stands in for the first node's.
+        """Return the nodes with their packed IP addresses.
+
+        `own` is the address that the client connected to, and stands in for the first node's.
 
         Other nodes whose names are not resolved are left out.
         """

@@ -10,7 +10,7 @@ from stator_node.api.http.limits import ServerLimits
 
 @dataclass(frozen=True, slots=True)
 class DaxLimits(ServerLimits):
-    """`held_bytes_max` also counts requests that are under way, and unread answers."""
+    """The DAX port's limits. `held_bytes_max` also counts running requests and unread answers."""
 
     request_bytes_max: int = limits.REQUEST_BYTES_MAX
     unsigned_bytes_max: int = 64 * 1024  # of a request, until a signature was accepted

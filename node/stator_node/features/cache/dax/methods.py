@@ -103,7 +103,7 @@ class _Memo(NamedTuple):
 
 
 class Methods:
-    """Every public method but `error` raises DynamoDBError, or fails with it."""
+    """Answers DAX's methods. Each public one but `error` raises, or fails with, DynamoDBError."""
 
     def __init__(self, context: DaxContext, limits: DaxLimits) -> None:
         self._context = context
@@ -127,7 +127,10 @@ class Methods:
         self._addresses.close()
 
     def usual(self, data: bytes, client: Client) -> Answer | None:
-        """The answer, if these bytes are one plain GetItem, or a read that was seen before."""
+        """Answer one plain GetItem, or a read that was seen before.
+
+        Return None for anything else.
+        """
         try:
             if (plain := requests.plain_get(data)) is not None:
                 table, key = plain
@@ -153,7 +156,7 @@ class Methods:
     def answer(
         self, request: Request, data: bytes, client: Client, *, has_polled: bool = False
     ) -> Answer:
-        """`data` are the request's bytes."""
+        """Answer any request. `data` is the request's bytes."""
         if (own := _OWN.get(request.method)) is not None:
             self._context.admit(client.caller)
             return own(self, client, *request.arguments)
@@ -277,7 +280,11 @@ class Methods:
         return encoded
 
     def _failed(self, call: Call, client: Client, cause: BaseException) -> Answer:
-        """A 503 says that nothing was begun. Any other fault leaves a write's outcome unknown."""
+        """Answer a failed call.
+
+        A 503 means that nothing was begun, but any other server error leaves a write's outcome
+        unknown.
+        """
         error = _for_clients(cause)
         is_unknown = error.http_status >= 500 and not isinstance(error, ServiceUnavailable)
         if is_unknown and call.operation in _WRITES:
@@ -349,7 +356,7 @@ def _for_clients(error: BaseException) -> DynamoDBError:
 
 
 def _unanswered(call: Call, cause: Exception) -> DynamoDBError:
-    """The error of a request that has been carried out."""
+    """Return the error for a request that was carried out, but could not be answered."""
     error = _for_clients(cause)
     is_said = isinstance(error, MayBeWritten) or call.operation not in _WRITES
     return error if is_said else MayBeWritten(error, WRITTEN)

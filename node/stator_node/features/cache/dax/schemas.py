@@ -23,7 +23,7 @@ class Schemas:
         self._told: OrderedDict[tuple[int, str], KeySchema] = OrderedDict()
 
     def tell(self, client: int, name: str) -> KeySchema:
-        """Raises DynamoDBError."""
+        """Return a table's key schema, and note that this client knows it. Raises DynamoDBError."""
         table = self._table(name)
         self._told[client, table.name] = table.key_schema
         self._told.move_to_end((client, table.name))
@@ -32,7 +32,7 @@ class Schemas:
         return table.key_schema
 
     def of(self, client: int, name: str) -> KeySchema:
-        """Raises DynamoDBError."""
+        """Return a table's key schema. Raises DynamoDBError, also if the client knows another."""
         table = self._known.tables.get(name) or self._table(name)
         schema = table.key_schema
         told = self._told.get((client, table.name), schema)
@@ -46,6 +46,6 @@ class Schemas:
         return schema
 
     def _table(self, name: str) -> Table:
-        """`name` may be an ARN, which the request's own checks judge."""
+        """Return the table of a name or ARN. The request's own checks validate the ARN."""
         name = name.rpartition(":table/")[2]
         return self._known.tables.get(name) or self._known.serving(name)

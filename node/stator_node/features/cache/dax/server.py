@@ -64,14 +64,14 @@ class DaxServer(ConnectionServer["DaxConnection"]):
         self.methods.close()
 
     def sweep(self) -> None:
-        """Also have each signature verified before its next use."""
+        """Sweep the connections, and have each signature verified again before its next use."""
         self._verify_again()
         super().sweep()
 
     def make_room(self) -> None:
-        """All hold too much together: the one that holds most is ended.
+        """End the connection that holds most bytes, because all together hold too many.
 
-        Never one whose request is under way, since its client would send that again.
+        One whose request is under way is never ended, since its client would send that again.
         """
         others = (each for each in self._connections if each.held_bytes and not each.is_busy)
         if (largest := max(others, key=lambda each: each.held_bytes, default=None)) is not None:
@@ -143,7 +143,7 @@ class DaxConnection(asyncio.Protocol):
         self._work()
 
     def eof_received(self) -> bool:
-        """No client waits for an answer after that."""
+        """Close the connection, because no client waits for an answer after its end of file."""
         return False
 
     def pause_writing(self) -> None:
@@ -173,7 +173,7 @@ class DaxConnection(asyncio.Protocol):
     # ------------------------------------------------------------------------------ answering
 
     def _is_usual(self, data: bytes) -> bool:
-        """If it is, it is answered."""
+        """Answer the request by the fast path if possible, and return whether it was."""
         try:
             answer = self._server.methods.usual(data, self._client)
         except Exception as error:  # noqa: BLE001  # `Methods.error` logs it.
@@ -271,7 +271,10 @@ class DaxConnection(asyncio.Protocol):
     # ----------------------------------------------------------------------------- signatures
 
     def _authorize(self, request: Request, size: int) -> None:
-        """It has no answer. If it fails, the requests that follow are told."""
+        """Verify a connection's signature.
+
+        This has no answer, so later requests report a failure.
+        """
         try:
             self._verify(signed_headers(request.arguments))
         except DynamoDBError as error:
@@ -279,7 +282,10 @@ class DaxConnection(asyncio.Protocol):
             self._admits_stranger(size)
 
     def _admits_stranger(self, size: int) -> bool:
-        """Whoever keeps the parser busy without a signature loses the connection."""
+        """Count an unsigned request's bytes, and return whether it is admitted.
+
+        A client that keeps the parser busy without a signature loses its connection.
+        """
         try:
             self._server.strangers.admit(self._address, size)
         except ThrottlingException as throttled:
@@ -289,7 +295,7 @@ class DaxConnection(asyncio.Protocol):
         return True
 
     def _is_verified(self, request: Request, size: int) -> bool:
-        """If it is not, the request is answered."""
+        """Return whether the connection's signature holds. If not, answer with the refusal."""
         if self._signature is not None:
             try:
                 self._verify(self._signature)

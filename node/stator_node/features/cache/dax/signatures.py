@@ -23,7 +23,10 @@ _WORD: Final = re.compile(r"[^\s,/]{1,256}")
 
 
 def signed_headers(arguments: list[Any]) -> Headers:
-    """Of authorizeConnection. Raises IncompleteSignatureException."""
+    """Return the HTTP headers that an authorizeConnection amounts to.
+
+    Raises IncompleteSignatureException.
+    """
     match arguments:
         case [str(key), str(signature), bytes(to_sign), str() | None as token, _] if (
             _WORD.fullmatch(key)
