@@ -45,7 +45,7 @@ class Capacity(Feature):
     _clock: Clock  # of its tables, which tests may move
 
     def prepare(self, settings: ServerSettings) -> None:
-        """A supervisor with a bad price file runs all the same, and logs it."""
+        """Refuse to start with a bad price file. A supervisor runs all the same, and logs it."""
         if settings.refuses_mistakes and (prices := prices_of(settings)) is not None:
             from stator_node.features.capacity.cost import price_file
 
@@ -99,7 +99,10 @@ class Capacity(Feature):
         self.gateway(role, data.commit)
 
     def gateway(self, role: GatewayRole, commit: GroupCommit | None = None) -> None:
-        """`commit` is told whether several tables share the gateway."""
+        """Add the stages of fairness and `--strict`.
+
+        `commit` learns if tables share the gateway.
+        """
         settings, tables = role.settings, role.known.tables
         if settings.enforce_capacity:
             role.add_stage("fairness", partial(self._fairness, role, commit))

@@ -25,7 +25,7 @@ Loads = Mapping[str | None, tuple[Load, Load]]
 
 
 class Estimate(NamedTuple):
-    """Dollars a month. Each of the four ways includes `storage` and `recovery`."""
+    """A table's cost in dollars a month. Each of the four modes includes storage and recovery."""
 
     storage: float
     recovery: float
@@ -36,7 +36,7 @@ class Estimate(NamedTuple):
 
     @property
     def provisioned(self) -> float:
-        """The one figure to hold against `on_demand`."""
+        """The provisioned cost to compare with `on_demand`."""
         return self.auto_scaled if self.as_provisioned is None else self.as_provisioned
 
 
@@ -84,7 +84,7 @@ def estimate(table: Table, size: TableStatistics, loads: Loads, prices: Prices) 
 
 
 def stored_bytes(size: TableStatistics) -> int:
-    """What is billed of a table and all its indexes."""
+    """Return the bytes that are billed for a table and all its indexes."""
     entries = size.item_count + sum(each.item_count for each in size.indexes.values())
     content = size.size_bytes + sum(each.size_bytes for each in size.indexes.values())
     return content + entries * ITEM_OVERHEAD_BYTES
@@ -93,7 +93,7 @@ def stored_bytes(size: TableStatistics) -> int:
 def members(
     table: Table, size: TableStatistics, loads: Loads, bill: Estimate, seconds: float
 ) -> dict[str, Any]:
-    """A table as StatorEstimateCost answers it. `seconds` were measured."""
+    """Return a table's entry in StatorEstimateCost's answer. `seconds` is the time measured."""
     names = ("Storage", "Recovery", "OnDemand", "AsProvisioned", "ForPeak", "AutoScaled")
     dollars = {name: round(it, 6) for name, it in zip(names, bill, strict=True) if it is not None}
     units = [

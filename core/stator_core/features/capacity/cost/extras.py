@@ -29,7 +29,7 @@ def extra_dollars(
     billed: Mapping[str, int],
     prices: ExtraPrices,
 ) -> dict[str, float]:
-    """ExtraDollarsPerMonth. `page_items` is how many items Query and Scan return a second.
+    """Return ExtraDollarsPerMonth. `page_items` is how many items Query and Scan return a second.
 
     `billed` has the bytes of every `backup` that is kept and of the month's `export` and `import`
     jobs, and the items of its `restore` jobs.
@@ -49,14 +49,20 @@ def extra_dollars(
 
 
 def _replicated_bytes(table: Table, units: float, item_bytes: float) -> float:
-    """Every replica's units count the writes of all Regions, so each gets an equal share."""
+    """Estimate the bytes a second that this Region sends to the others.
+
+    Every replica's units count the writes of all Regions, so each is given an equal share.
+    """
     peers = len(table.replication.peers) if table.replication else 0
     writes = units / max(1, math.ceil(item_bytes / WRITE_UNIT_BYTES))
     return writes * item_bytes * peers / (peers + 1)
 
 
 def _read_bytes(units: float, page_items: float, item_bytes: float) -> float:
-    """The units that the pages' items do not explain are taken as eventual reads of one item."""
+    """Estimate the bytes read a second.
+
+    Units that the pages' items do not explain are taken as eventual reads of one item.
+    """
     of_pages = page_items * item_bytes / READ_UNIT_BYTES * EVENTUAL_READ_UNITS
     of_one_item = max(1, math.ceil(item_bytes / READ_UNIT_BYTES)) * EVENTUAL_READ_UNITS
     return (page_items + max(0.0, units - of_pages) / of_one_item) * item_bytes

@@ -20,7 +20,7 @@ Span = tuple[float, float]
 
 
 class Measured(NamedTuple):
-    """`hours` has the seconds that were measured of each, by its beginning.
+    """The time that was measured. `hours` has the measured seconds of each hour, by its start.
 
     A minute in which measuring `resumed` may hold what piled up meanwhile, so it is no peak.
     """
@@ -34,7 +34,10 @@ class Measured(NamedTuple):
 
 
 class Load(NamedTuple):
-    """`peak` is the busiest minute's rate. `scaled` is the mean of what auto scaling provides."""
+    """A load in units a second.
+
+    `peak` is the busiest minute's rate. `scaled` is the mean of what auto scaling provides.
+    """
 
     mean: float
     peak: float
@@ -42,7 +45,10 @@ class Load(NamedTuple):
 
 
 def spans_of(minutes: Iterable[tuple[int, float]], start: float, now: float) -> list[Span]:
-    """From the seconds reported for each minute, oldest first. Spans that touch are joined."""
+    """Return the measured spans, from each minute's seconds, oldest first.
+
+    Spans that touch are joined.
+    """
     spans: list[Span] = []
     for minute, seconds in minutes:
         ends = min(minute + MINUTE, now)
@@ -54,7 +60,7 @@ def spans_of(minutes: Iterable[tuple[int, float]], start: float, now: float) -> 
 
 
 def measured(spans: Iterable[Span], start: float) -> Measured:
-    """What of these spans lies after `start`."""
+    """Return the part of these spans that lies after `start`, by hour."""
     hours: dict[int, float] = {}
     resumed: set[float] = set()
     for begins, ends in spans:
@@ -70,7 +76,9 @@ def measured(spans: Iterable[Span], start: float) -> Measured:
 
 
 def load_of(minutes: Iterable[tuple[int, float]], time: Measured) -> Load:
-    """Less than a minute counts as one: a single request says nothing of a month.
+    """Compute the load from the units of each minute.
+
+    Less than a minute counts as a whole one, because a single request says nothing about a month.
 
     Capacity is billed by the hour, and can be lowered about once in one. So auto scaling is taken
     to hold, for each hour, what puts that hour's busiest minute at the target, and one at least.

@@ -2,7 +2,7 @@
 
 In: its bytes, in whatever way an editor has saved them. Out: `Prices`, or the line and the cause of
 the first mistake. Every price of DynamoDB must be there: filling gaps from another Region's would
-mislead. The sections of the extras and the archive may be left out, as in the files of releases.
+mislead. The sections of the extras and the archive may be left out, as older versions' files do.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _PLACE = re.compile(r" \(at (?:line (\d+), column \d+|end of document)\)$")
 
 
 class ClassPrices(NamedTuple):
-    """Request units by the million, capacity units by the hour, gigabytes by the month."""
+    """A table class's prices: for a million request units, a unit's hour, a gigabyte's month."""
 
     million_read_request_units: float
     million_write_request_units: float
@@ -34,14 +34,14 @@ class ClassPrices(NamedTuple):
 
 
 class ArchivePrices(NamedTuple):
-    """Of the object store that has Stator's archive. By default S3's."""
+    """The prices of the object store that holds Stator's archive. The defaults are S3's."""
 
     million_requests: float = 5.0  # writes and lists
     million_reads: float = 0.4
 
 
 class ExtraPrices(NamedTuple):
-    """By the gigabyte, for both table classes. By default those of the built-in file."""
+    """Prices for a gigabyte, in both table classes. The defaults are the built-in file's."""
 
     backup_gb_month: float = 0.10
     restore_gb: float = 0.15
@@ -65,7 +65,7 @@ class BadPrices(ValueError):
 
 
 def text_of(content: bytes) -> str:
-    """UTF-8, or UTF-16 behind its mark, with any line ends. Raises BadPrices."""
+    """Decode UTF-8, or UTF-16 with a byte order mark, with any line ends. Raises BadPrices."""
     if len(content) > BYTES_MAX:
         raise BadPrices(1, f"a price file has at most {BYTES_MAX:,} bytes")
     is_wide = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
@@ -80,7 +80,7 @@ def text_of(content: bytes) -> str:
 
 
 def parse(text: str) -> Prices:
-    """Raises BadPrices."""
+    """Parse a price file's text. Raises BadPrices."""
     lines = text.split("\n")
     try:
         found = tomllib.loads(text)
@@ -134,7 +134,7 @@ def _check_names(
 
 
 def _line_of(name: str, lines: list[str], head: int) -> int:
-    """Where a name is first given, from line `head` on. TOML's reader keeps no places."""
+    """Return the first line from `head` on that sets `name`. The TOML reader keeps no lines."""
     given = re.compile(rf"""(?<![\w-]){re.escape(name)}["']?\s*[=.\]]""")
     below = enumerate(lines[head - 1 :], head)
     return next((at for at, line in below if given.search(line.partition("#")[0])), head)

@@ -14,9 +14,10 @@ PROVISIONED_SECONDS, PROVISIONED_PERIODS = 300, 3
 
 
 def alarms_of(target: Target, units: int, reading: tracking.Reading) -> Iterator[Members]:
-    """Each as the members of PutMetricAlarm, with its ARN.
+    """Yield a policy's alarms, each as the members of PutMetricAlarm with its ARN.
 
-    One that scaling acts on has a `StateReason`: idle minutes are low, though they have no points.
+    An alarm that scaling acts on has a `StateReason`, because idle minutes count as low although
+    they have no data points.
     """
     if target.policy is None:
         return

@@ -135,7 +135,7 @@ def delete_action(asked: Asked) -> Outcome:
 
 
 def tagged(target: Target, tags: dict[str, str]) -> Target:
-    """Raises ValidationException, TooManyTagsException."""
+    """Return the target with tags added. Raises ValidationException or TooManyTagsException."""
     for key in tags:
         if key.lower().startswith(RESERVED_PREFIX):
             raise ValidationException(f"Tag keys cannot begin with {RESERVED_PREFIX} ({key})")

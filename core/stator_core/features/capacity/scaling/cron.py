@@ -22,7 +22,7 @@ _TERM = re.compile(r"(?:\*|(\w{1,4})(?:-(\w{1,4}))?)(?:/([0-9]{1,4}))?", re.ASCI
 
 
 class Unreadable(ValueError):
-    """`position` is that of the field in the expression, from 0."""
+    """A cron expression is invalid. `position` is where the field begins in it, counted from 0."""
 
     def __init__(self, position: int, why: str) -> None:
         super().__init__(f"error at position {position}, details: {why}")
@@ -50,7 +50,11 @@ _YEAR = _Field("Year", 1970, 2199)
 
 @dataclass(frozen=True, slots=True)
 class Cron:
-    """`fields` is cronsim's expression. `near`: only the working day nearest to this day counts."""
+    """A parsed cron schedule.
+
+    `fields` is cronsim's expression. With `near`, only the working day nearest to that day of the
+    month counts.
+    """
 
     fields: str
     years: frozenset[int]
@@ -64,7 +68,10 @@ class Cron:
         return next((it for it in self._walk(until + 1, back=True) if it <= until), None)
 
     def _walk(self, start: float, *, back: bool) -> Iterator[float]:
-        """A year or a day that does not count is left in one step."""
+        """Yield the firing times after `start`, or before it with `back`.
+
+        A year or day that does not count is skipped in one step.
+        """
         end = datetime(_YEAR.most + 1, 1, 2, tzinfo=self.zone).timestamp()
         moment = datetime.fromtimestamp(min(start, end), self.zone)
         while True:
@@ -87,7 +94,7 @@ class Cron:
 
 
 def parse(expression: str, zone: tzinfo) -> Cron:
-    """Raises Unreadable."""
+    """Parse a cron expression. Raises Unreadable."""
     words = [_Word(it[0].upper(), it.start()) for it in re.finditer(r"\S+", expression)]
     fields = (_MINUTE, _HOUR, _DAY, _MONTH, _WEEKDAY, _YEAR)
     for word in words:
@@ -134,7 +141,7 @@ def _spelt(word: _Word, field: _Field, less: int = 0) -> str:
 
 
 def _values(word: _Word, field: _Field) -> set[int]:
-    """A range may go over the end: `FRI-MON`."""
+    """Return the values that a field covers. A range may wrap around, as `FRI-MON` does."""
     values: set[int] = set()
     for term in word.text.split(","):
         match = _TERM.fullmatch(term)
@@ -161,7 +168,7 @@ def _number(text: str, word: _Word, field: _Field) -> int:
 
 
 def _working_day(year: int, month: int, day: int) -> int | None:
-    """Monday to Friday, and never in another month."""
+    """Return the working day nearest to `day` in the same month, or None if it has no such day."""
     last = calendar.monthrange(year, month)[1]
     if day > last:
         return None

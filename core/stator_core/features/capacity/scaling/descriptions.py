@@ -58,7 +58,7 @@ def actions(body: Members, found: Iterable[Target]) -> Members:
 
 
 def activities(body: Members, found: Iterable[tuple[int, Activity]]) -> Members:
-    """`found` are numbered in the order in which they ended. The newest is shown first."""
+    """Answer DescribeScalingActivities, newest first. `found` is numbered in order of ending."""
     asks = _of_one(body)
     entries = (
         (f"{_NUMBER_MAX - number:019}", partial(_activity, each))

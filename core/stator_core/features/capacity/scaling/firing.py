@@ -19,7 +19,7 @@ _JUST_BEFORE = 0.001
 
 
 def planned(plan: Plan, before: Action | None, given: Given) -> Action:
-    """An action that is put. A rate, and an `at` that is past, are due at once.
+    """Return the action for a plan that is put. A rate, and a past `at`, are due at once.
 
     Raises ValidationException.
     """
@@ -35,7 +35,10 @@ def planned(plan: Plan, before: Action | None, given: Given) -> Action:
 
 
 def fired(target: Target, given: Given) -> tuple[Target, list[Activity]]:
-    """The target after all that is due. What is due while schedules are suspended is passed by."""
+    """Fire all due actions, and return the new target and the activities.
+
+    Actions that fall due while schedules are suspended are skipped.
+    """
     now, due, actions = given.now, [], []
     for action in target.actions:
         is_due = action.due is not None and action.due <= now

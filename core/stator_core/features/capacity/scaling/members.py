@@ -120,7 +120,7 @@ _RESOURCE = re.compile(r"table/([^/]+)(?:/index/([^/]+))?")
 
 
 def check_members(operation: str, body: Members) -> None:
-    """Raises SerializationException or ValidationException."""
+    """Check the members of a request. Raises SerializationException or ValidationException."""
     shape, violations = Structure(f"{operation}Request", MEMBERS[operation]), Violations()
     check(body, shape)
     required = _REQUIRED | ({"Tags"} if operation == "TagResource" else set())
@@ -136,7 +136,7 @@ def check_members(operation: str, body: Members) -> None:
 
 
 def key_of(body: Members) -> Key:
-    """Raises ValidationException."""
+    """Return the key of the target that a request names. Raises ValidationException."""
     match = _RESOURCE.fullmatch(body["ResourceId"])
     if match is not None and body["ServiceNamespace"] == "dynamodb":
         for direction in DIRECTIONS:

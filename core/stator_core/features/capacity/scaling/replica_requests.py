@@ -88,7 +88,7 @@ def global_table(name: str, table: Table | None) -> tuple[Table, Agreement]:
 def updates(
     body: Members, table: Table, agreement: Agreement, caller: str
 ) -> dict[tuple[Key, str], Setting | None]:
-    """The new settings, by target and member. Raises ValidationException."""
+    """Return the new settings, by target and member. Raises ValidationException."""
     members = {each.region: each.key for each in replicas.members_of(agreement)}
     for replica in body.get("ReplicaUpdates", ()):
         if replica["RegionName"] not in members:
@@ -162,7 +162,7 @@ def _asked(
 
 
 def _updated(key: Key, table: Table, before: Setting | None, update: Members) -> Setting | None:
-    """What is not given stays."""
+    """Return the setting after an update. What the update does not give stays as it was."""
     if update.get("AutoScalingDisabled"):
         if update.keys() & {"MinimumUnits", "MaximumUnits", "ScalingPolicyUpdate"}:
             raise ValidationException(

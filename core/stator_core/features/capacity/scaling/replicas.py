@@ -26,19 +26,19 @@ _TRACKING_TYPES = (str, int | float, int | None, int | None, bool | None)
 
 
 def agreement_of(table: Table | None) -> Agreement | None:
-    """None unless the table is a replica that stays."""
+    """Return the table's agreement, or None unless it is a replica that is not leaving."""
     agreement = Agreement.of(table)
     return agreement if agreement and agreement.me.state <= State.ACTIVE else None
 
 
 def with_agreement(table: Table, agreement: Agreement) -> Table:
-    """Nothing else of a descriptor follows from this module's facts."""
+    """Store the agreement in the table. This module's facts affect no other part of it."""
     assert table.replication is not None
     return table.changed(replication=replace(table.replication, agreed=agreement.stored()))
 
 
 def members_of(agreement: Agreement) -> list[Member]:
-    """Those with items, this one among them."""
+    """Return the members that hold items, including this one but not a witness."""
     witness = strong.group_of(agreement).witness if agreement.is_strong else None
     return [each for each in (agreement.me, *agreement.partners()) if each.region != witness]
 
@@ -54,7 +54,7 @@ def is_said(agreement: Agreement, key: Key) -> bool:
 
 
 def said(agreement: Agreement, key: Key, member: str) -> Setting | None:
-    """What cannot be read, or kept, counts as nothing."""
+    """Return a member's setting in the agreement, or None if it is missing or invalid."""
     try:
         fact = agreement.get(_name(key, member))
         tracking = fact["tracking"] and Tracking(**fact["tracking"])
@@ -72,7 +72,7 @@ def say(agreement: Agreement, key: Key, member: str, setting: Setting | None, no
 
 
 def inherited(agreement: Agreement, key: Key) -> Setting | None:
-    """A replica begins with the settings that its source had when it was made."""
+    """Return the setting that a new replica inherits: its source's at the time it was made."""
     me = agreement.me
     is_older = agreement.version(_name(key, me.source)) <= me.added
     return said(agreement, key, me.source) if me.is_made and is_older else None
@@ -86,7 +86,7 @@ def offer(agreement: Agreement, key: Key, change: Change | None, now: float) -> 
 
 
 def agreed(agreement: Agreement, key: Key, change: Change, now: float) -> Change | None:
-    """What becomes of a change of the write units. None: it waits.
+    """Return what becomes of a change of the write units, or None if it must wait.
 
     Regions raise them in turns. Of two raises at one moment the later would win, even the smaller.
     """

@@ -60,7 +60,7 @@ Schedule: TypeAlias = "Once | Every | Cron"
 
 
 def parse(text: str, zone_name: str | None, zones: Zones, first: float) -> Schedule:
-    """A rate counts from `first`. Raises ValidationException."""
+    """Parse a schedule. A rate counts from `first`. Raises ValidationException."""
     zone = UTC if zone_name is None else zones(zone_name)
     if zone is None:
         raise ValidationException(f"Invalid schedule timezone: {zone_name}")

@@ -31,7 +31,7 @@ class Setting:
     tracking: Tracking | None = None
 
     def check(self, key: Key) -> None:
-        """Raises ValidationException."""
+        """Check the bounds and the policy. Raises ValidationException."""
         check_bounds(self.minimum, self.maximum)
         if self.tracking is not None:
             check_tracking(key, self.tracking)
@@ -73,7 +73,10 @@ def check_tracking(key: Key, tracking: Tracking) -> None:
 def with_setting(
     target: Target | None, key: Key, table: Table, setting: Setting, given: Given
 ) -> Target:
-    """A new target is of its table's Region and account. Raises ValidationException."""
+    """Return the target with this setting. Raises ValidationException.
+
+    A new target belongs to its table's Region and account.
+    """
     setting.check(key)
     bounds = setting.minimum, setting.maximum
     if target is None:
@@ -93,7 +96,10 @@ def with_tracking(target: Target, tracking: Tracking | None, given: Given) -> Ta
 
 
 def with_plan(target: Target, plan: Plan, given: Given) -> Target:
-    """Raises ValidationException, LimitExceededException."""
+    """Return the target with this scheduled action.
+
+    Raises ValidationException or LimitExceededException.
+    """
     if plan.start is not None and plan.end is not None and plan.start >= plan.end:
         raise ValidationException("StartTime must be before EndTime")
     action = firing.planned(plan, target.action(plan.name), given)

@@ -27,7 +27,10 @@ _BOTH = Structure(MEMBER, {each.title(): _SPEC for each in DIRECTIONS})
 
 
 def scaling_specs_of(table: str, index: str, members: Members) -> ScalingSpecs:
-    """Of one table or index. Raises SerializationException or ValidationException."""
+    """Parse the specs of one table or index.
+
+    Raises SerializationException or ValidationException.
+    """
     check(members, _BOTH)
     found = {
         Key(table, index, it): members[it.title()] for it in DIRECTIONS if it.title() in members
@@ -40,7 +43,9 @@ def scaling_specs_of(table: str, index: str, members: Members) -> ScalingSpecs:
 
 
 def applied(target: Target | None, key: Key, table: Table, spec: Members, given: Given) -> Target:
-    """Bounds that a schedule has set stay, unless the spec has other bounds or lost a schedule.
+    """Return the target with an object's spec applied.
+
+    Bounds that a schedule has set stay, unless the spec has other bounds or has lost a schedule.
 
     Raises ValidationException, LimitExceededException.
     """
@@ -65,7 +70,7 @@ def applied(target: Target | None, key: Key, table: Table, spec: Members, given:
 
 
 def check_leaves_alone(before: Target | None, after: Target | None) -> None:
-    """A client may suspend and tag an object's target. Raises ValidationException for the rest."""
+    """Raise ValidationException if a client does more than suspend or tag an object's target."""
     if before is None or before.wished is None or (after and _said(after) == _said(before)):
         return
     raise ValidationException(
@@ -75,7 +80,7 @@ def check_leaves_alone(before: Target | None, after: Target | None) -> None:
 
 
 def is_overruled(target: Target) -> bool:
-    """Whether another Region has changed what the object said."""
+    """Return whether another Region has changed what the object said."""
     if target.wished is None:
         return False
     desired, present = _setting(target.key, target.wished), settings.setting_of(target)

@@ -29,7 +29,7 @@ class Given:
 
 @dataclass(frozen=True, slots=True, order=True)
 class Key:
-    """`index` is empty for the table itself."""
+    """Identifies a scalable target. `index` is empty for the table itself."""
 
     table: str
     index: str
@@ -64,7 +64,7 @@ class Key:
         return f"{self.direction}s of {f'index {self.index}' if self.index else 'the table'}"
 
     def members(self) -> Members:
-        """As requests and answers name it."""
+        """Return the members by which requests and answers name the target."""
         return {
             "ServiceNamespace": "dynamodb",
             "ResourceId": self.resource_id,
@@ -72,7 +72,7 @@ class Key:
         }
 
     def throughput(self, table: Table | None) -> Throughput | None:
-        """None where there is nothing to scale."""
+        """Return the throughput of the table or index, or None if there is nothing to scale."""
         if table is None or table.billing_mode != "PROVISIONED":
             return None
         if not self.index:
@@ -87,7 +87,7 @@ class Key:
 
 @dataclass(frozen=True, slots=True)
 class Tracking:
-    """What a policy aims at, in percent of the units. None: the member was not given."""
+    """A target tracking policy. `percent` is of the units. None marks a member not given."""
 
     name: str
     percent: float
@@ -118,7 +118,11 @@ class Plan:
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """A rate counts from `first`. `due` is the next firing, None: none; found at `reckoned`."""
+    """A scheduled action.
+
+    A rate counts from `first`. `due` is the next firing, or None, as computed at the time
+    `reckoned`.
+    """
 
     plan: Plan
     created: float
@@ -129,7 +133,7 @@ class Action:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """Units to set, and why. `by_policy` False: they lie outside the bounds."""
+    """The units to set, and why. Unless `by_policy`, the old units lie outside the bounds."""
 
     before: int
     units: int
@@ -140,10 +144,11 @@ class Change:
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """`is_owed`: its bounds were set, and the units have not been seen within them since.
+    """A scalable target, with its bounds, policy and scheduled actions.
 
-    `scaled_in`, `scaled_out`: when the policy last did, for the cooldowns. `under_way` is stored
-    before UpdateTable is asked. `wished`: what the `Table` object said last, if it says anything.
+    `is_owed` says that its bounds were set, and the units have not been seen within them since.
+    `scaled_in` and `scaled_out` are when the policy last scaled, for the cooldowns. `under_way` is
+    stored before UpdateTable is asked. `wished` is what the `Table` object last said, if anything.
     """
 
     key: Key
@@ -189,7 +194,7 @@ class Target:
         return f"TargetTracking-{self.key.resource_id}-{kind}-{self.policy_uuid(kind)}"
 
     def policy_uuid(self, of: str) -> str:
-        """One that stays as long as the policy does."""
+        """Return a UUID for `of` that stays the same as long as the policy exists."""
         assert self.policy is not None
         it = xxh3_128_hexdigest(f"{self.policy.identifier} {of}".encode())
         return f"{it[:8]}-{it[8:12]}-{it[12:16]}-{it[16:20]}-{it[20:]}"
@@ -207,7 +212,7 @@ class Target:
 
 @dataclass(frozen=True, slots=True)
 class Activity:
-    """Something that was done, or has failed."""
+    """A scaling activity that has succeeded or failed."""
 
     key: Key
     identifier: str

@@ -37,7 +37,7 @@ class Watch:
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """What the last minutes say. `needs`: units for the percentage, whatever the bounds."""
+    """What the last minutes' use shows. `needs` is the units for the policy, ignoring bounds."""
 
     is_high: bool = False
     is_low: bool = False
@@ -45,19 +45,22 @@ class Reading:
 
 
 def window(now: float) -> tuple[int, int]:
-    """The start and the end of the whole minutes that `read` looks at."""
+    """Return the start and the end of the whole minutes that `read` looks at."""
     end = int(now // MINUTE) * MINUTE
     return end - LOW_MINUTES * MINUTE, end
 
 
 def thresholds(percent: float, units: int) -> tuple[float, float]:
-    """The sums of a minute above which it is high, and below which it is low."""
+    """Return the sums of a minute above which use is high, and below which it is low."""
     low = max(percent - LOW_POINTS, LOW_PERCENT_MIN)
     return percent * MINUTE * units / 100, low * MINUTE * units / 100
 
 
 def read(target: Target, watch: Watch, consumed: Mapping[int, float], now: float) -> Reading:
-    """`consumed`: the sums by the start of their minute. One without a sum was idle."""
+    """Judge the use of the last minutes.
+
+    `consumed` has the sums by the start of their minute, and a minute without a sum was idle.
+    """
     if target.policy is None:
         return Reading()
     percent, (start, end) = target.policy.tracking.percent, window(now)
@@ -71,7 +74,7 @@ def read(target: Target, watch: Watch, consumed: Mapping[int, float], now: float
 
 
 def settled(target: Target, units: int, now: float) -> Target:
-    """With what time has done: bounds are met, and no cooldown begins in the future."""
+    """Clear `is_owed` if the units are within the bounds, and let no cooldown begin after `now`."""
     changes: Members = {}
     if target.is_owed and target.within(units) == units:
         changes["is_owed"] = False
@@ -82,7 +85,11 @@ def settled(target: Target, units: int, now: float) -> Target:
 
 
 def wanted(target: Target, units: int, reading: Reading, now: float) -> Change | None:
-    """Units that were set by hand outside the bounds stay, until the bounds or the policy speak."""
+    """Return the change that the bounds or the policy want, or None.
+
+    Units that were set by hand outside the bounds stay until the bounds are set again or the policy
+    acts.
+    """
     if target.is_owed and (bounded := target.within(units)) != units:
         cause = f"{'minimum' if bounded > units else 'maximum'} capacity was set to {bounded}"
         return Change(units, bounded, cause, False, now)
@@ -102,7 +109,7 @@ def wanted(target: Target, units: int, reading: Reading, now: float) -> Change |
 
 
 def refusal(change: Change, throughput: Throughput, now: float) -> str | None:
-    """DynamoDB's words, where the quota of decreases is used up."""
+    """Return DynamoDB's message if the quota of decreases forbids the change, or else None."""
     if change.units < change.before:
         try:
             changed_throughput(throughput, Units(0, 0), now)
@@ -112,7 +119,7 @@ def refusal(change: Change, throughput: Throughput, now: float) -> str | None:
 
 
 def update_of(changes: Mapping[Key, Change], throughput: Throughput) -> Members:
-    """One UpdateTable for both directions of a table or index, which is one decrease."""
+    """Build one UpdateTable for both directions of a table or index, to count as one decrease."""
     units = {
         "ReadCapacityUnits": throughput.read_capacity_units,
         "WriteCapacityUnits": throughput.write_capacity_units,
@@ -125,7 +132,7 @@ def update_of(changes: Mapping[Key, Change], throughput: Throughput) -> Members:
 
 
 def done(target: Target, change: Change) -> Target:
-    """The units are set. Scaling out ends the cooldown of scaling in."""
+    """Return the target after its units were set. Scaling out ends the cooldown of scaling in."""
     target = settled(replace(target, under_way=None), change.units, math.inf)
     if not change.by_policy:
         return target

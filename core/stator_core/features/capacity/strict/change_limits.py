@@ -36,7 +36,7 @@ class ChangeLimit:
 
 
 def noted(before: Table, after: Table, now: float) -> Table:
-    """`after`, with what has changed in its history. Raises DynamoDBError."""
+    """Return `after` with its changes added to its history. Raises DynamoDBError if too soon."""
     _check_encryption_rests(before, after)
     history = after.history
     for kind, pace in _PACES.items():
@@ -48,7 +48,10 @@ def noted(before: Table, after: Table, now: float) -> Table:
 
 
 def _check_encryption_rests(before: Table, after: Table) -> None:
-    """Source: ACK's captures DDB-TABLE-120 and -444 (see docs/differences.md)."""
+    """Refuse a deletion or another change of encryption while one is under way.
+
+    The source is ACK's captures DDB-TABLE-120 and -444 (see docs/differences.md).
+    """
     if before.change_under_way != "ENCRYPTION":
         return
     if after.status == "DELETING":
@@ -105,7 +108,7 @@ def _of_protection(name: str, times: list[float], now: float) -> list[float]:
 
 
 def _changes_encryption(before: Table, after: Table) -> bool:
-    """Naming the present key again counts too."""
+    """Return whether the encryption changes. Naming the present key again counts too."""
     has_begun = before.change_under_way != "ENCRYPTION" and after.change_under_way == "ENCRYPTION"
     return has_begun or before.sse != after.sse
 
@@ -127,7 +130,7 @@ _PACES: Final = {
 
 
 def _spoken(seconds: float) -> str:
-    """`Sat Feb 23 03:07:45 UTC 2019`."""
+    """Format a time as in `Sat Feb 23 03:07:45 UTC 2019`."""
     return f"{datetime.fromtimestamp(seconds, UTC):%a %b %d %H:%M:%S UTC %Y}"
 
 

@@ -20,7 +20,7 @@ from stator_core.requests.tables.throughput import GUIDE
 
 @dataclass(frozen=True, slots=True)
 class Direction:
-    """Reads or writes. Each method gives 0 for what is not there, or not set."""
+    """The quotas of reads or of writes. Each method returns 0 for what is missing or not set."""
 
     word: str
     table_max: int
@@ -43,7 +43,7 @@ class Direction:
         return part.warm_throughput[0 if self is READ else 1]
 
     def total(self, table: Table | None) -> int:
-        """Provisioned for a table and its global indexes."""
+        """Return the units provisioned for a table and its global indexes."""
         indexes = () if table is None else table.global_secondary_indexes
         return self.provisioned(table) + sum(self.provisioned(index) for index in indexes)
 
@@ -53,7 +53,10 @@ WRITE: Final = Direction("Write", limits.TABLE_WRITE_UNITS_MAX, limits.ACCOUNT_W
 
 
 def check(before: Table | None, after: Table, tables: Iterable[Table]) -> None:
-    """`before` is None for a new table, and else among `tables`."""
+    """Raise LimitExceededException if a new or changed table exceeds a quota.
+
+    `before` is None for a new table, and otherwise one of `tables`.
+    """
     region = region_of(after.arn)
     neighbours = [table for table in tables if region_of(table.arn) == region]
     for direction in (READ, WRITE):
@@ -74,7 +77,7 @@ def check(before: Table | None, after: Table, tables: Iterable[Table]) -> None:
 def _check_part(
     direction: Direction, before: Table | Index | None, after: Table | Index, region: str
 ) -> None:
-    """A table and each of its global indexes have the quota of a table."""
+    """Check a table or one of its global indexes, each of which has the quota of a table."""
     word, most = direction.word, direction.table_max
     index = after.name if isinstance(after, Index) else None
     if (units := direction.provisioned(after)) > max(most, direction.provisioned(before)):

@@ -23,7 +23,7 @@ class Rules:
     names_replica_keys: bool = False  # A customer's key is set for each replica, by ReplicaUpdates.
 
     def restorable(self, window: Window | None, now: float) -> Window | None:
-        """What clients may restore of a window: never less than its first moment."""
+        """Return the part of a window that clients may restore: at least its first moment."""
         if window is None or not self.recovery_lag_seconds:
             return window
         lagging = stamp_at(int((now - self.recovery_lag_seconds) * 1000))

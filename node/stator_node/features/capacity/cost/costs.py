@@ -50,7 +50,11 @@ BilledAmounts = Callable[[float], Mapping[str, Mapping[str, int]]]
 
 
 class Costs:
-    """`gather` brings `past` up to date. `prices` is read again each time; None: Stator's own."""
+    """Estimates the tables' costs.
+
+    `gather` brings `past` up to date. The file `prices` is read again each time; None stands for
+    Stator's own.
+    """
 
     def __init__(
         self,
@@ -144,7 +148,7 @@ class Costs:
         return {**page, "Tables": shown}
 
     def _spans(self, window_seconds: int) -> list[Span]:
-        """When metrics were taken. A window begins with a minute."""
+        """Return the spans of a window in which metrics were taken. It begins on a whole minute."""
         now = self._clock.now()
         start = (now - window_seconds) // MINUTE * MINUTE
         minutes = self._past.minutes(WATCHED, start, now + MINUTE)
@@ -158,7 +162,10 @@ class Costs:
         work_class: WorkClass,
         billed: Mapping[str, int] | None = None,
     ) -> tuple[Estimate, Members] | None:
-        """None for a table that is going. The metrics give no `billed`, and get no extras."""
+        """Return a table's estimate and its members, or None if it is being deleted.
+
+        The metrics pass no `billed`, and so get no extras.
+        """
         start = max(table.created, spans[0][0] if spans else self._clock.now())
         time = load.measured(spans, start)
         loads: dict[str | None, tuple[Load, Load]] = {}

@@ -14,11 +14,11 @@ SHIPPED: Final = Path(__file__).with_name("prices.toml")
 
 
 class PricesRefused(Exception):
-    """The text names the file, and the line and cause where it could be read."""
+    """A price file is unusable. The message names it, and the line and cause if it was read."""
 
 
 def read(path: Path | None) -> tuple[str, Prices]:
-    """Its text and its prices. Raises PricesRefused."""
+    """Return a price file's text and its prices. Raises PricesRefused."""
     path = path or SHIPPED
     try:
         if not stat.S_ISREG(os.stat(path).st_mode):  # A pipe would hold the server.

@@ -21,7 +21,7 @@ class WatchedSeconds:
         self._told = clock.monotonic()
 
     def take(self) -> list[Any]:
-        """A source of deltas: samples of `WATCHED`, as JSON."""
+        """Return the seconds since the last call, as a sample of `WATCHED` in JSON."""
         before, self._told = self._told, self._clock.monotonic()
         sample = WATCHED, samples.value(self._told - before)
         return [samples.to_json(sample)] if self._catalog.tables else []

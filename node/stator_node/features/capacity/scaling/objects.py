@@ -21,7 +21,7 @@ class ObjectScaling:
         self._refusals: dict[str, str] = {}
 
     def on_released(self, listener: Callable[[str], None]) -> None:
-        """`listener` is called for each table that loses a target."""
+        """Have `listener` called for each table that loses a target."""
         self._target_store.on_released = listener
 
     def want(self, desired: DesiredTable) -> DesiredTable:
@@ -47,13 +47,13 @@ class ObjectScaling:
         return with_scaled_units(desired, target_store.catalog.tables[name], scaled)
 
     def disown(self, name: str, kept: specs.ScalingSpecs) -> None:
-        """The targets that a new object lacks go on as a client's. Raises StorageFailed."""
+        """Treat the targets that a new object lacks as a client's. Raises StorageFailed."""
         for key, target in list(self._target_store.by_table.get(name, {}).items()):
             if key not in kept:
                 self._target_store.keep(key, replace(target, wished=None))
 
     def forget(self, name: str) -> None:
-        """The table has gone with its object. Raises StorageFailed."""
+        """Release the targets of a table that was deleted with its object. Raises StorageFailed."""
         self._release(name, {})
         self._refusals.pop(name, None)
 
@@ -66,7 +66,7 @@ class ObjectScaling:
         return found
 
     def state(self, desired: DesiredTable) -> tuple[str, str] | None:
-        """The reason and the message of the condition `AutoScaling`. None: it has none."""
+        """Return the reason and message of the condition `AutoScaling`, or None if it has none."""
         table, found = desired.name, self._target_store.by_table.get(desired.name, {})
         if desired.scaling and desired.create.throughput is None:
             return "NotProvisioned", "set billingMode to PROVISIONED, or remove autoScaling"

@@ -25,7 +25,7 @@ from stator_node.interfaces import ApiOperation, Caller, StorageFailed
 
 
 def operations(target_store: TargetStore) -> dict[str, ApiOperation]:
-    """By the names that an executor knows."""
+    """Return the operations, by the names under which an executor knows them."""
     found: dict[str, Callable[[Members, Caller], Members]] = {
         "DescribeTableReplicaAutoScaling": partial(_describe_replicas, target_store),
         "UpdateTableReplicaAutoScaling": partial(_update_replicas, target_store),

@@ -100,7 +100,7 @@ class Scaler:
             await running_scheduler().next_slice(WorkClass.HOUSEKEEPING)
 
     def alarms(self) -> Iterator[Members]:
-        """Of all policies. Where the table has no units, they are those for the minimum."""
+        """Yield all policies' alarms. If a table has no units, they are those for the minimum."""
         for target in list(self._target_store.targets()):
             key = target.key
             throughput = key.throughput(self._target_store.catalog.visible(key.table))
@@ -140,7 +140,10 @@ class Scaler:
         return seen is not None and seen.reading.is_high and seen.watch.units >= target.maximum
 
     def _is_failing(self, target: Target) -> bool:
-        """A failure that repeats is only one activity. It is over when no retry has followed."""
+        """Return whether a target's changes keep failing, which is recorded as only one activity.
+
+        The failure is over when no retry has followed.
+        """
         seen = self.seen.get(target.key)
         if seen is None or seen.failure is None:
             return False
@@ -155,19 +158,22 @@ class Scaler:
         )
 
     def _times(self) -> tuple[float, float]:
-        """Time that a test lets pass counts as watched."""
+        """Return the wall and monotonic times.
+
+        A test's advance of the clock is not seen as a jump.
+        """
         clock = self._clock
         ahead = clock.ahead_seconds if isinstance(clock, MovableClock) else 0.0
         return clock.now() - ahead, clock.monotonic()
 
     def _mind_the_clock(self) -> None:
-        """Minutes that the clock has jumped over, or that this process slept in, were not idle."""
+        """Forget what was seen if the clock jumped or the process slept: that time was not idle."""
         before, self._looked = self._looked, self._times()
         if any(abs(now - then) > MINUTE for now, then in zip(self._looked, before, strict=True)):
             self.seen.clear()
 
     def _look_at(self, name: str) -> float:
-        """Returns when to look again, though nothing changes."""
+        """Scale a table's targets, and return when to look again even if nothing changes."""
         target_store, given = self._target_store, self._target_store.given()
         target_store.follow(name)
         until, desired = float(tracking.window(given.now)[1] + MINUTE), {}
@@ -190,7 +196,7 @@ class Scaler:
         return until
 
     def _brought_up(self, key: Key, given: Given) -> tuple[Target, Throughput | None]:
-        """The target after what has happened since the last look."""
+        """Bring a target up to date since the last look, and return it with its throughput."""
         target_store, target = self._target_store, self._target_store.by_table[key.table][key]
         throughput, activities = key.throughput(target_store.catalog.visible(key.table)), []
         if change := target.under_way:  # when the process ended
@@ -232,7 +238,10 @@ class Scaler:
         return change if seen.rests_until <= self._clock.monotonic() else None
 
     def _begin(self, changes: dict[Key, Change]) -> bool:
-        """Of one table or index. False where it has to wait for another change of the table."""
+        """Start the changes of one table or index.
+
+        Return False if they must wait or are refused.
+        """
         target_store, name = self._target_store, next(iter(changes)).table
         throughput = next(iter(changes)).throughput(target_store.catalog.visible(name))
         assert throughput is not None

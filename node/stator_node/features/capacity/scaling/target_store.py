@@ -35,7 +35,7 @@ ACTIVITIES_MAX = 10_000
 
 
 class TargetStore:
-    """All that changes it raises StorageFailed."""
+    """The stored scalable targets. Every method that changes them may raise StorageFailed."""
 
     def __init__(
         self, store: ItemStore, catalog: Catalog, lifecycle: TableLifecycle, clock: Clock
@@ -66,7 +66,7 @@ class TargetStore:
         return (each for of_table in self.by_table.values() for each in of_table.values())
 
     def resources(self, name: str) -> Iterator[Resource]:
-        """The target of this ARN or `Key.text`, as policies see it."""
+        """Return the target of this ARN or `Key.text`, as policies see it."""
         found = (each for each in self.targets() if name in (each.key.text, each.arn))
         return (Resource(each.arn, each.tags) for each in found)
 
@@ -75,7 +75,7 @@ class TargetStore:
         return ((number, it) for number, it in self._activities.items() if it.ended > since)
 
     def keep(self, key: Key, target: Target | None, activities: Sequence[Activity] = ()) -> None:
-        """None takes it away. Raises LimitExceededException for one target too many."""
+        """Store a target, or remove it for None. Raises LimitExceededException for one too many."""
         before = self.target(key)
         if target and not before and sum(map(len, self.by_table.values())) >= SCALING_TARGETS_MAX:
             raise LimitExceededException(
@@ -88,7 +88,7 @@ class TargetStore:
         self._write(key, target, activities)
 
     def archived(self) -> dict[str, Members]:
-        """The targets as a client would have registered them: no object has spoken of them yet."""
+        """Return the targets to archive, as if a client had just registered them."""
         anew = dict.fromkeys(("scaled_in", "scaled_out", "under_way", "wished"))
         stored = (each for each in self._records.items() if each[0].startswith("target/"))
         return {name: record | anew | {"is_owed": True} for name, record in stored}
@@ -99,7 +99,7 @@ class TargetStore:
                 self.keep(target.key, target)
 
     def agree(self, name: str, agreement: Agreement) -> None:
-        """Nothing may have been awaited since the agreement was read."""
+        """Save a table's agreement. Nothing may have been awaited since it was read."""
         table = self.catalog.tables[name]
         if (after := replicas.with_agreement(table, agreement)) != table:
             self.life.save(after)
@@ -125,7 +125,7 @@ class TargetStore:
                 self._write(key, self.as_set(key, table, setting), ())
 
     def as_set(self, key: Key, table: Table, setting: Setting | None) -> Target | None:
-        """What the target would be with this setting."""
+        """Return what the target would be with this setting."""
         if setting is None:
             return None
         return settings.with_setting(self.target(key), key, table, setting, self.given())
@@ -158,7 +158,7 @@ class TargetStore:
             self.on_released(key.table)
 
     def _old(self, coming: int) -> list[int]:
-        """The activities that go when so many come."""
+        """Return the numbers of the activities to drop when `coming` new ones are added."""
         since = self.clock.now() - ACTIVITY_SECONDS
         excess = len(self._activities) + coming - ACTIVITIES_MAX
         found = enumerate(self._activities.items())

@@ -14,7 +14,7 @@ def zone(name: str) -> tzinfo | None:
 
 @functools.cache
 def _canonical() -> frozenset[str]:
-    """Those of countries, and the fixed offsets. `US/Eastern` is an alias."""
+    """Return the zones of countries and the fixed offsets, but no alias such as `US/Eastern`."""
     data = files("tzdata")
     places = data.joinpath("zoneinfo/zone.tab").read_text("utf-8").splitlines()
     every = data.joinpath("zones").read_text("utf-8").split()

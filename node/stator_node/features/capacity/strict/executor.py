@@ -45,7 +45,7 @@ NEED_BACKUPS: Final = ("CreateBackup", "UpdateContinuousBackups")
 
 
 class StrictExecutor:
-    """An `interfaces.Executor`."""
+    """An `interfaces.Executor` that checks the strict rules before it passes a request on."""
 
     def __init__(self, executor: Executor, tables: Mapping[str, Table], clock: Clock) -> None:
         self.operations = executor.operations
@@ -70,14 +70,14 @@ class StrictExecutor:
         return self._execute(operation, body, caller)
 
     def _count(self, taken: deque[float]) -> None:
-        """`taken`: when the latest calls came that were not refused."""
+        """Count a call, or throttle it. `taken` has the times of the latest accepted calls."""
         now = self._clock.now()
         if len(taken) == taken.maxlen and 0 <= now - taken[0] < 1:
             raise ThrottlingException("Rate exceeded")
         taken.append(now)
 
     def _check_auto_scaled(self, request: UpdateTable, caller: Caller) -> None:
-        """A provisioned table gets a replica only with a policy for each of its write units."""
+        """Refuse a replica of a provisioned table unless all its write units have a policy."""
         table, replicas = self._tables.get(request.table_name), request.replicas
         if table is None or not table.is_served or table.billing_mode != "PROVISIONED":
             return

@@ -40,7 +40,7 @@ LISTS: Final = {
 
 
 class RegionIsolation:
-    """An `interfaces.Executor`."""
+    """An `interfaces.Executor` that hides what other Regions' requests have made."""
 
     def __init__(self, executor: Executor, tables: Mapping[str, Table], account: str) -> None:
         self.operations = executor.operations
@@ -64,14 +64,17 @@ class RegionIsolation:
         return answer
 
     def _own_entries(self, member: str, owner: str, region: str, answer: bytes) -> bytes:
-        """The page keeps its token, so it may be short though more follow."""
+        """Drop other Regions' entries from a page. It keeps its token, so more may follow."""
         page = orjson.loads(answer)
         if member in page:
             page[member] = [each for each in page[member] if self._is_own(each[owner], region)]
         return orjson.dumps(page)
 
     def _is_own(self, text: str, region: str) -> bool:
-        """A backup stays its Region's when another Region takes the name of its table."""
+        """Return whether a name or ARN belongs to the Region.
+
+        A backup stays its Region's when another Region takes the name of its table.
+        """
         if text.startswith("arn:"):
             return region_of(text) == region
         return not self._resolver.is_elsewhere(text, region)

@@ -49,7 +49,7 @@ class Waiting(NamedTuple):
 
 
 class FairExecutor:
-    """The executor behind it, in turns."""
+    """An executor that passes requests on to another, giving the tables turns."""
 
     def __init__(self, executor: Executor, clock: Clock) -> None:
         self.operations = executor.operations
@@ -68,7 +68,7 @@ class FairExecutor:
     def execute(
         self, operation: str, body: dict[str, Any], caller: Caller
     ) -> bytes | Pending[bytes]:
-        """What the executor answers, maybe later. Raises, or fails with, DynamoDBError."""
+        """Execute a request in its table's turn. Raises, or fails with, DynamoDBError."""
         if operation not in OF_ITEMS:
             return self._executor.execute(operation, body, caller)
         table, now = table_of(body), self._now()
@@ -107,7 +107,7 @@ class FairExecutor:
         return queue[-1].answer
 
     def is_shared(self) -> bool:
-        """Whether several tables are in use."""
+        """Return whether several tables are in use."""
         return self._now() < self._shared_until
 
     @property
@@ -122,7 +122,10 @@ class FairExecutor:
     def _run(
         self, table: str, now: float, operation: str, body: dict[str, Any], caller: Caller
     ) -> bytes | Pending[bytes]:
-        """A turn lasts until a table has used its slice, so most requests schedule nothing."""
+        """Execute a request, and charge its time to its table.
+
+        A turn lasts until a table has used its slice, so most requests schedule nothing.
+        """
         used = self._used
         try:
             answer = self._executor.execute(operation, body, caller)
@@ -172,7 +175,7 @@ class FairExecutor:
 
 
 def table_of(body: dict[str, Any]) -> str:
-    """Whose turn an unchecked request takes: its first table's. All statements share one."""
+    """Return the first table of an unchecked request, whose turn it takes. Statements share ""."""
     name = body.get("TableName")
     if type(name) is str:
         return name

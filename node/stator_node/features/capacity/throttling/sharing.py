@@ -37,27 +37,27 @@ SILENT_SECONDS_MAX: Final = 1.0  # less than an election takes
 
 
 def claim(holdings: Holdings, clock: Clock, request: Request) -> None:
-    """A storage node's answer to `OperationCode.CLAIM_UNITS`."""
+    """Answer `OperationCode.CLAIM_UNITS` on a storage node."""
     claims = holdings.claims(clock.monotonic(), is_new_ledger=orjson.loads(request.body))
     request.answer(Status.RESULT, orjson.dumps((holdings.rests_among, _rows(claims))))
 
 
 def take(holdings: Holdings, clock: Clock, request: Request) -> None:
-    """And to `OperationCode.SHARE_UNITS`."""
+    """Answer `OperationCode.SHARE_UNITS` on a storage node."""
     nodes, rows = orjson.loads(request.body)
     holdings.take({tuple(row[:3]): Share(*row[3:]) for row in rows}, nodes, clock.monotonic())
     request.answer(Status.RESULT, b"")
 
 
 async def watch(holdings: Holdings, clock: Clock) -> None:
-    """A storage node's background work, so that no request has to look for the supervisor."""
+    """Check for a storage node whether the supervisor is still there, so that no request must."""
     while True:
         seconds = holdings.check_supervision(clock.monotonic())
         await asyncio.sleep(seconds)
 
 
 class Sharing:
-    """The supervisor's side."""
+    """Runs the supervisor's rounds: collects the nodes' claims, and sends them their shares."""
 
     def __init__(self, view: ClusterView, clock: Clock) -> None:
         self._view = view

@@ -26,7 +26,7 @@ IS_WRITE: Final = {"ConsumedReadCapacityUnits": False, "ConsumedWriteCapacityUni
 
 
 class WarmThroughputRaiser:
-    """`save` makes a table's descriptor durable, or raises StorageFailed."""
+    """Raises tables' warm throughput. `save` stores a descriptor, or raises StorageFailed."""
 
     def __init__(self, tables: Mapping[str, Table], save: Callable[[Table], None]) -> None:
         self._tables = tables

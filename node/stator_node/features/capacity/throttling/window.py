@@ -43,7 +43,7 @@ class Window:
         self._is_watched = self._is_releasing = False
 
     def submit(self, begin: Begin) -> bytes | Pending[bytes]:
-        """The answer of `begin`, which is called now or later."""
+        """Call `begin` now or when there is room, and return its answer."""
         if not self.waiting and self._has_room():
             return self._begin(begin)
         if self._now() >= self._measure_at:
