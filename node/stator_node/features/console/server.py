@@ -30,7 +30,7 @@ URL_BYTES_MAX: Final = 256 << 10  # Keys of items are in URLs.
 async def serving(
     host: str, port: int, endpoint: str, region: str, names: Collection[str], trust: ssl.SSLContext
 ) -> AsyncIterator[int]:
-    """Gives the port. `trust` verifies the endpoint. Raises OSError."""
+    """Serve the console, and yield its port. `trust` verifies the endpoint. Raises OSError."""
     connector, no_cookies = aiohttp.TCPConnector(ssl=trust), aiohttp.DummyCookieJar()
     async with aiohttp.ClientSession(connector=connector, cookie_jar=no_cookies) as http:
         routes = Routes(route for module in VIEWS for route in module.routes)

@@ -28,13 +28,13 @@ _NOT_THE_KEY: Final = ("Signature expired", "Signature not yet", "Credential sho
 
 
 class Problem(Exception):
-    """What a page shows in the place of a result. The text is for the person who asked."""
+    """An error that a page shows instead of a result. Its text is for the user."""
 
     status = 400  # of that page
 
 
 class Refused(Problem):
-    """The API's error. `members` are all of its answer."""
+    """An error that the API answered with. `members` is its whole answer."""
 
     def __init__(self, operation: str, code: str, message: str, members: Json, status: int) -> None:
         super().__init__(message or code)
@@ -56,7 +56,10 @@ class Away(Problem):
 
 @dataclass(frozen=True, slots=True)
 class Api:
-    """`await api("DescribeTable", TableName=name)`, `await api("iam:ListUsers")`."""
+    """Calls the API with one user's key.
+
+    For example: `await api("DescribeTable", TableName=name)` or `await api("iam:ListUsers")`.
+    """
 
     http: aiohttp.ClientSession
     endpoint: str
@@ -64,7 +67,7 @@ class Api:
     key: AccessKey
 
     async def __call__(self, operation: str, /, **members: Any) -> Json:
-        """Members that are None are left out. Raises Refused, Away, Problem."""
+        """Call an operation, leaving out members that are None. Raises Refused, Away or Problem."""
         given = {name: value for name, value in members.items() if value is not None}
         try:
             service, method, target, headers, body = protocols.request_of(operation, given)
@@ -102,7 +105,7 @@ class Api:
     async def pages(
         self, operation: str, last: str, start: str, /, **members: Any
     ) -> AsyncIterator[Json]:
-        """Each answer's member `last` is the next request's `start`."""
+        """Yield all pages. Each answer's member `last` becomes the next request's `start`."""
         while True:
             yield (page := await self(operation, **members))
             if not page.get(last):

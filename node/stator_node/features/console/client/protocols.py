@@ -24,7 +24,7 @@ _IN_PATH: Final = re.compile(r"\(\?P<(\w+)>[^)]*\)")
 
 
 class HttpRequest(NamedTuple):
-    """`service` is that of its signature, and `target` its path with its query."""
+    """An unsigned request. `service` is named in its signature; `target` is path and query."""
 
     service: str
     method: str
@@ -50,7 +50,10 @@ def request_of(operation: str, members: Mapping[str, Any]) -> HttpRequest:
 
 
 def answer_of(body: bytes) -> Json:
-    """XML has only text, and an empty list is an empty text there. Raises ValueError."""
+    """Parse an answer in JSON or XML. Raises ValueError.
+
+    In XML every value is text, and an empty list is an empty text.
+    """
     if not body.startswith(b"<"):
         answer = object_of(body)
     else:

@@ -21,12 +21,12 @@ _CERTIFICATE: Final = re.compile(r"-----BEGIN CERTIFICATE-----[^-]+-----END CERT
 
 
 class TrustRefused(Exception):
-    """The text says which file cannot be used."""
+    """A file of certificates cannot be used. The message names it."""
 
 
 class Trust:
     def __init__(self, certificate: Path | None) -> None:
-        """Raises TrustRefused."""
+        """Trust only this certificate, or else the authorities. Raises TrustRefused."""
         self._certificate, self._loaded = certificate, ""
         if certificate is None:
             self.context = _of_authorities(os.environ.get("AWS_CA_BUNDLE") or None)
@@ -42,7 +42,10 @@ class Trust:
                 self.look()
 
     def look(self) -> None:
-        """The earlier ones stay trusted: gateways change one by one. Raises TrustRefused."""
+        """Trust the certificate that the file has now. Raises TrustRefused.
+
+        Earlier certificates stay trusted, because gateways change theirs one by one.
+        """
         assert self._certificate is not None
         try:
             # The rest of a chain are authorities, which sign for others too.

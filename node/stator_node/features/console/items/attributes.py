@@ -21,7 +21,7 @@ VALUES_AN_ITEM_MAX: Final = 200
 
 
 class Attribute(NamedTuple):
-    """`path` is as a filter takes it. `name` is empty for what is nested."""
+    """An attribute found in items. `path` is in a filter's form; `name` is empty if nested."""
 
     path: str
     type: str
@@ -29,7 +29,7 @@ class Attribute(NamedTuple):
 
 
 def attributes_of(items: Sequence[Item], schema: Schema) -> list[Attribute]:
-    """The keys have their defined types, and the others their commonest."""
+    """Return the items' attributes. Keys have their defined types, and others their commonest."""
     types: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
     for item in items:
         for path, kind, name in itertools.islice(_found_in(item), VALUES_AN_ITEM_MAX):
@@ -41,7 +41,7 @@ def attributes_of(items: Sequence[Item], schema: Schema) -> list[Attribute]:
 
 
 def _found_in(item: Item) -> Iterator[Attribute]:
-    """Level by level, so that a large map does not hide its neighbours.
+    """Yield an item's attributes level by level, so that a large map does not hide the rest.
 
     The first element of a list stands for all.
     """

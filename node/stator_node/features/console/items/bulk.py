@@ -61,7 +61,7 @@ class Bulk:
     async def with_stored(
         self, items: Iterable[Item]
     ) -> AsyncIterator[list[tuple[Item, Item | None]]]:
-        """Gives the items in batches, each with the item that the table has under its key."""
+        """Yield the items in batches, each with the item that the table has under its key."""
         table, keys, waiting = self.schema.table, self.schema.keys, iter(items)
         while batch := list(itertools.islice(waiting, BATCH_GET_KEYS_MAX)):
             found: dict[tuple[str, ...], Item] = {}
@@ -90,7 +90,7 @@ class Bulk:
     async def delete(
         self, keys: Iterable[Item], digests: Collection[str], names: Collection[str]
     ) -> None:
-        """Deletes each item that is still as the page showed it.
+        """Delete each item that is still as the page showed it.
 
         `digests` are of the page's items. `names` are the attributes that the page could show, or
         empty if it could show all.
@@ -161,7 +161,11 @@ class Bulk:
 
 
 async def _each(do: Callable[[_Work], Awaitable[None]], work: Iterable[_Work]) -> None:
-    """After a problem nothing more is begun, but what is under way ends, so that counts hold."""
+    """Call `do` for all the work, a few at a time.
+
+    After a problem nothing more is begun, but what is under way is finished, so that the counts are
+    right.
+    """
     waiting = iter(work)
     problems: list[Problem] = []
 

@@ -27,7 +27,7 @@ def code_of(operation: str, request: Json, endpoint: str, region: str) -> Code:
 
 
 def _cli(operation: str, request: Json, endpoint: str, region: str) -> str:
-    """Binaries are base64, as version 2 takes them."""
+    """Write a request as a command of the AWS CLI. Binaries are base64, as version 2 wants."""
     texts = [each for each in request.values() if isinstance(each, str)]
     if any(_FETCHED.match(each) or not each.replace("\n", "").isprintable() for each in texts):
         request = {"CliInputJson": request}
@@ -57,7 +57,7 @@ def _python(operation: str, request: Json, endpoint: str, region: str) -> str:
 
 
 def _javascript(operation: str, request: Json, endpoint: str, region: str) -> str:
-    """A module for Node, with version 3 of the SDK. Its plain client keeps numbers as text."""
+    """Write a request as a Node module for version 3 of the SDK, with numbers kept as text."""
     return "\n".join(
         (
             f'import {{ DynamoDBClient, {operation}Command }} from "@aws-sdk/client-dynamodb";\n',
@@ -96,7 +96,7 @@ def _found(operation: str) -> str:
 
 
 def _members(request: Json) -> Json:
-    """With bytes for binaries, as the SDKs take them."""
+    """Return a request's members with binaries as bytes, as the SDKs take them."""
     members = dict(request)
     for name in members.keys() & _VALUE_MAPS:
         members[name] = _with_bytes({"M": members[name]})["M"]

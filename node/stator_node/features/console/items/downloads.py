@@ -21,13 +21,13 @@ COLUMNS_MAX: Final = 16_384  # of a spreadsheet
 
 
 def broken_off(problem: Problem) -> str:
-    """The last line of a file that is not whole. Its open quote makes it neither JSON nor CSV."""
+    """Return the last line of an incomplete file. Its open quote is invalid in JSON and CSV."""
     cause = guarded(str(problem).replace('"', "'").replace(",", ""))
     return f'\n"THIS FILE IS NOT WHOLE. {cause}\n'
 
 
 async def json_pieces(pages: Pages, is_plain: bool) -> AsyncIterator[str]:
-    """An array with an item in each line. Nothing comes before the first page has."""
+    """Yield a JSON array with one item a line. Nothing is yielded until the first page is read."""
     opening, joint = "[", "\n"
     async for items in pages():
         lines = [written(plain_item(item) if is_plain else item) for item in items]
@@ -37,7 +37,10 @@ async def json_pieces(pages: Pages, is_plain: bool) -> AsyncIterator[str]:
 
 
 async def csv_pieces(pages: Pages, keys: Sequence[Key]) -> AsyncIterator[str]:
-    """The header needs all columns, so more than one page is read twice. Raises Problem."""
+    """Yield the items as CSV. Raises Problem.
+
+    The header needs all columns, so the items are read twice if they fill more than one page.
+    """
     first = [Column(key.name, key.type) for key in keys]
     found = set(first)
     count, last = 0, []

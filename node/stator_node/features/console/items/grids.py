@@ -27,7 +27,7 @@ class Cell(NamedTuple):
 
 
 class Row(NamedTuple):
-    """`key` is for a checkbox. It, `label` and `link` are empty where the key is unknown."""
+    """One item's row. `key` is for its checkbox. Without a known key, only `cells` is set."""
 
     cells: list[Cell | None]
     key: str = ""
@@ -36,7 +36,10 @@ class Row(NamedTuple):
 
 
 class Column(NamedTuple):
-    """`name` is JSON, and empty if the values are not edited in place. `ranks` sort the rows."""
+    """One attribute's column.
+
+    `name` is JSON, and empty if the values cannot be edited in place. `ranks` sort the rows.
+    """
 
     label: str
     name: str
@@ -50,7 +53,7 @@ class Grid(NamedTuple):
 
 
 def grid_of(items: Sequence[Item], schema: Schema | None, index: str = "") -> Grid:
-    """The keys come first, then the attributes that most items have, by name."""
+    """Lay out items in a grid: the keys first, then the commonest attributes, sorted by name."""
     counts = Counter(name for item in items for name in item)
     keys = [key.name for key in schema.keys_in(index) if key.name in counts] if schema else []
     others = sorted(counts.keys() - keys, key=lambda name: (-counts[name], name))
@@ -61,7 +64,7 @@ def grid_of(items: Sequence[Item], schema: Schema | None, index: str = "") -> Gr
 
 
 def as_shown(items: Sequence[Item], names: Sequence[str] = ()) -> dict[str, str]:
-    """The fields with which a form that deletes tells how the page showed its items."""
+    """Return the fields by which a form that deletes tells how the page showed its items."""
     digests = " ".join(digest_of(item, names) for item in items)
     return {"shown": digests, "attributes": json.dumps(names) if names else ""}
 
@@ -71,14 +74,14 @@ def editor_url(schema: Schema, item: Item) -> str:
 
 
 def grid_url(table: str, wanted: str) -> str:
-    """Where to go after a change: the view that the user came from, if it is of this table."""
+    """Return where to go after a change: the view that the user came from, if of this table."""
     own = url("tables", table, "items")
     is_own = wanted.startswith(f"{own}?") and wanted.isascii() and wanted.isprintable()
     return wanted if is_own else own
 
 
 def cell_of(value: AttributeValue) -> Cell:
-    """A string is in quotes if it has something that would not be seen."""
+    """Return a value's cell. A string is quoted if it has something that would be invisible."""
     kind = type_of(value)
     if kind == "N":  # It has at most 170 signs, and half of it would be another number.
         return Cell(value[kind], TYPES[kind])

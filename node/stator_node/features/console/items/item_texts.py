@@ -22,14 +22,14 @@ _SCALAR_LINES: Final = re.compile(r'\{\n +("(?:S|N|B|BOOL|NULL)": [^\n{\[][^\n]*
 
 
 class Edit(NamedTuple):
-    """`doubt` is about a type that plain JSON has left open."""
+    """An edited item. `doubt` warns about a type that plain JSON has left open."""
 
     item: Item
     doubt: WrongText | None
 
 
 def text_of(item: Item, schema: Schema, is_plain: bool) -> str:
-    """Indented, with the keys first."""
+    """Return an item as indented JSON, with its keys first."""
     ordered = {key.name: item[key.name] for key in schema.keys if key.name in item} | item
     if is_plain:
         return json_text.written(values.plain({"M": ordered}), orjson.OPT_INDENT_2)
@@ -41,7 +41,9 @@ def blank_item(schema: Schema) -> Item:
 
 
 def read_edit(text: str, schema: Schema, before: Item, is_plain: bool, is_final: bool) -> Edit:
-    """`before` has the types that plain JSON cannot say. Only what `is_final` must fit the table.
+    """Parse the editor's text. `before` supplies the types that plain JSON cannot express.
+
+    The item must fit the table only if it `is_final`.
 
     Raises WrongText.
     """

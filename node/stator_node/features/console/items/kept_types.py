@@ -32,14 +32,17 @@ def shown(path: Path) -> str:
 
 
 def unsaid(value: AttributeValue, path: Path = ()) -> Iterator[tuple[Path, str]]:
-    """The places and types of all sets and binaries."""
+    """Return the places and types of all sets and binaries."""
     return ((place, kind) for place, kind in _places(value, path) if kind in _LOOKS_LIKE)
 
 
 def with_kept_types(
     new: AttributeValue, old: AttributeValue
 ) -> tuple[AttributeValue, WrongValue | None]:
-    """`new` comes from plain JSON. Gives a doubt too. Raises WrongValue."""
+    """Give `new`, read from plain JSON, the types of `old`. Raises WrongValue.
+
+    The second result is a doubt about a type, or None.
+    """
     edit = _Edit()
     return edit.kept(new, old, ()), edit.doubt()
 

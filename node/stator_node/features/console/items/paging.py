@@ -19,7 +19,11 @@ TRAIL_CHARACTERS_MAX: Final = 3000
 
 @dataclass(slots=True)
 class Page:
-    """`request` reads it at once. `end` is where the next begins. `units` are by request."""
+    """One page of a grid.
+
+    `request` would read it in one call. `end` is where the next page begins. `units` has the
+    consumed units of each request.
+    """
 
     request: Json
     items: list[Item] = field(default_factory=list)
@@ -33,7 +37,7 @@ class Page:
 async def read_page(
     api: Api, operation: str, request: Json, size: int, keys: tuple[Key, ...]
 ) -> Page:
-    """Of a Query or Scan. `keys` are those that a page ends with."""
+    """Read one page of a Query or Scan. `keys` are the attributes that mark a page's end."""
     page = Page(request | {"Limit": size, "ReturnConsumedCapacity": "TOTAL"})
     asked = dict(page.request)
     while True:
@@ -61,7 +65,7 @@ async def run_statement(api: Api, request: Json, size: int) -> Page:
 
 
 def shortened(trail: list[str], characters: int = TRAIL_CHARACTERS_MAX) -> list[str]:
-    """A trail has the starts of the pages up to this one. The last two always stay."""
+    """Drop the oldest starts of pages from a trail until it fits. The last two always stay."""
     while len(trail) > 2 and sum(map(len, trail)) > characters:
         trail = trail[1:]
     return trail

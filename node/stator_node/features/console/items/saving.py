@@ -32,20 +32,20 @@ _WITH_UNITS: Final = {"ReturnConsumedCapacity": "TOTAL"}
 
 
 class Conflict(Exception):
-    """Nothing was written. `found` is what the table has in the place of what was expected."""
+    """The item has changed, so nothing was written. `found` is what the table has now."""
 
     def __init__(self, found: Item | None) -> None:
         self.found = found
 
 
 def digest_of(item: Item, names: Collection[str] = ()) -> str:
-    """Stands for an item in a form. If `names` are given, only those attributes count."""
+    """Return a digest that stands for an item in a form. With `names`, only those count."""
     shown = {name: value for name, value in item.items() if not names or name in names}
     return hashlib.sha256(orjson.dumps(shown, option=orjson.OPT_SORT_KEYS)).hexdigest()[:32]
 
 
 async def fetch(api: Ask, schema: Schema, key: Item) -> tuple[Item | None, float]:
-    """The item, canonical, and the units."""
+    """Read an item consistently, and return it in canonical form with the consumed units."""
     request = {"TableName": schema.table, "Key": key, "ConsistentRead": True}
     answer = await api("GetItem", **request, **_WITH_UNITS)
     if item := answer.get("Item"):
@@ -63,7 +63,7 @@ def put_if_new(schema: Schema, item: Item) -> Json:
 
 
 async def create(api: Ask, schema: Schema, item: Item) -> float:
-    """Gives the write units, as the next four do. Raises Conflict."""
+    """Put a new item. Like the next four functions it returns the write units. Raises Conflict."""
     request = put_if_new(schema, item) | {"ReturnValuesOnConditionCheckFailure": "ALL_OLD"}
     try:
         return units_of(await api("PutItem", **request, **_WITH_UNITS))
@@ -74,13 +74,13 @@ async def create(api: Ask, schema: Schema, item: Item) -> float:
 
 
 async def change(api: Ask, schema: Schema, old: Item, new: Item) -> float:
-    """Both have one key. Raises Conflict."""
+    """Replace `old` by `new`, which has the same key. Raises Conflict."""
     await _check_unchanged(api, schema, old)
     return await change_part(api, schema, old, new)
 
 
 async def change_part(api: Ask, schema: Schema, old: Item, new: Item) -> float:
-    """Like `change`, but attributes that neither has may be anything, and stay as they are."""
+    """Change an item as `change` does, but ignore and keep attributes that neither one has."""
     updates: Json = {name: {"Action": "DELETE"} for name in old if name not in new}
     updates |= {name: {"Value": value} for name, value in new.items() if old.get(name) != value}
     answer = await _write(api, schema, "UpdateItem", old, new, AttributeUpdates=updates or None)
@@ -88,19 +88,19 @@ async def change_part(api: Ask, schema: Schema, old: Item, new: Item) -> float:
 
 
 async def delete(api: Ask, schema: Schema, old: Item) -> float:
-    """Deletes an item that the caller has just read. Raises Conflict."""
+    """Delete an item that the caller has just read. Raises Conflict."""
     return await _to_its_end(_delete(api, schema, old))
 
 
 async def move(api: Ask, schema: Schema, old: Item, new: Item) -> float:
-    """Moves an item to another key. Raises Conflict about the old key."""
+    """Move an item to another key. Raises Conflict about the old key."""
     await _check_unchanged(api, schema, old)
     await _check_may_delete(api, schema, old)
     return await _to_its_end(_move(api, schema, old, new))
 
 
 async def _move(api: Ask, schema: Schema, old: Item, new: Item) -> float:
-    """The copy comes first, so that a failure halfway leaves two items rather than none."""
+    """Copy the item, then delete it, so that a failure halfway leaves two items and not none."""
     label = schema.label_of(new)
     try:
         units = await create(api, schema, new)
@@ -138,7 +138,7 @@ async def _delete(api: Ask, schema: Schema, old: Item) -> float:
 async def _write(
     api: Ask, schema: Schema, operation: str, old: Item, absent: Collection[str] = (), **more: Any
 ) -> Json:
-    """Writes if the attributes of `old` are unchanged, and no other of `absent` exists.
+    """Write if the attributes of `old` are unchanged, and no other of `absent` exists.
 
     The legacy parameter takes any number of attributes, where an expression takes 150.
     """
@@ -160,7 +160,7 @@ async def _check_unchanged(api: Ask, schema: Schema, old: Item) -> None:
 
 
 async def _check_may_delete(api: Ask, schema: Schema, item: Item) -> None:
-    """Asks for a delete whose condition never holds, so a policy refuses before a copy is made."""
+    """Try a delete whose condition never holds, so that a policy refuses before a copy is made."""
     try:
         await api(
             "DeleteItem",
@@ -176,7 +176,10 @@ async def _check_may_delete(api: Ask, schema: Schema, item: Item) -> None:
 
 
 async def _to_its_end(steps: Coroutine[Any, Any, float]) -> float:
-    """A page that is closed must not stop the steps between a delete and its undoing."""
+    """Finish the steps even if cancelled.
+
+    Closing a page must not stop them between a delete and its undoing.
+    """
     task = asyncio.create_task(steps)
     try:
         return await asyncio.shield(task)

@@ -21,7 +21,7 @@ from stator_node.item_files.values import SETS, TYPES, WrongValue, quoted
 
 
 class Operator(NamedTuple):
-    """`takes` is what the builder asks for: value, range, values, size, type or nothing."""
+    """A comparison in the builder. It `takes` a value, range, values, size, type or nothing."""
 
     label: str
     form: str
@@ -66,7 +66,7 @@ class Test(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Search:
-    """`keys` has a test for each key of the index, or of the table."""
+    """The builder's fields. `keys` has a test for each key of the index, or of the table."""
 
     is_query: bool
     index: str
@@ -79,7 +79,7 @@ class Search:
 
     @staticmethod
     def of(fields: MultiMapping[str], schema: Schema) -> Search:
-        """Raises BadInput."""
+        """Read a search from a form's fields. Raises BadInput."""
         if (index := fields.get("index", "")) not in schema.sources:
             raise BadInput(f"{schema.table} has no index {quoted(index)}.")
         keys = tuple(
@@ -104,7 +104,10 @@ class Search:
         return "Query" if self.is_query else "Scan"
 
     def shown_names(self, schema: Schema) -> list[str]:
-        """The attributes that this search returns, or none if it returns all. Raises BadInput."""
+        """Return the attributes that this search shows, or none if it shows all.
+
+        Raises BadInput.
+        """
         keys = [key.name for key in schema.keys_in(self.index)]
         if self.columns:
             with _blaming("Attributes to show", "columns"):
@@ -112,7 +115,7 @@ class Search:
         return [*keys, *schema.projected[self.index]] if self.index in schema.projected else []
 
     def request(self, schema: Schema) -> Json:
-        """Raises BadInput."""
+        """Return the Query or Scan for this search. Raises BadInput."""
         made = _Expressions()
         request: Json = {"TableName": schema.table, "IndexName": self.index}
         if self.is_query:
@@ -180,7 +183,7 @@ class _Expressions:
 
 
 def value_of(kind: str, text: str) -> AttributeValue:
-    """A string is taken to the letter. Raises WrongValue, WrongText."""
+    """Parse a typed-in value. A string is taken literally. Raises WrongValue or WrongText."""
     if kind in ("S", "N", "B"):
         return {kind: values.scalar(kind, text if kind == "S" else text.strip())}
     if kind in SETS:
@@ -197,13 +200,13 @@ def value_of(kind: str, text: str) -> AttributeValue:
 
 
 def step_of(name: str) -> str:
-    """A name as a path or a list of names takes it."""
+    """Return a name as a path or a list of names must have it: quoted, unless it is plain."""
     is_bare = name.isprintable() and name == name.strip() and not set(name) & set('."[],')
     return name if is_bare else json_text.written(name)
 
 
 def listed(text: str) -> list[str]:
-    """`a, b, "c, d"`. Raises WrongValue, WrongText."""
+    """Split a list such as `a, b, "c, d"`. Raises WrongValue or WrongText."""
     advice = 'Write them as a, b, "c, d"'
     return [_unquoted(each[1].strip()) for each in _parts(_LISTED, text.strip(), advice)]
 

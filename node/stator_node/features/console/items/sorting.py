@@ -19,14 +19,16 @@ _TYPE_PLACES: Final = {kind: at for at, kind in enumerate(TYPES)}
 
 
 def ranks_of(items: Sequence[Item], name: str) -> list[int]:
-    """Each item's rank by this attribute, or ABSENT. Equal values have the same rank."""
+    """Return each item's rank by this attribute, or ABSENT. Equal values have the same rank."""
     keys = [_sort_key(item[name]) if name in item else None for item in items]
     ranks = {key: at for at, key in enumerate(sorted(set(filter(None, keys))))}
     return [ranks[key] if key else ABSENT for key in keys]
 
 
 def _sort_key(value: AttributeValue) -> tuple[int, Any]:
-    """Values of one type stay together. Strings, numbers and binaries order as sort keys do.
+    """Return a value's sort key. Values of one type stay together.
+
+    Strings, numbers and binaries are ordered as DynamoDB's sort keys are.
 
     DynamoDB has no order for the rest: false comes before true, and a short list, map or set
     before a long one.

@@ -25,7 +25,7 @@ _Place = tuple[str | None, ...]  # None stands for any element of a list
 
 
 class Change(NamedTuple):
-    """`old` and `new` are types in words."""
+    """A change of type at a place in items. `old` and `new` are the types in words."""
 
     place: str
     old: str
@@ -47,12 +47,12 @@ class TypeChanges:
 
     @property
     def digest(self) -> str:
-        """Stands for these changes in a form."""
+        """A digest that stands for these changes in a form."""
         listed = sorted([*change, count] for change, count in self.counts.items())
         return hashlib.sha256(written(listed).encode()).hexdigest()[:32]
 
     def compare(self, item: Item, stored: Item | None) -> Item:
-        """Gives the item to write."""
+        """Count an item's changes of type against the stored one, and return the item to write."""
         if stored is None or stored == item:
             return item
         self._label = self._schema.label_of(item)
@@ -99,7 +99,7 @@ class TypeChanges:
 
 
 def _as_stored(new: AttributeValue, old: AttributeValue) -> AttributeValue:
-    """`new` with the type of `old`, or as it is. Raises WrongValue."""
+    """Return `new` with the type of `old` if possible, or else as it is. Raises WrongValue."""
     kind, text = type_of(old), new.get("S")
     if kind == "N":
         # `12.500` has two meanings. Only the reader of the whole file can decide between them.

@@ -18,7 +18,7 @@ TEXT_CHARACTERS_MAX: Final = 1 << 20
 
 
 def pasted(text: str, index: VectorIndex) -> AttributeValue:
-    """Raises BadInput."""
+    """Parse a pasted vector, and check that it fits the index. Raises BadInput."""
     if not text.strip():
         raise BadInput("The vector is missing.", "vector")
     if len(text) > TEXT_CHARACTERS_MAX:
@@ -35,7 +35,7 @@ def pasted(text: str, index: VectorIndex) -> AttributeValue:
 
 
 def of_item(item: Item, index: VectorIndex) -> AttributeValue:
-    """Raises BadInput."""
+    """Return an item's vector for this index. Raises BadInput."""
     if (vector := item.get(index.attribute)) is None:
         raise BadInput(f"This item has no vector: it lacks {quoted(index.attribute)}.")
     if misfit := index.misfit(vector):
@@ -44,7 +44,10 @@ def of_item(item: Item, index: VectorIndex) -> AttributeValue:
 
 
 def request_of(visit: Visit, index: VectorIndex, vector: AttributeValue, item: Item) -> Json:
-    """`item` has the value of the HASH element, where the form has none. Raises BadInput."""
+    """Build the SearchVectors request. Raises BadInput.
+
+    `item` supplies the value of the HASH element if the form has none.
+    """
     count = visit.integer("top", "The number of results")
     if count is not None and not 1 <= count <= SEARCH_RESULTS_MAX:
         raise BadInput(f"A search has 1 to {SEARCH_RESULTS_MAX} results.", "top")

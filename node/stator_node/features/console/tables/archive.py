@@ -15,7 +15,10 @@ IMPORTS_A_PAGE: Final = 10
 
 
 async def backups(visit: Visit, table: str | None) -> Json:
-    """The API has the oldest first, so all are read. `older` is the next page's `skip`."""
+    """Return a page of backups, and in `older` the next page's `skip`.
+
+    The API lists the oldest first, so all are read.
+    """
     marks = "LastEvaluatedBackupArn", "ExclusiveStartBackupArn"
     pages = visit.api.pages("ListBackups", *marks, TableName=table, BackupType="ALL")
     found = [each async for page in pages for each in page["BackupSummaries"]][::-1]
@@ -24,7 +27,7 @@ async def backups(visit: Visit, table: str | None) -> Json:
 
 
 async def exports(visit: Visit, table_arn: str | None) -> Json:
-    """`older` is the next page's `exports`."""
+    """Return a page of exports, and in `older` the next page's field `exports`."""
     api, token = visit.api, visit.text("exports") or None
     page = await api("ListExports", TableArn=table_arn, MaxResults=EXPORTS_A_PAGE, NextToken=token)
     shown = await _described(visit, "Export", "ExportDescription", page.get("ExportSummaries", []))
@@ -32,7 +35,7 @@ async def exports(visit: Visit, table_arn: str | None) -> Json:
 
 
 async def imports(visit: Visit) -> Json:
-    """`older` is the next page's `imports`."""
+    """Return a page of imports, and in `older` the next page's field `imports`."""
     token = visit.text("imports") or None
     page = await visit.api("ListImports", PageSize=IMPORTS_A_PAGE, NextToken=token)
     summaries = page.get("ImportSummaryList", [])
@@ -41,7 +44,7 @@ async def imports(visit: Visit) -> Json:
 
 
 async def _described(visit: Visit, kind: str, member: str, summaries: list[Json]) -> list[Json]:
-    """An export or import that may not be described keeps its summary."""
+    """Describe each export or import. One that cannot be described keeps its summary."""
     arn = f"{kind}Arn"
     asking = (part(visit.api(f"Describe{kind}", **{arn: each[arn]})) for each in summaries)
     return [

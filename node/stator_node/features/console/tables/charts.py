@@ -15,7 +15,7 @@ _TIME_TICKS_MAX: Final = 6
 
 
 class Line(NamedTuple):
-    """`values` by the beginning of their periods. A period without one is a gap."""
+    """A chart's line. `values` are by the start of their periods; a missing period is a gap."""
 
     label: str
     values: Mapping[int, float]
@@ -23,7 +23,7 @@ class Line(NamedTuple):
 
 
 def figure(value: float) -> str:
-    """Three digits, or the whole number."""
+    """Format a value with three significant digits, or as a whole number from 100 on."""
     if value == 0 or abs(value) >= 100:
         return f"{value:,.0f}"
     decimals = 2 - math.floor(math.log10(abs(value)))
@@ -41,7 +41,7 @@ class Chart:
     left, right, top, bottom = 44, 366, 10, 154
 
     def levels(self) -> list[tuple[float, str]]:
-        """The height and the text of each mark of the vertical axis."""
+        """Return the height and the text of each mark of the vertical axis."""
         step, steps = self._scale()
         marks = (step * each for each in range(steps + 1))
         return [(self._y(each, step * steps), _short(each)) for each in marks]
@@ -54,14 +54,14 @@ class Chart:
         return [(self._x(at), f"{datetime.fromtimestamp(at, UTC):{form}}") for at in marks]
 
     def strokes(self, line: Line) -> Iterator[list[tuple[float, float]]]:
-        """The points between two gaps."""
+        """Yield each run of a line's points between two gaps."""
         step, steps = self._scale()
         for is_there, run in groupby(self.periods, line.values.__contains__):
             if is_there:
                 yield [(self._x(at), self._y(line.values[at], step * steps)) for at in run]
 
     def rows(self) -> Iterator[tuple[float, str, list[str]]]:
-        """Place, time and figures of each period in which something happened, the newest first."""
+        """Yield the place, time and figures of each period with activity, the newest first."""
         for at in reversed(self.periods):
             if any(line.values.get(at) for line in self.lines if not line.is_limit):
                 cells = [figure(it.values[at]) if at in it.values else "" for it in self.lines]
@@ -75,7 +75,7 @@ class Chart:
         return round((self.right - self.left) / (len(self.periods) - 1), 1)
 
     def _scale(self) -> tuple[float, int]:
-        """A round step, and how many of them reach the highest value."""
+        """Return a round step, and how many of them reach the highest value."""
         most = max((it for line in self.lines for it in line.values.values()), default=0) or 1
         power = 10.0 ** math.floor(math.log10(most / 4))
         step = next(power * each for each in (1, 2, 5, 10, 20) if power * each * 4 >= most)

@@ -17,7 +17,7 @@ _INDEX: Final = re.compile(r"(index-\d+-)name")
 
 
 class Attributes:
-    """The types of the keys that a request names. `known`: the table's definitions."""
+    """Collects the types of the keys that a request names. `known` are the table's definitions."""
 
     def __init__(self, known: Iterable[Json] = ()) -> None:
         self._types = {each["AttributeName"]: each["AttributeType"] for each in known}
@@ -55,7 +55,7 @@ class Attributes:
 
 
 def new_table(visit: Visit) -> Json:
-    """The name, keys, indexes and capacity, as CreateTable and ImportTable take them."""
+    """Read the name, keys, indexes and capacity, as CreateTable and ImportTable take them."""
     name, attributes = visit.required("name", "The table's name"), Attributes()
     keys, mode = attributes.schema(visit), visit.text("mode", "PAY_PER_REQUEST")
     capacity = {"ProvisionedThroughput": units(visit)} if mode == "PROVISIONED" else {}
@@ -120,7 +120,7 @@ def amount(visit: Visit, field: str, label: str) -> float:
 
 
 def second(visit: Visit, field: str) -> float:
-    """A time without a zone is in UTC, as its label says."""
+    """Read a time as epoch seconds. One without a zone is in UTC, as the field's label says."""
     try:
         moment = datetime.fromisoformat(visit.required(field, "The time"))
     except ValueError:
@@ -129,7 +129,7 @@ def second(visit: Visit, field: str) -> float:
 
 
 def json_text(visit: Visit, field: str, label: str) -> str:
-    """As it was typed, once it is known to be JSON."""
+    """Return a field's text as it was typed, after checking that it is JSON."""
     text = visit.text(field).replace("\r\n", "\n")
     visit.required(field, label)
     try:

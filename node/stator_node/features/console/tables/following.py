@@ -29,7 +29,7 @@ OLDEST: Final = "TRIM_HORIZON"
 
 @dataclass(slots=True)
 class Reading:
-    """Of one shard. `after`: its last record that was shown.
+    """The position in one shard. `after` is its last record that was shown.
 
     `full_pages` counts the answers in a row that have left the page behind.
     """
@@ -51,7 +51,7 @@ class Round:
 
 @dataclass(slots=True)
 class Place:
-    """`open` has the shard first whose turn is next."""
+    """The position in a stream. The first shard of `open` is the one whose turn is next."""
 
     arn: str
     open: dict[str, Reading] = field(default_factory=dict)
@@ -96,7 +96,7 @@ async def begin(api: Api, arn: str, start: str) -> Place:
 
 
 async def advance(api: Api, place: Place, now: float) -> Round:
-    """Moves `place`. Records come oldest first. `now` is in seconds since the epoch."""
+    """Read one round, oldest record first, and advance `place`. `now` is in epoch seconds."""
     found, turn = Round(), list(place.open)[:SHARDS_A_ROUND]
     pages = await asyncio.gather(*(_read(api, place, each, found, now) for each in turn))
     for name, page in zip(turn, pages, strict=True):
@@ -112,7 +112,7 @@ async def advance(api: Api, place: Place, now: float) -> Round:
 
 
 async def _read(api: Api, place: Place, name: str, found: Round, now: float) -> Json | None:
-    """None: it is asked again in the next round."""
+    """Read one page of a shard. Return None if it must be asked again in the next round."""
     reading = place.open[name]
     try:
         if not reading.iterator:
@@ -152,7 +152,10 @@ async def _read(api: Api, place: Place, name: str, found: Round, now: float) -> 
 
 
 def _seconds_behind(records: list[Json], now: float) -> float:
-    """The age of a full page's last record. Age alone would mislead where clocks differ."""
+    """Return the age of the last record if the page is full and old, or else 0.
+
+    Age alone would mislead where clocks differ.
+    """
     size = sum(each["dynamodb"].get("SizeBytes", 0) for each in records)
     if len(records) < RECORDS_A_SHARD and size < FULL_PAGE_BYTES:
         return 0

@@ -17,7 +17,7 @@ from stator_node.item_files.schemas import Schema
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """Shown by `guarded` of `tables.html`."""
+    """One part's value, or its problem. The macro `guarded` of `tables.html` shows it."""
 
     value: Any = None
     problem: Problem | None = None
@@ -33,7 +33,7 @@ async def part(asking: Awaitable[Any]) -> Part:
 
 
 async def parts(**asking: Awaitable[Any]) -> dict[str, Part]:
-    """All are asked at once."""
+    """Await all parts at once, and return them by name."""
     return dict(zip(asking, await asyncio.gather(*map(part, asking.values())), strict=True))
 
 
@@ -42,7 +42,7 @@ async def schema_of(api: Api, table: str) -> Schema:
 
 
 async def listed(api: Api, operation: str, member: str, /, **members: Any) -> list[Json]:
-    """The entries of all pages."""
+    """Return the entries of all pages."""
     is_marked = operation.startswith(("lambda:", "Stator"))
     marks = ("NextMarker", "Marker") if is_marked else ("NextToken", "NextToken")
     pages = api.pages(operation, *marks, **members)
@@ -55,11 +55,11 @@ async def described(visit: Visit) -> Json:
 
 
 async def tab(visit: Visit, template: str, table: Json, /, **context: Any) -> web.Response:
-    """Its `owners` are the Kubernetes objects that the table's settings belong to."""
+    """Render a table's tab. It gets `owners`, the Kubernetes objects that own the settings."""
     owners = await part(visit.api("StatorDescribeOwners", TableName=visit.table))
     return visit.page(template, table=table, owners=owners.value or {}, **context)
 
 
 def back(visit: Visit, name: str, notice: str) -> web.Response:
-    """To the tab of this name; the overview has none."""
+    """Send the browser to the table's tab of this name, or to the overview if it is empty."""
     return visit.done(url("tables", visit.table, *filter(None, [name])), notice)

@@ -56,7 +56,7 @@ _PLANTS: Final = (
 
 
 def items() -> list[Json]:
-    """Few enough for one BatchWriteItem."""
+    """Return the sample items, which are few enough for one BatchWriteItem."""
     made = []
     for bed, plant, family, height, colours, months, light, days, kilos in _PLANTS:
         item = {"bed": bed, "plant": plant, "family": family, "heightCm": height}

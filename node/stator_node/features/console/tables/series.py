@@ -23,7 +23,7 @@ class Span(NamedTuple):
     period_name: str
 
     def periods(self, now: float) -> range:
-        """The last is under way."""
+        """Return the starts of the span's periods. The last period is still under way."""
         last = int(now) // self.period * self.period
         return range(last - self.seconds, last + 1, self.period)
 
@@ -39,7 +39,7 @@ SPANS: Final = {
 
 
 class _Wanted(NamedTuple):
-    """A line. Sums are divided by `per`."""
+    """A line to ask CloudWatch for. Its sums are divided by `per`."""
 
     label: str
     metric: str
@@ -109,7 +109,7 @@ async def _of_requests(api: Api, own: dict[str, str], span: Span) -> _Plan:
 
 
 async def _operations(api: Api, own: Mapping[str, str], metric: str) -> list[str]:
-    """Those for which the table has this metric."""
+    """Return the operations for which the table has this metric."""
     asked = {"Namespace": NAMESPACE, "MetricName": metric, "Dimensions": dimensions(own)}
     metrics = await listed(api, "monitoring:ListMetrics", "Metrics", **asked)
     named = ({it["Name"]: it["Value"] for it in each["Dimensions"]} for each in metrics)
@@ -138,7 +138,11 @@ async def _values(api: Api, wanted: list[_Wanted], periods: range) -> list[dict[
 
 
 def _line(wanted: _Wanted, found: dict[int, float], periods: range) -> Line:
-    """A count without a point is zero, a level stays until it is told again, a time is unknown."""
+    """Make a line of data points.
+
+    Where a point is missing, a count is zero, a limit keeps its last value, and a latency is
+    unknown.
+    """
     if wanted.statistic == "Sum":
         return Line(wanted.label, {at: found.get(at, 0) / wanted.per for at in periods})
     if wanted.is_limit:

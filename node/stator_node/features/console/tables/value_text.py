@@ -23,7 +23,7 @@ def key_text(key: Json) -> str:
 
 
 def pieces(value: Json, string: Callable[[str, str], str]) -> Iterator[str]:
-    """The text in pieces, so that a caller can stop early. `string` writes an S or a B."""
+    """Yield a value's text in pieces, so a caller can stop early. `string` writes an S or a B."""
     ((kind, content),) = value.items()
     if kind == "M":
         yield "{"

@@ -83,7 +83,7 @@ async def one(visit: Visit) -> web.Response:
 
 
 async def _lists_of(api: Api, kind: str, name: str) -> Json:
-    """Each is a list, or the refusal of it."""
+    """Return the lists that an entity's page shows. A list that is refused is its refusal."""
 
     async def listed(operation: str, member: str) -> list[Any]:
         answer = await api(f"iam:{operation}", MaxItems=LISTED_MAX, **{f"{kind}Name": name})
@@ -104,7 +104,7 @@ async def _managed(api: Api, arn: str) -> str:
 
 
 def _readable(encoded: str) -> str:
-    """IAM encodes documents as for a URL. One that has no lines is given some."""
+    """Decode a document from IAM's URL encoding, and indent it if it is on one line."""
     text = unquote(encoded)
     if "\n" in text:
         return text
@@ -112,7 +112,7 @@ def _readable(encoded: str) -> str:
 
 
 async def _or_refusal(asking: Awaitable[Any]) -> Any:
-    """What may not be read, or has gone meanwhile, leaves the rest of a page."""
+    """Return the result, or the refusal if it is denied or gone, so the rest of a page shows."""
     try:
         return await asking
     except Refused as refused:

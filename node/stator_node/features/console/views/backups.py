@@ -115,7 +115,7 @@ async def _backup(visit: Visit) -> Json:
 
 
 def _chosen_second(visit: Visit) -> float | None:
-    """None: the latest."""
+    """Return the time that the form has chosen, or None for the latest."""
     return fields.second(visit, "time") if visit.text("when") == "chosen" else None
 
 

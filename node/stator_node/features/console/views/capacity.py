@@ -55,7 +55,7 @@ async def capacity(visit: Visit) -> web.Response:
 
 @routes.post("/tables/{table}/capacity")
 async def set_capacity(visit: Visit) -> web.Response:
-    """Only what differs is sent: DynamoDB refuses units that do not change."""
+    """Change a table's capacity. Only changes are sent, as DynamoDB refuses unchanged units."""
     table, mode = await described(visit), visit.required("mode", "The mode")
     is_provisioned = mode == "PROVISIONED"
     is_switched = is_provisioned != fields.is_provisioned(table)
@@ -105,7 +105,7 @@ def _new_units(visit: Visit, prefix: str, present: Json) -> Json:
 
 
 def _new_maximums(visit: Visit, prefix: str, present: Json) -> Json:
-    """To DynamoDB, -1 is no maximum."""
+    """Return the on-demand maximums that have changed. To DynamoDB, -1 means no maximum."""
     changed, old = {}, present.get("OnDemandThroughput", {})
     for way in WAYS:
         most = visit.integer(f"{prefix}most-{way.lower()}", "A maximum")

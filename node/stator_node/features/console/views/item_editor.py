@@ -65,7 +65,7 @@ async def _fetched(visit: Visit, schema: Schema, key_texts: object) -> tuple[Ite
 
 
 def _similar(schema: Schema, item: Item) -> str:
-    """The address of a search by the item's vector. Empty if it has none."""
+    """Return the address of a search by the item's vector, or "" if it has none."""
     for index in schema.vectors.values():
         if index.attribute in item:
             key = texts_of(schema.keys, item)
@@ -86,7 +86,7 @@ def _editor(visit: Visit, schema: Schema, item: Item | None, **context: Any) -> 
 
 
 def _shown(item: Item, schema: Schema, is_plain: bool) -> dict[str, str]:
-    """`kept` has the types for the next reading of `text`."""
+    """Return what the editor shows of an item. `kept` has the types for reading `text` again."""
     places = list(itertools.islice(kept_types.unsaid({"M": item}), NAMED_MAX + 1))
     named = [f"{kept_types.shown(path)} ({TYPES[kind]})" for path, kind in places[:NAMED_MAX]]
     listed = ", ".join(named) + (", and more" if len(places) > NAMED_MAX else "")
@@ -100,7 +100,7 @@ def _shown(item: Item, schema: Schema, is_plain: bool) -> dict[str, str]:
 
 @routes.post("/tables/{table}/items/convert")
 async def convert(visit: Visit) -> web.Response:
-    """To plain JSON, or to DynamoDB JSON, of which the page also makes its form."""
+    """Convert the editor's text to plain JSON, or to DynamoDB JSON, which also feeds its form."""
     schema = await schema_of(visit.api, visit.table)
     item, doubt = _edit(visit, schema, is_final=False)
     shown = _shown(item, schema, visit.text("to") == "plain")
@@ -140,7 +140,7 @@ async def save(visit: Visit) -> web.Response:
 
 @routes.get("/tables/{table}/items/value")
 async def value(visit: Visit) -> web.Response:
-    """The item's key and one attribute, as they are now."""
+    """Answer with the item's key and one attribute, as they are now."""
     schema = await schema_of(visit.api, visit.table)
     item, _ = await _fetched(visit, schema, _json_field(visit, "key"))
     return web.json_response(_part(item, schema, _edited_name(visit, schema)))
@@ -148,7 +148,7 @@ async def value(visit: Visit) -> web.Response:
 
 @routes.post("/tables/{table}/items/value")
 async def save_value(visit: Visit) -> web.Response:
-    """Only a change of this attribute is a conflict, because no other is written."""
+    """Save one attribute. Only a change of that one is a conflict, since no other is written."""
     schema = await schema_of(visit.api, visit.table)
     name, back = _edited_name(visit, schema), grid_url(visit.table, visit.text("back"))
     if (old := _carried(visit, "over" if "over" in visit.fields else "opened", schema)) is None:
@@ -184,7 +184,7 @@ def _edited_name(visit: Visit, schema: Schema) -> str:
 
 
 def _json_field(visit: Visit, field: str) -> Any:
-    """Keys and names travel as JSON, since a browser changes the line ends of fields."""
+    """Read a field as JSON. Keys and names travel so because browsers change line ends."""
     try:
         return json_text.read(visit.text(field))
     except WrongText:
@@ -202,7 +202,7 @@ def _edit(visit: Visit, schema: Schema, is_final: bool) -> Edit:
 
 
 def _carried(visit: Visit, field: str, schema: Schema | None = None) -> Item | None:
-    """An item that the console has put into the form. With a schema it has that table's key."""
+    """Read an item that the console put into the form. With `schema` it must have the key."""
     try:
         if (value := json_text.read(visit.text(field, "null"))) is None:
             return None
@@ -220,7 +220,7 @@ def _question(visit: Visit, about: str, item: Item | None, **context: Any) -> we
 
 
 def _differences(old: Item, found: Item, own: Item) -> list[tuple[Any, ...]]:
-    """Of each attribute that someone else has written: its name, and its three values."""
+    """Return the name and the three values of each attribute that someone else has changed."""
     names = [n for n in old | found if (old or own).get(n) != found.get(n)][: DIFFERENCES_MAX + 1]
     return [
         (cut(name), *(cell_of(it[name]) if name in it else None for it in (old, found, own)))

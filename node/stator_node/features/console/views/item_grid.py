@@ -86,7 +86,7 @@ async def _found(visit: Visit, schema: Schema, search: Search, size: int) -> dic
 
 
 def _link(visit: Visit, *parts: str, **query: Any) -> str:
-    """With this search."""
+    """Return a link below the table's items that keeps the present search."""
     same = {name: visit.fields.getall(name) for name in visit.fields}
     return url("tables", visit.table, "items", *parts, **same | {"page": "", "after": ""} | query)
 

@@ -79,7 +79,7 @@ async def told(
     total: int | None,
     notes: Sequence[str] = (),
 ) -> web.StreamResponse:
-    """Does the work, and tells its progress. `notes` are added to the notice of its success."""
+    """Do the work, and stream its progress. `notes` are added to the notice of its success."""
     task = asyncio.create_task(work)
     try:
         if not visit.is_by_script:

@@ -101,7 +101,7 @@ def _back(visit: Visit, notice: str) -> web.Response:
 
 
 async def _hot_keys(api: Api, table: str, index: str, minutes: int) -> Json:
-    """`rankings` is None while contributor insights are off."""
+    """Return a table's hot keys. `rankings` is None while contributor insights are off."""
     answer = await api("StatorListHotKeys", TableName=table, Minutes=minutes)
     unsplittable = [
         each | {"text": key_text(each["Key"]) if "Key" in each else "an unknown key"}
@@ -117,7 +117,7 @@ async def _hot_keys(api: Api, table: str, index: str, minutes: int) -> Json:
 
 
 async def _alarms(api: Api, table: str) -> Json:
-    """Those that watch the table, also within metric math."""
+    """Return the alarms that watch the table, also through metric math."""
     own, found = {"Name": "TableName", "Value": table}, []
     for alarm in await listed(api, "monitoring:DescribeAlarms", "MetricAlarms", MaxRecords=100):
         watched = [

@@ -34,7 +34,10 @@ async def form(visit: Visit) -> web.Response:
 
 @routes.post("/partiql")
 async def run(visit: Visit) -> web.Response:
-    """`turn` is a button of a result. It has the page's number, and the tokens up to it."""
+    """Run a statement, and show a page of its result.
+
+    The field `turn` comes from a paging button, and has the page's number and the tokens up to it.
+    """
     api, request = visit.api, _request(visit)
     number, trail = _turn(visit.text("turn", "1"))
     if trail:

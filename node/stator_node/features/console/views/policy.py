@@ -56,7 +56,10 @@ async def _change(visit: Visit, operation: str, **members: object) -> None:
 
 
 async def _arn(visit: Visit) -> str:
-    """A policy that denies DescribeTable must not keep an administrator from deleting it."""
+    """Return the table's ARN, even if DescribeTable is denied.
+
+    A policy that denies it must not keep an administrator from deleting that policy.
+    """
     try:
         return str((await described(visit))["TableArn"])
     except Refused as refused:
@@ -77,7 +80,7 @@ async def _policy(visit: Visit, arn: str) -> Json:
 
 
 def _indented(text: str) -> str:
-    """A policy of one line, unless more than its spaces would change."""
+    """Indent a policy that is on one line, unless more than its white space would change."""
     if "\n" in text:
         return text
     made = json.dumps(json.loads(text), indent=2, ensure_ascii=False)

@@ -27,7 +27,7 @@ _ROLE: Final = re.compile(r":assumed-role/(.+)")
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """`who` is a user's name, or a role's with an optional `/SESSION`."""
+    """What the user asks about. `who` is a user's name, or a role's with an optional `/SESSION`."""
 
     kind: str = "user"
     who: str = ""
@@ -37,7 +37,7 @@ class Question:
     context: str = ""
 
     def members(self) -> Json:
-        """Raises BadInput."""
+        """Return the members of StatorExplainAccess for this question. Raises BadInput."""
         try:
             json.loads(self.request or "{}", parse_int=str)
         except json.JSONDecodeError as error:
@@ -102,7 +102,7 @@ async def explain(visit: Visit) -> web.Response:
 
 
 async def _explained(visit: Visit, question: Question) -> Json:
-    """`answer`, or the `problem` with the question. Raises Problem for any other."""
+    """Return the `answer`, or the `problem` with the question. Raises Problem for any other."""
     try:
         return {"answer": await visit.api("StatorExplainAccess", **question.members())}
     except Refused as refused:
@@ -116,7 +116,7 @@ def _kind(visit: Visit) -> str:
 
 
 def _of_principal(arn: str) -> Question:
-    """An administrator is nobody who can be asked about."""
+    """Begin a question about a principal. It names nobody for an administrator."""
     if found := _ROLE.search(arn):
         return Question("role", found[1])
     return Question("user", found[1] if (found := _USER.search(arn)) else "")

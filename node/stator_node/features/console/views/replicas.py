@@ -52,7 +52,7 @@ async def pause(visit: Visit) -> web.Response:
 
 @routes.post("/tables/{table}/replicas/remove")
 async def remove(visit: Visit) -> web.Response:
-    """A strong table can only lose both of its other Regions at once."""
+    """Remove a replica. A strong table can only lose both of its other Regions at once."""
     visit.confirm(visit.table)
     table = await described(visit)
     regions, witnesses = table.get("Replicas", []), table.get("GlobalTableWitnesses", [])

@@ -57,7 +57,11 @@ async def records(visit: Visit) -> web.Response:
 
 
 def _shown(record: Json) -> Json:
-    """`attributes` are name, old text, new text, and whether they differ; those that do first."""
+    """Prepare a record for the page.
+
+    Each of its `attributes` has the name, the old and new texts, and whether they differ. Those
+    that differ come first.
+    """
     change = record["dynamodb"]
     old, new = change.get("OldImage", {}), change.get("NewImage", {})
     changed = {name for name in old if new and old[name] != new.get(name)}

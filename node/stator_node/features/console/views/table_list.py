@@ -72,7 +72,7 @@ async def _fill(api: Api, name: str) -> None:
 
 
 async def _names(api: Api, search: str, after: str) -> list[str]:
-    """A page of those that contain `search`, and more if there are more."""
+    """Return the table names that contain `search`: more than a page if another page follows."""
     names: list[str] = []
     start: str | None = after or None
     while True:
@@ -83,7 +83,10 @@ async def _names(api: Api, search: str, after: str) -> list[str]:
 
 
 async def _described(api: Api, names: list[str], seconds: float) -> dict[str, Part | None]:
-    """None: not in time. DescribeTable waits for a table that is being created."""
+    """Describe the tables, with None for each that takes longer than `seconds`.
+
+    DescribeTable waits for a table that is being created.
+    """
     rows: dict[str, Part | None] = dict.fromkeys(names)
 
     async def describe(name: str) -> None:

@@ -95,7 +95,10 @@ async def _letters(visit: Visit, uuid: str) -> Json:
 
 
 async def _through_letters(visit: Visit, operation: str, member: str) -> web.Response:
-    """What was done is said also where the rest fails."""
+    """Run an operation over all dead letters.
+
+    The notice says what was done, even if the rest fails.
+    """
     asked: Json = {"UUID": (await _named(visit))["UUID"]}
     count, ends, rest = 0, time.monotonic() + WORK_SECONDS, ""
     try:
@@ -129,7 +132,7 @@ async def _triggers(visit: Visit) -> list[Json]:
 
 
 async def _named(visit: Visit) -> Json:
-    """Only one of this table, since that is the name which was confirmed."""
+    """Return the trigger in the URL. It must be this table's, whose name the user confirmed."""
     for each in await _triggers(visit):
         if each["UUID"] == visit.request.match_info["uuid"]:
             return each

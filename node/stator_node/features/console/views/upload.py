@@ -80,7 +80,7 @@ def _numbers(visit: Visit) -> list[str]:
 async def _objection(
     job: Bulk, file: ItemFile, changes: TypeChanges, agreed: str
 ) -> dict[str, Any]:
-    """What the page must show before items are replaced. Empty if the user has agreed to all."""
+    """Return what the page must show before items are replaced: nothing if the user has agreed."""
     if agreed == _UNSEEN:
         return {}
     try:

@@ -37,12 +37,12 @@ class SignInNeeded(Problem):
 
 
 def cookie_of(request: web.Request) -> str:
-    """Its name. A browser keeps the cookies of all ports of a host together."""
+    """Return the cookie's name. It has the port, since browsers share cookies among ports."""
     return f"stator-console-{request.url.port}"
 
 
 class Console:
-    """`names` are those by which it may be reached, beside addresses and `localhost`."""
+    """The console's web application. It answers to `names`, to addresses and to `localhost`."""
 
     def __init__(
         self, http: aiohttp.ClientSession, endpoint: str, region: str, names: Collection[str]
@@ -106,7 +106,10 @@ class Console:
         return visit.page(template, status=problem.status, problem=problem)
 
     async def _is_server_open(self) -> bool:
-        """The server judges every request anyway: this only spares people a refusal."""
+        """Return whether the server accepts any key.
+
+        The server judges every request anyway, so this only spares people a refusal.
+        """
         if time.monotonic() - self._asked_at > OPEN_SECONDS:
             try:
                 await self._anybody("sts:GetCallerIdentity")

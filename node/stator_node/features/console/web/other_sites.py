@@ -20,7 +20,7 @@ HEADERS: Final = {
 
 
 def refusal(method: str, headers: Mapping[str, str], names: Collection[str]) -> str | None:
-    """Why a request is not served. `names` are those by which the console may be reached."""
+    """Return why a request is not served, or None. `names` are the console's allowed hosts."""
     host, site = headers.get("Host", ""), headers.get("Sec-Fetch-Site")
     if not _is_own(host, names):
         return "The console is not served under this name. Start it with --allowed-host NAME."
@@ -35,7 +35,10 @@ def refusal(method: str, headers: Mapping[str, str], names: Collection[str]) -> 
 
 
 def _is_own(host: str, names: Collection[str]) -> bool:
-    """Nobody can rebind an address, or `localhost`."""
+    """Return whether a Host is allowed.
+
+    Addresses and `localhost` are, as nobody can rebind them.
+    """
     try:
         parts = urlsplit(f"//{host}")
         name, _ = parts.hostname or "", parts.port  # which must be a number

@@ -23,7 +23,7 @@ STATIC_URL: Final = f"/static-{xxhash.xxh3_64_hexdigest(_CONTENTS)}"
 
 @functools.cache
 def environment() -> jinja2.Environment:
-    """A process has one, and so compiles each template once."""
+    """Return the process's one Jinja environment, so that each template is compiled once."""
     made = jinja2.Environment(
         loader=jinja2.PackageLoader("stator_node.features.console"),
         autoescape=True,
@@ -41,7 +41,7 @@ def environment() -> jinja2.Environment:
 
 
 async def compile_all(templates: jinja2.Environment) -> None:
-    """So that no page's first visitor waits for it. Requests are served in between."""
+    """Compile all templates between requests, so that no page's first visitor waits for that."""
     for name in templates.list_templates():
         await asyncio.sleep(0.001)
         templates.get_template(name)

@@ -24,7 +24,7 @@ View = Callable[["Visit"], Awaitable[web.StreamResponse]]
 
 
 class BadInput(Problem):
-    """`field` names the input that gets the focus, and `line` the line in it."""
+    """A mistake in a form. `field` names the input that gets the focus, and `line` a line in it."""
 
     def __init__(self, message: str, field: str = "", line: int = 0) -> None:
         super().__init__(message)
@@ -32,7 +32,7 @@ class BadInput(Problem):
 
 
 class Routes(list[tuple[str, str, View]]):
-    """`@routes.get("/tables/{table}")`."""
+    """A module's routes, added by decorators such as `@routes.get("/tables/{table}")`."""
 
     def get(self, path: str) -> Callable[[View], View]:
         return self._adding("GET", path)
@@ -49,7 +49,7 @@ class Routes(list[tuple[str, str, View]]):
 
 
 def url(*parts: str, **query: Any) -> str:
-    """`url("tables", name, "items", index=None)`. What is None or empty is left out."""
+    """Build a URL, as in `url("tables", name, index=None)`. Empty parameters are left out."""
     asked = {name: value for name, value in query.items() if value not in (None, "")}
     path = "/" + "/".join(quote(each, safe="") for each in parts)
     return f"{path}?{urlencode(asked, doseq=True)}" if asked else path
@@ -57,7 +57,10 @@ def url(*parts: str, **query: Any) -> str:
 
 @dataclass(slots=True)
 class Visit:
-    """`fields` are those of the form, or of a GET's query. An upload is a `web.FileField`."""
+    """One request of a browser.
+
+    `fields` are those of the form, or of a GET's query. An upload is a `web.FileField`.
+    """
 
     request: web.Request
     api: Api
@@ -84,7 +87,7 @@ class Visit:
         return text
 
     def integer(self, name: str, label: str) -> int | None:
-        """None: the field is empty."""
+        """Return a field as a whole number, or None if it is empty."""
         if not (text := self.text(name).strip()):
             return None
         if not (text.isascii() and text.isdigit() and len(text) < 16):
@@ -92,7 +95,7 @@ class Visit:
         return int(text)
 
     def confirm(self, name: str) -> None:
-        """Of a form that `forms.html`'s `destroying` has made."""
+        """Raise BadInput unless the user typed `name` into a `destroying` form of `forms.html`."""
         if self.text("confirm").strip() != name:
             raise BadInput(f"Type {name} to confirm.", "confirm")
 
@@ -102,7 +105,7 @@ class Visit:
         return web.Response(body=body, status=status, content_type="text/html", charset="utf-8")
 
     def done(self, location: str, notice: str = "") -> web.Response:
-        """The browser goes there, and shows the notice."""
+        """Send the browser to `location`, where it shows the notice."""
         if self.is_by_script:
             return web.json_response({"location": location, "notice": notice})
         return web.Response(status=303, headers={"Location": location})
