@@ -50,7 +50,7 @@ class Present:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """`lines` say what the steps do, one for each."""
+    """The steps that change one table. `lines` has a description of each."""
 
     wanted: WantedTable
     steps: list[Step]
@@ -62,7 +62,7 @@ class Plan:
 
 
 def plan_of(wanted: WantedTable, present: Present | None, replicas: list[str]) -> Plan:
-    """`replicas` are the other Regions that it shall be in. Raises FileRefused."""
+    """Plan a table's steps. `replicas` are the other Regions that it needs. Raises FileRefused."""
     with refusing(wanted.place, f"table {wanted.name}"):
         desired, steps = wanted.desired(), []
         if present is None:
@@ -124,7 +124,11 @@ def _warm(described: Json) -> tuple[int, int] | None:
 
 
 def _desired_beside(wanted: WantedTable, table: Table, present: Present) -> DesiredTable:
-    """What its kind of file cannot say is wanted as it is. So is the stream that replicas need."""
+    """Return the desired state of a table that exists.
+
+    Settings that its kind of file cannot express stay as they are, and so does the stream that
+    replicas need.
+    """
     unsaid = list(wanted.unsaid)
     if definition.other_regions(present.description):
         unsaid.append("StreamSpecification")
@@ -139,7 +143,7 @@ def _desired_beside(wanted: WantedTable, table: Table, present: Present) -> Desi
 
 
 def _definitions(body: Json, kept: Json, table: Table) -> list[Json]:
-    """The file's attribute definitions, and those that only the kept indexes need."""
+    """Return the file's attribute definitions, and those that only the kept indexes need."""
     names = {each["IndexName"] for kind in _INDEX_KINDS for each in kept.get(kind, ())}
     indexes = [each for each in table.indexes if each.name in names]
     types = {it.name: it.type for index in indexes for it in index.defined_attributes}
@@ -148,7 +152,7 @@ def _definitions(body: Json, kept: Json, table: Table) -> list[Json]:
 
 
 def _after(step: Step, table: Table, now: float, identifiers: count[int]) -> Table:
-    """Raises DynamoDBError where the server would."""
+    """Return the table after a step. Raises DynamoDBError where the server would."""
     body = copy.deepcopy(step.body)
     match step.operation:
         case "UpdateTable":
@@ -169,7 +173,7 @@ def _after(step: Step, table: Table, now: float, identifiers: count[int]) -> Tab
 
 
 def _at_rest(table: Table) -> Table:
-    """The table when the server has done what is under way."""
+    """Return the table as it will be once the server has finished what is under way."""
     if status.awaits_table_active(table):
         table = status.table_active(table)
     for index in table.global_indexes:
@@ -181,7 +185,7 @@ def _at_rest(table: Table) -> Table:
 
 
 def _replica_steps(wanted: WantedTable, regions: list[str]) -> list[Step]:
-    """DynamoDB adds one replica at a time, but all of a strong table at once."""
+    """Return the steps that add replicas: one at a time, but all of a strong table at once."""
     updates = [{"Create": {"RegionName": each}} for each in regions]
     bodies: list[Json] = [{"ReplicaUpdates": [each]} for each in updates]
     if wanted.is_strong and updates:

@@ -62,7 +62,7 @@ _KEY_TYPES: Final = {"String": "S", "Number": "N", "Binary": "B"}
 
 
 def tables_of(stack: Stack) -> list[WantedTable]:
-    """Raises FileRefused."""
+    """Return the tables that a stack makes. Raises FileRefused."""
     tables, stack_tags = [], stack.deployment.tags
     for name, resource in stack.of_type(*TABLES):
         kind, properties = stack.type_of(name), resource["Properties"]
@@ -123,7 +123,7 @@ def _simple_table(stack: Stack, properties: Value) -> Json:
 
 
 def _global_table(stack: Stack, properties: Value) -> Json:
-    """With the settings of the replica in the server's Region, or else of the first one."""
+    """Return a GlobalTable's body, with the settings of the server's replica or else the first."""
     others = ("Replicas", "MultiRegionConsistency", "GlobalTableWitnesses", _GLOBAL_INDEXES)
     body = properties.structure(_SHARED, *_CONVERTED, *_WRITES, *_READS, *others)
     replicas, region = properties["Replicas"].given_items(), stack.reading.given.region
@@ -148,7 +148,7 @@ def _global_table(stack: Stack, properties: Value) -> Json:
 
 
 def _capacity(shared: Value, own: Value) -> Json:
-    """A global table or its index has write units for all Regions, and read units for each."""
+    """Return a global table's or index's capacity. Writes are `shared`; reads are per Region."""
     found: Json = {}
     reads = [own[name].otherwise(shared[name]) for name in _READS]
     for direction, (units, caps) in (("Read", reads), ("Write", [shared[it] for it in _WRITES])):
@@ -165,7 +165,7 @@ def _capacity(shared: Value, own: Value) -> Json:
 
 
 def scaling_of(bounds: Value, tracking: Value) -> Json:
-    """One direction of a Table object's auto scaling."""
+    """Return one direction of auto scaling, in the form of a Table object."""
     spec = bounds.picked(dict.fromkeys(("MinCapacity", "MaxCapacity"), INTEGER))
     if tracking["TargetValue"].is_given:
         spec["TargetValue"] = round(tracking["TargetValue"].number())
@@ -193,7 +193,10 @@ def _stream_and_expiry(stack: Stack, properties: Value) -> Json:
 
 
 def _key(stack: Stack, encryption: Value, named: Value) -> Json:
-    """`named` has the KMSMasterKeyId. A key that the template would make becomes the default."""
+    """Return the SSESpecification. `named` has the KMSMasterKeyId.
+
+    A key that the template itself would create is replaced by the default key.
+    """
     if not encryption.is_given:
         return {}
     given = encryption.structure({"SSEType": STRING}, "SSEEnabled", "KMSMasterKeyId")

@@ -15,13 +15,16 @@ _SETTINGS: Final = ("StreamSpecification", PROTECTION)
 
 
 def of_request(request: Value) -> WantedTable:
-    """Raises FileRefused."""
+    """Read a table from the input of `create-table`. Raises FileRefused."""
     body = request.structure(create_table.SHAPE.members)
     return WantedTable(request.place, body, (TIME_TO_LIVE, "Tags", PROTECTION))
 
 
 def of_description(described: Value) -> WantedTable:
-    """Its key of KMS is left out, which is one of another account. Raises FileRefused."""
+    """Read a table from the output of `describe-table`. Raises FileRefused.
+
+    Its KMS key is left out, because that belongs to another account.
+    """
     table = described.json()
     try:
         body = body_of({**table, "TableName": described["TableName"].text()})
@@ -43,7 +46,7 @@ def of_description(described: Value) -> WantedTable:
 
 
 def body_of(description: Json) -> Json:
-    """The CreateTable of a table like this one."""
+    """Return the CreateTable request for a table like the described one."""
     body = definition.creation(description, description["TableName"], [])
     body |= {name: description[name] for name in _SETTINGS if description.get(name)}
     if not body.get("StreamSpecification", {}).get("StreamEnabled"):

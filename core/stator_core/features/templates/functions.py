@@ -49,7 +49,10 @@ _ANY_TIME: Final = 1e10
 
 
 def read_functions(stacks: list[Stack], reading: Reading) -> None:
-    """Adds them to the template, whose tables are read. Raises FileRefused, if they are to run."""
+    """Add the functions to the template, whose tables must have been read.
+
+    Raises FileRefused only if the functions are to run.
+    """
     if not reading.given.runs_functions:
         _note_not_run(stacks, reading)
         return
@@ -77,7 +80,7 @@ def _note_not_run(stacks: list[Stack], reading: Reading) -> None:
 
 
 def _events(stack: Stack) -> Iterator[tuple[str, str, Value]]:
-    """The names of a function and of a table, and the properties of what connects them."""
+    """Yield a function's name, a table's name and the properties of each event that joins them."""
     for name, resource in stack.of_type("AWS::Serverless::Function"):
         for event in resource["Properties"]["Events"].members().values():
             if is_transform(event.name):  # It was not expanded, and resolving it says why.
@@ -105,7 +108,7 @@ def _events(stack: Stack) -> Iterator[tuple[str, str, Value]]:
 
 
 def _add_mapping(reading: Reading, function: str, table: str, event: Value) -> None:
-    """It is checked as its request will be."""
+    """Add an event source mapping to the template, checked as its request will be."""
     wanted = next(each for each in reading.template.tables if each.name == table)
     created, given = wanted.as_created(), DEFAULTS | event.picked(_SHAPES)
     if created.latest_stream_label is None:
@@ -122,7 +125,7 @@ def _add_mapping(reading: Reading, function: str, table: str, event: Value) -> N
 
 
 def _add_function(stacks: list[Stack], reading: Reading, name: str, event: Value) -> bool:
-    """Whether the function can be called. A flag that binds its name goes before the template."""
+    """Add a function, and return whether it can be called. `--function` overrides the template."""
     if name in reading.given.bound:
         return True
     why = "is in no template"
@@ -161,9 +164,9 @@ def _setting(stack: Stack, resource: Value, name: str) -> Value:
 
 
 def _code(stack: Stack, resource: Value) -> tuple[str, str | None] | None:
-    """Its directory, and its text if the template has that.
+    """Return a function's directory, and its code if that is inline.
 
-    None: it is in a bucket or an archive.
+    The result is None if the code is in a bucket or an archive.
     """
     properties, file = resource["Properties"], stack.root.place.file
     path = resource["Metadata"]["aws:asset:path"].otherwise(properties["Code"])
@@ -203,7 +206,7 @@ def _function(
 
 
 def _layers(stack: Stack, resource: Value, function: str) -> list[WantedLayer]:
-    """A layer that is not local is only a warning, because its packages may be installed."""
+    """Return a function's local layers. Any other only warns, as its packages may be installed."""
     layers = []
     for properties in (_globals(stack, resource), resource["Properties"]):
         with stack.reading.tolerating(f"{function} runs without these layers"):

@@ -38,7 +38,7 @@ _SUSPECTS_MAX: Final = 16  # Each costs a reading of all files.
 
 
 def template_of(files: Collection[str], given: Given) -> Template:
-    """Raises FileRefused."""
+    """Read all the files into one template. Raises FileRefused."""
     reading = Reading(given)
     try:
         _read(files, reading)
@@ -58,7 +58,7 @@ def _without_broken_parts(
 ) -> Template | None:
     """Read the files again without the optional part that is at fault, or else without any.
 
-    Release 0.3.0 ignored these parts, and whatever it loaded must still load. A mistake in one can
+    Version 0.3.0 ignored these parts, and whatever it loaded must still load. A mistake in one can
     surface anywhere, such as in a table's name, so only another reading shows which part it is.
     Returns None if the files are refused without them too.
     """
@@ -110,7 +110,7 @@ def _read(files: Iterable[str], reading: Reading) -> None:
 
 
 def _documents(files: Iterable[str], given: Given) -> Iterator[Value]:
-    """Each is a mapping. A list of them stands for its items, as does Kubernetes' List."""
+    """Yield the files' mappings. A list, or a Kubernetes List, stands for its items."""
     for file in files:
         for document in given.read(file) or [None]:
             value = Value(document, getattr(document, "place", Place(file)))
@@ -123,7 +123,7 @@ def _documents(files: Iterable[str], given: Given) -> Iterator[Value]:
 
 
 def _plain_tables(document: Value, reading: Reading) -> list[WantedTable]:
-    """Of the kinds that have no functions or variables."""
+    """Return the tables of a document whose kind has no functions or variables."""
     if document["DataModel"].is_given:
         return workbench.tables_of(document, reading)
     if document["apiVersion"].is_given and document["kind"].is_given:

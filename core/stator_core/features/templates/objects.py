@@ -25,7 +25,7 @@ _OTHER_MEMBERS: Final = (
 
 
 def table_of(found: Value) -> WantedTable:
-    """With the defaults that the API server would fill in. Raises FileRefused."""
+    """Read a Table object, with the API server's defaults filled in. Raises FileRefused."""
     spec = found["spec"]
     spec.structure({}, *table_objects.SHARED, *_OTHER_MEMBERS)
     given = {"billingMode": "PAY_PER_REQUEST", **(spec.json() or {})}
@@ -46,7 +46,7 @@ def table_of(found: Value) -> WantedTable:
 
 
 def add_regions(found: Value, reading: Reading) -> dict[str, str]:
-    """Gives a GlobalTable's Regions to its table. Returns their endpoints. Raises FileRefused."""
+    """Give a GlobalTable's Regions to its table, and return their endpoints. Raises FileRefused."""
     spec, tables = found["spec"], reading.template.tables
     name, witness = spec["tableName"].text(), spec["witness"]["region"].data
     endpoints = {it["name"].text(): it["endpoint"].text() for it in spec["regions"].given_items()}
@@ -63,7 +63,9 @@ def add_regions(found: Value, reading: Reading) -> dict[str, str]:
 
 
 def manifests_of(template: Template, pool: str, endpoints: Mapping[str, str]) -> list[Json]:
-    """`endpoints` are HOST:PORT by Region. It adds notes to the template.
+    """Return the template's tables as objects, and add notes to the template.
+
+    `endpoints` are HOST:PORT by Region.
 
     An object has the name that the operator gives to that of a client's table, so applying it
     where the table exists makes no second one.

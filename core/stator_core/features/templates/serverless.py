@@ -70,7 +70,10 @@ def stacks_of(document: Any, place: Place, reading: Reading) -> list[Stack]:
 
 
 def _additional_stacks(main: Stack, variables: Variables, region: Value) -> list[Stack]:
-    """The DynamoDB plugins also create the tables of serverless-plugin-additional-stacks."""
+    """Return the stacks of serverless-plugin-additional-stacks.
+
+    The DynamoDB plugins create their tables too.
+    """
     stacks: list[Stack] = []
     if not has_plugin(variables.root, "serverless-plugin-additional-stacks"):
         return stacks
@@ -91,7 +94,10 @@ def _additional_stacks(main: Stack, variables: Variables, region: Value) -> list
 
 
 def _sections(resources: Value, variables: Variables) -> Json:
-    """A later part adds to what an earlier one has. An extension replaces whole properties."""
+    """Merge the parts of `resources` into a template's sections.
+
+    A later part adds to what an earlier one has, and an extension replaces whole properties.
+    """
     found = {name: Members(resources.place) for name in (*_SECTIONS, "extensions")}
 
     def add(section: str, name: str, later: Value, levels: int) -> None:
@@ -111,7 +117,10 @@ def _sections(resources: Value, variables: Variables) -> Json:
 
 
 def _merged(earlier: Value, later: Value, levels: int) -> Any:
-    """What is written once stays unresolved. As in the Framework, lists merge by position."""
+    """Merge two values, lists by position as the Framework does.
+
+    What only one of them has stays unresolved.
+    """
     if earlier.written is None or levels == 0:
         return later.written
     if isinstance(earlier.data, dict) and isinstance(later.data, dict):
@@ -129,7 +138,7 @@ def _merged(earlier: Value, later: Value, levels: int) -> Any:
 
 
 def _parts(section: Value) -> list[Value]:
-    """A section may be a list of files, whose contents are merged."""
+    """Return the parts of a section, which may be a list of files whose contents are merged."""
     return section.given_items() if isinstance(section.data, list) else [section]
 
 
@@ -186,7 +195,7 @@ def _logical_id(key: str, suffix: str) -> str:
 
 
 def _renamed(value: Value, names: dict[str, str]) -> Members:
-    """These members, unresolved and with their places."""
+    """Return the members in `names` under their new names, unresolved and with their places."""
     renamed = Members(value.place)
     for name, member in value.members().items():
         if name in names and member.written is not None:

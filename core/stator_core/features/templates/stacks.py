@@ -45,7 +45,9 @@ def has_tables(written: Any) -> bool:
 
 
 class Stack:
-    """`root` is the template, whose values resolve in this stack. Methods raise FileRefused.
+    """One CloudFormation stack. Its methods raise FileRefused.
+
+    `root` is the template, whose values resolve in this stack.
 
     `known` are parameters that the kind of file or a parent stack supplies; a flag goes before
     them. `expand` resolves Serverless' variables, which come before CloudFormation's functions.
@@ -93,7 +95,7 @@ class Stack:
 
     @cached_property
     def resources(self) -> dict[str, Value]:
-        """All of them, whatever their conditions."""
+        """All resources by their logical ids, whatever their conditions."""
         return self.root["Resources"].members()
 
     def type_of(self, name: str) -> str:
@@ -104,13 +106,13 @@ class Stack:
         return self._types[name]
 
     def of_type(self, *types: str) -> Iterator[tuple[str, Value]]:
-        """The resources whose conditions hold, by their logical ids."""
+        """Yield the resources of these types whose conditions hold, with their logical ids."""
         for name, resource in self.resources.items():
             if self.type_of(name) in types and self.is_made(resource):
                 yield name, resource
 
     def name_of(self, resource: str) -> str:
-        """Of a table or a function. One without a name gets its logical id."""
+        """Return the name of a table or function. One without a name gets its logical id."""
         if resource in self.renamed:
             return self.renamed[resource]
         properties = self.resources[resource]["Properties"]
@@ -137,7 +139,7 @@ class Stack:
                 yield from nested.with_nested()
 
     def nested(self, name: str) -> Stack | None:
-        """The stack of this resource, if it is one and its template is a local file."""
+        """Return the stack of this resource, if it is one and its template is a local file."""
         if name not in self._nested and self.type_of(name) in _NESTED:
             resource = self.resources[name]
             path = resource["Metadata"]["aws:asset:path"]
@@ -286,7 +288,7 @@ class Stack:
         return f"arn:aws:lambda:{':'.join(self._region_and_account())}:function:{function}"
 
     def _supplied(self, name: str) -> Any:
-        """A nested stack's parameters are its parent's to give, whatever a flag says."""
+        """Return a parameter's supplied value. In a nested stack, the parent's overrides a flag."""
         known, flag = self._known[name], self.reading.parameter(name)
         if (self.depth or flag is None) and known.is_given:
             return known.text()
@@ -307,7 +309,10 @@ class Stack:
         return values if is_list else text
 
     def _default(self, name: str, declared: Value) -> str:
-        """samconfig describes a deployment to AWS, so it does not replace a template's default."""
+        """Return a parameter's default, or samconfig's value if it has none.
+
+        samconfig describes a deployment to AWS, so it does not replace a template's default.
+        """
         default, configured = declared["Default"], self.deployment.parameters.get(name)
         if not default.is_given:
             if configured is None:
@@ -438,6 +443,6 @@ def _arguments(argument: Value, count: int) -> list[Value]:
 
 
 def _compared(value: Value) -> str:
-    """CloudFormation compares texts, and makes `true` of YAML's `True`."""
+    """Return a value as the text that CloudFormation compares, where `True` becomes `true`."""
     text = value.otherwise("").text()
     return text.lower() if text.lower() in ("true", "false") else text

@@ -28,7 +28,10 @@ CHARACTERS_MAX: Final = 16 << 20
 
 @dataclass(frozen=True, slots=True)
 class WantedTable:
-    """`body` is what `desired_table.parse` takes. Raises FileRefused for one that AWS refuses."""
+    """A table that a file asks for. Raises FileRefused for one that AWS would refuse.
+
+    `body` is what `desired_table.parse` takes.
+    """
 
     place: Place
     body: Json
@@ -51,7 +54,7 @@ class WantedTable:
         return desired_table.parse(copy.deepcopy(self.body))
 
     def as_created(self) -> Table:
-        """The table that it would become, for checks that no Region or account matters to."""
+        """Return the table that it would become, for checks that depend on no Region or account."""
         return self.desired().create.table(count(1), "", 0.0, "us-east-1", "0" * 12)
 
 
@@ -185,7 +188,7 @@ class Reading:
             self.template.warnings.append(f"{refused} ({consequence})")
 
     def included(self, path: str, place: Place) -> Any:
-        """The document of a file that is named at this place. Raises FileRefused."""
+        """Return the document of a file that is named at this place. Raises FileRefused."""
         if path not in self._files:
             try:
                 self._files[path] = next(iter(self.given.read(path)), None)
@@ -200,7 +203,10 @@ class Reading:
 
     @contextmanager
     def step(self, place: Place) -> Iterator[None]:
-        """Around each resolution: references may form a circle, or double at each level."""
+        """Count one resolution and its depth.
+
+        References may form a circle, or double at each level.
+        """
         self.count_step(place)
         if self._nesting == NESTING_MAX:
             raise FileRefused(place, f"refers to itself, or through more than {NESTING_MAX} others")
@@ -211,7 +217,10 @@ class Reading:
             self._nesting -= 1
 
     def joined(self, parts: list[str], place: Place, separator: str = "") -> str:
-        """Every text that resolving makes is made here, within the limits. Raises FileRefused."""
+        """Join texts within the limits. Raises FileRefused.
+
+        Every text that resolving makes must be made here.
+        """
         size = sum(map(len, parts)) + len(separator) * len(parts)
         self._characters += size
         if size > TEXT_CHARACTERS_MAX or self._characters > CHARACTERS_MAX:
@@ -225,13 +234,13 @@ class FileMissing(FileRefused):
 
 
 def beside(file: str, path: str) -> str:
-    """A path that a file names, also as Windows writes it."""
+    """Resolve a path that `file` names, relative to its directory. Backslashes are accepted."""
     return posixpath.normpath(posixpath.join(posixpath.dirname(file), path.replace("\\", "/")))
 
 
 @contextmanager
 def refusing(place: Place, subject: str) -> Iterator[None]:
-    """DynamoDB's refusal becomes the file's."""
+    """Turn a DynamoDBError into a FileRefused at this place."""
     try:
         yield
     except DynamoDBError as error:

@@ -19,7 +19,9 @@ TRANSFORM: Final = "Fn::Transform"
 
 
 class Transforms:
-    """`resolve` evaluates a stack's functions, and `expand` only the variables of Serverless.
+    """Expands the loops and included files of one stack.
+
+    `resolve` evaluates the stack's functions, and `expand` only the variables of Serverless.
 
     `is_needed` says whether a loop is written with tables, and so is never omitted.
     """

@@ -20,7 +20,7 @@ _NUMBER: Final = re.compile(r"-?(?:0|[1-9][0-9]{0,17})(\.[0-9]{1,18})?([eE][-+]?
 
 
 class Unresolved(FileRefused):
-    """Only AWS or the user knows this value. `of_resource`: a deployment would make it."""
+    """Only AWS or the user knows this value. With `of_resource`, a deployment would create it."""
 
     def __init__(self, place: Place, why: str, name: str, *, of_resource: bool = False) -> None:
         flag = f"{name}=VALUE" if re.fullmatch(r"[\w:./-]+", name) else f"'{name}=VALUE'"
@@ -50,7 +50,7 @@ class Value:
 
     @property
     def is_given(self) -> bool:
-        """A member that is missing, null or `AWS::NoValue` is not."""
+        """Whether it has a value. One that is missing, null or `AWS::NoValue` has none."""
         return self.data is not None
 
     def refused(self, cause: str) -> FileRefused:
@@ -68,7 +68,7 @@ class Value:
         return {name: self[name] for name in self._mapping()}
 
     def items(self) -> list[Value]:
-        """Those of a list, which are not resolved yet."""
+        """Return the items of a list, which are not resolved yet."""
         if self.is_given and not isinstance(self.data, list):
             raise self.refused(f"{self.name} must be a list")
         return [self._inner(it, number, self.name) for number, it in enumerate(self.data or ())]
@@ -102,7 +102,7 @@ class Value:
         return meant
 
     def json(self, depth: int = 0) -> Any:
-        """All of it, with the numbers and booleans that YAML reads where there are no quotes."""
+        """Resolve all of the value. Unquoted numbers and booleans get their types, as in YAML."""
         if depth > DEPTH_MAX:
             raise self.refused(f"{self.name} contains itself")
         if isinstance(self.data, dict):
@@ -119,7 +119,7 @@ class Value:
         return self.text() if self.is_given else None
 
     def shaped(self, shape: shapes.Shape) -> Any:
-        """In the types of a request: as in CloudFormation, `"5"` is a number where one belongs."""
+        """Convert the value to a request's types. As in CloudFormation, `"5"` may be a number."""
         match shape:
             case shapes.Structure():
                 return self.structure(shape.members)
@@ -134,7 +134,10 @@ class Value:
         return self.text()
 
     def structure(self, members: dict[str, shapes.Shape], *others: str) -> dict[str, Any]:
-        """The given ones of `members`. `others` may be there too, and are left unresolved."""
+        """Return those of `members` that are given, and refuse any unknown member.
+
+        `others` are allowed too, and are left unresolved.
+        """
         for name, value in self.members().items():
             if name not in members and name not in others:
                 like = difflib.get_close_matches(name, [*members, *others], 1)
@@ -143,7 +146,7 @@ class Value:
         return self.picked(members)
 
     def picked(self, members: dict[str, shapes.Shape]) -> dict[str, Any]:
-        """The given ones of `members`, whatever else there is."""
+        """Return those of `members` that are given, and ignore all other members."""
         found = {name: self[name] for name in self._mapping() if name in members}
         return {str(name): it.shaped(members[name]) for name, it in found.items() if it.is_given}
 

@@ -26,7 +26,7 @@ class _Unreachable(Unresolved):
 
 
 class Variables:
-    """`root` is the service, whose values are expanded. Methods raise FileRefused."""
+    """Expands the variables of the service `root`. Its methods raise FileRefused."""
 
     def __init__(self, document: Any, place: Place, reading: Reading) -> None:
         self._reading = reading
@@ -42,7 +42,10 @@ class Variables:
         return given or self.root["provider"]["region"].otherwise(self._reading.given.region).text()
 
     def expand(self, written: Any, place: Place) -> Any:
-        """A text that is one variable becomes its value, which may be a list or a mapping."""
+        """Expand a text's variables.
+
+        A text that is only one variable may become a list or mapping.
+        """
         if not isinstance(written, str) or not _BEGINNING.search(written):
             return written
         parts, position = [], 0
@@ -61,7 +64,7 @@ class Variables:
         return self._reading.joined([*parts, written[position:]], place)
 
     def _variable(self, inside: str, place: Place) -> Any:
-        """The first of its alternatives that has a value.
+        """Return the value of the first of a variable's alternatives that has one.
 
         A value that exists and cannot be resolved is refused: a fallback would name another table.
         """
@@ -84,7 +87,7 @@ class Variables:
         raise missing[0]
 
     def _source(self, written: str, place: Place) -> Any:
-        """Its value, or else the refusal that holds unless there is a fallback."""
+        """Return a source's value, or else the refusal that applies unless there is a fallback."""
         text = Value(self.expand(written, place), place, name=written).text()
         if not (found := _SOURCE.fullmatch(text)):
             raise FileRefused(place, f"${{{written}}} is no variable")
@@ -138,7 +141,10 @@ class Variables:
         return None
 
     def _of_file(self, path: str, address: str, place: Place) -> Any:
-        """Paths begin at the service's directory, also in a file that is included."""
+        """Return a value from a file.
+
+        Paths start at the service's directory, even in included files.
+        """
         if not _is_data(path):
             return None
         file = beside(self.root.place.file, path)
@@ -165,7 +171,7 @@ def _at(value: Value, address: str) -> Any:
 
 
 def _outside(text: str, begin: int, wanted: str) -> Iterator[int]:
-    """Where this character stands outside of quotes, parentheses and other variables."""
+    """Yield each position of `wanted` outside of quotes, parentheses and other variables."""
     awaited: list[str] = []
     for position in range(begin, len(text)):
         character = text[position]

@@ -20,7 +20,7 @@ _UNITS: Final = {"ReadCapacityUnits": 5, "WriteCapacityUnits": 5}  # the Workben
 
 
 def tables_of(model: Value, reading: Reading) -> list[WantedTable]:
-    """Raises FileRefused."""
+    """Return the tables of a model, with their sample items. Raises FileRefused."""
     tables = model["DataModel"].given_items()
     return [_with_items(_table(each), each, reading) for each in tables]
 
@@ -46,7 +46,10 @@ def _table(table: Value) -> WantedTable:
 
 
 def _key_schema(part: Value, types: dict[str, str]) -> list[Json]:
-    """Adds the types of its attributes to `types`. An index may have several of each role."""
+    """Return a key schema, and add its attributes to `types`.
+
+    An index may have several per role.
+    """
     schema = []
     for member, role in (("PartitionKey", "HASH"), ("SortKey", "RANGE")):
         key = part["KeyAttributes"][member]
@@ -73,7 +76,7 @@ def _capacity(mode: str, settings: Value) -> Json:
 
 
 def _with_items(wanted: WantedTable, table: Value, reading: Reading) -> WantedTable:
-    """The Workbench saves sample items that DynamoDB would refuse. Those are left out.
+    """Add a table's sample items, leaving out those that DynamoDB would refuse.
 
     Facets may show the same item. Of two with one key, the later one stays.
     """
@@ -109,7 +112,7 @@ def _attribute(value: Value) -> Json:
 
 
 def _content(kind: str, content: Value) -> Any:
-    """A number keeps its digits, also where it has no quotes."""
+    """Return the content of an attribute value. A number keeps its digits, even without quotes."""
     match kind:
         case "M":
             return _item(content)

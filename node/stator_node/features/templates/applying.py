@@ -33,7 +33,10 @@ _PASSING: Final = ("CREATING", "UPDATING", "DELETING")
 
 
 class Applier:
-    """`say` takes a line for the user. Methods raise FileRefused, also for a server's refusal."""
+    """Applies templates to a server. `say` takes a line for the user.
+
+    Its methods raise FileRefused, also for a server's refusal.
+    """
 
     def __init__(self, client: OwnClient, say: Callable[[str], None]) -> None:
         self._client, self._say = client, say
@@ -41,7 +44,10 @@ class Applier:
     async def plans(
         self, tables: list[WantedTable], region: str, linked: Container[str] | None
     ) -> list[Plan]:
-        """It changes nothing. `linked` are the Regions that the server reaches; None: any."""
+        """Plan each table's changes, without making any.
+
+        `linked` are the Regions that the server reaches, or None for any.
+        """
 
         async def plan(table: WantedTable) -> Plan:
             others = [each for each in table.regions if each != region]
@@ -57,7 +63,7 @@ class Applier:
         return await _some_at_once(map(plan, tables))
 
     async def carry_out(self, plans: list[Plan]) -> None:
-        """When it returns, each changed table is ACTIVE with its indexes and replicas."""
+        """Send the plans' steps, and wait until each table is ACTIVE with indexes and replicas."""
 
         async def change(plan: Plan) -> None:
             for step, line in zip(plan.steps, plan.lines, strict=True):
@@ -68,7 +74,7 @@ class Applier:
         await _some_at_once(map(change, plans))
 
     async def map_functions(self, mappings: list[WantedMapping]) -> None:
-        """A mapping that is there keeps its place in the stream, and gets the settings."""
+        """Create or update event source mappings. An existing one keeps its place in the stream."""
         for wanted in mappings:
             table = await self._call(wanted, "DescribeTable", {"TableName": wanted.table})
             ends = {"EventSourceArn": table["Table"]["LatestStreamArn"]}
@@ -110,7 +116,7 @@ class Applier:
         return Present(described, tags, expiry["AttributeName"] if expires else None, days, policy)
 
     async def _at_rest(self, table: WantedTable, *, with_replicas: bool = False) -> Json | None:
-        """Its description, when nothing is under way. None: there is no such table."""
+        """Wait until nothing is under way, and return the description, or None for no table."""
         named = {"TableName": table.name}
         for looks in itertools.count(1):
             answer = await self._call(table, "DescribeTable", named, "ResourceNotFoundException")
@@ -133,7 +139,7 @@ class Applier:
     async def _call(
         self, wanted: WantedTable | WantedMapping, operation: str, body: Json, absent: str = ""
     ) -> Json:
-        """The error of the name `absent` is an empty answer."""
+        """Call an operation, retrying a 503. The error named `absent` gives an empty answer."""
         tries = 0
         while True:
             try:

@@ -113,7 +113,7 @@ class Assemblies:
 
 
 def _templates_in(directory: Path) -> list[str]:
-    """Nested templates are left out, because their parents include them."""
+    """Return a directory's templates, but for nested ones, which their parents include."""
     files = sorted(map(str, directory.glob(f"*{CDK_ENDING}")))
     return [each for each in files if not each.endswith(f".nested{CDK_ENDING}")]
 

@@ -23,7 +23,7 @@ _CODE_ENDINGS: Final = (".js", ".cjs", ".mjs", ".ts", ".py")
 def template_of(
     settings: TemplateSettings, region: str, account: str, bound: Collection[str] = ()
 ) -> Template:
-    """`bound` are the names of --function. Raises FileRefused."""
+    """Read the settings' files. `bound` are the names of --function. Raises FileRefused."""
     notes: list[str] = []
     warnings: list[str] = []
     paths = [each.parent if _is_manifest(each) else each for each in settings.files]
@@ -57,12 +57,15 @@ def template_of(
 
 
 def _is_manifest(path: Path) -> bool:
-    """The CDK writes a file named `cdk.out` beside each of its manifests."""
+    """Return whether it is a CDK manifest, beside which the CDK writes a file named `cdk.out`."""
     return path.name == MANIFEST and os.path.isfile(path.parent / "cdk.out")
 
 
 def _files_of(path: Path, assemblies: Assemblies) -> list[str]:
-    """A directory is the CDK's, and stands for its stacks. Those include their nested ones."""
+    """Return the templates that a path names.
+
+    A directory must be the CDK's, and stands for its stacks, which include their nested ones.
+    """
     if not os.path.isdir(path):
         if path.suffix in _CODE_ENDINGS:
             why = "is code, which is not run; give what `serverless print` or `cdk synth` writes"

@@ -14,7 +14,10 @@ class _Dumper(yaml.SafeDumper):
 
 
 def _text(dumper: yaml.SafeDumper, text: str) -> yaml.ScalarNode:
-    """Kubernetes reads `N` as false and `1e3` as a number, which PyYAML would leave bare."""
+    """Quote every text but a plain word.
+
+    Kubernetes reads `N` as false and `1e3` as a number, and PyYAML would leave them bare.
+    """
     is_word = re.fullmatch(r"[A-Za-z][\w./-]+", text, re.ASCII)
     return dumper.represent_scalar("tag:yaml.org,2002:str", text, None if is_word else '"')
 

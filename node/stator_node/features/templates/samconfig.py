@@ -26,7 +26,10 @@ _OVERRIDE: Final = re.compile(
 
 
 def deployment_of(template: str, templates: Collection[str]) -> Deployment:
-    """`templates` are all that the user has given. Raises FileRefused."""
+    """Return what samconfig says about a template. Raises FileRefused.
+
+    `templates` are all that the user has given.
+    """
     if (file := _config_of(template)) is None:
         return Deployment()
     environment = _document(file)["default"]
@@ -63,7 +66,7 @@ def _document(file: str) -> Value:
 
 
 def _overrides(value: Value) -> dict[str, Value]:
-    """SAM takes a text of `Name=value` pairs, a mapping, or a list of either."""
+    """Parse parameter overrides: a text of `Name=value` pairs, a mapping, or a list of either."""
     if isinstance(value.data, list):
         return {name: it for each in value.items() for name, it in _overrides(each).items()}
     if not isinstance(value.data, str):

@@ -58,7 +58,7 @@ class TemplateStart:
             _warn(warning)
 
     async def step(self, client: OwnClient) -> None:
-        """Raises CannotStart."""
+        """Make the tables and map the functions. Raises CannotStart."""
         regions, applier = self.settings.regions, Applier(client, _say)
         linked = () if regions is None else regions.endpoints
         try:
@@ -78,7 +78,7 @@ def _warn(line: str) -> None:
 
 
 def _bound(function: WantedFunction, at_end: ExitStack) -> FunctionSettings:
-    """Raises FileRefused."""
+    """Return the settings that run a template's function locally. Raises FileRefused."""
     folder, module = function.folder, function.handler.rpartition(".")[0]
     if function.inline is not None:
         folder = at_end.enter_context(tempfile.TemporaryDirectory(prefix="stator-function-"))

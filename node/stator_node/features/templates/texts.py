@@ -14,7 +14,7 @@ FILE_BYTES_MAX: Final = 4 << 20  # CloudFormation takes 1 MB; a model has its it
 
 
 def read_bytes(file: str, bytes_max: int = FILE_BYTES_MAX) -> bytes:
-    """Raises FileRefused."""
+    """Read a file of at most `bytes_max` bytes. Raises FileRefused."""
     try:
         with open(file, "rb") as opened:
             data = opened.read(bytes_max + 1)
