@@ -52,9 +52,9 @@ _REGIONS: Final = {  # Others go by their codes.
 
 
 def actions_of(alarm: Json, bound_to: Callable[[str], str | None]) -> dict[str, str]:
-    """Those of the state that it has just entered: by ARN, the function that each selects.
+    """Return the actions of the state that an alarm has just entered, as functions by ARN.
 
-    That is the one `bound_to` the queue or topic with this ARN, or else the one that it names.
+    An action's function is the one `bound_to` its queue or topic, or else the one that it names.
     """
     arns = alarm[_ACTIONS[alarm["StateValue"]]] if alarm["ActionsEnabled"] else ()
     return {arn: function for arn in arns if (function := bound_to(arn) or _named_by(arn))}
@@ -66,20 +66,23 @@ def _named_by(action: str) -> str | None:
 
 
 def function_arn(action: str) -> str:
-    """The ARN by which one of `actions_of` calls its function. Empty: it is no valid one."""
+    """Return the ARN by which an action of `actions_of` calls its function, or "" if invalid."""
     _, _, service, _, _, name = action.split(":", 5)
     arn = members.function_arn(action, name) if service == "sns" else action
     return arn if members.RESOURCE.fullmatch(arn) else ""
 
 
 def event_of(action: str, before: Json, after: Json) -> Json:
-    """`action` is one of `actions_of(after)`."""
+    """Return the event that `action`, one of `actions_of(after)`, sends."""
     is_function = action.split(":")[2] == "lambda"
     return _of_cloudwatch(before, after) if is_function else _of_topic(action, before, after)
 
 
 def for_target(event: Json, alarm: str, protocol: str) -> Event:
-    """What a target is sent for an `event_of`. Only the same event has the same `event_id`."""
+    """Adapt an event of `event_of` to a target's protocol.
+
+    Only equal events share an `event_id`.
+    """
     body, subject = orjson.dumps(event), ""
     event_id = xxh3_128_hexdigest(body)
     notification = event["Records"][0]["Sns"] if "Records" in event else None

@@ -22,7 +22,11 @@ REFUSED: Final = "RecordRefused"  # Stator's own word
 
 
 class GivenUp(NamedTuple):
-    """`condition` is Lambda's word for why. `calls` and `problem`: of the attempts."""
+    """Records that were given up.
+
+    `condition` is Lambda's word for the reason. `calls` counts the attempts, and `problem` is
+    theirs.
+    """
 
     records: Sequence[Record]
     condition: str
@@ -31,7 +35,11 @@ class GivenUp(NamedTuple):
 
 
 class Attempts:
-    """A batch without records is the last call of a window. `pause` is due before the next call."""
+    """The attempts to deliver one batch.
+
+    A batch without records is the last call of a window. `pause` is how long to wait before the
+    next call.
+    """
 
     def __init__(self, records: Sequence[Record], settings: Settings) -> None:
         self.pause = 0.0
@@ -46,11 +54,11 @@ class Attempts:
 
     @property
     def records(self) -> Sequence[Record]:
-        """Of the next call."""
+        """The records of the next call."""
         return self._parts[0]
 
     def refused(self, outcome: Outcome) -> list[GivenUp]:
-        """Those that the call has refused, by reason. Ask before `note`."""
+        """Return the records that the call has refused, by reason. Call this before `note`."""
         by_reason = defaultdict(list)
         for at, reason in sorted(outcome.refused):
             by_reason[one_line(reason)].append(self.records[at])
@@ -88,7 +96,7 @@ class Attempts:
         return given_up
 
     def _pass(self, count: int) -> None:
-        """What is left begins its own count."""
+        """Move past `count` records. Those that are left start a new count of failures."""
         if left := self._parts.popleft()[count:]:
             self._parts.appendleft(left)
         self._failures, self.pause = 0, 0.0

@@ -53,7 +53,9 @@ class Window:
 
 
 class Event(NamedTuple):
-    """The last call of a window has no records. `is_bare`: its one record is the whole event.
+    """What one call sends. The last call of a window has no records.
+
+    With `is_bare`, its one record is the whole event.
 
     `subject` is that of a message to a topic.
     """
@@ -76,7 +78,7 @@ class Event(NamedTuple):
 
 
 class Batch:
-    """Its records are of one shard, and of one tumbling window."""
+    """The records gathered for one call, all of one shard and one tumbling window."""
 
     def __init__(self, settings: Settings, size_max: int = BATCH_BYTES_MAX) -> None:
         self.records: list[Record] = []
@@ -89,7 +91,7 @@ class Batch:
         return self._size
 
     def add(self, record: Record) -> bool:
-        """False: it belongs into the next batch."""
+        """Add a record, or return False if it belongs in the next batch."""
         size = self._size + len(record.json) + 1
         if self.records and (self.is_full or size > self._size_max or self._differs(record)):
             self.is_full = True

@@ -28,7 +28,7 @@ KEYS: Final = "trigger", "letter"
 
 
 class Letter(NamedTuple):
-    """`first` is the item of its first part, and `keys` are those of all."""
+    """One dead letter. `first` is the item of its first part, and `keys` are those of all parts."""
 
     record: Record
     first: Item
@@ -36,7 +36,7 @@ class Letter(NamedTuple):
 
     @property
     def marker(self) -> str:
-        """Where reading goes on after it."""
+        """The marker from which reading goes on after this letter."""
         return str(self.keys[-1]["letter"]["S"])
 
     def shown(self) -> Json:
@@ -55,7 +55,7 @@ def table_name(source: str) -> str:
 
 
 def definition(source: str) -> Json:
-    """Its CreateTable."""
+    """Return the CreateTable request for the dead letters of the table `source`."""
     return {
         "TableName": table_name(source),
         "BillingMode": "PAY_PER_REQUEST",
@@ -87,7 +87,7 @@ def items_of(uuid: str, given_up: GivenUp, now: float) -> Iterator[Item]:
 
 
 def letters_in(items: Iterable[Item]) -> Iterator[Letter]:
-    """Of a Query's items. What lacks a part, or was written by somebody else, is passed over."""
+    """Yield the letters in a Query's items, skipping incomplete ones and anybody else's items."""
     for name, same in groupby(items, lambda each: each["letter"]["S"].rpartition(" ")[0]):
         parts = list(same)
         try:

@@ -33,11 +33,11 @@ Path = tuple[str, ...]
 
 
 class InvalidPattern(ValueError):
-    """The text says what is wrong with it."""
+    """A filter pattern is invalid. The message says why."""
 
 
 class _Members(NamedTuple):
-    """Of a JSON object, which may have a name twice."""
+    """The members of a JSON object, as pairs, because a name may occur twice."""
 
     pairs: list[tuple[str, Any]]
 
@@ -53,7 +53,7 @@ _Rule = dict[Path, _Field]  # one way through all `$or`
 
 @text_cache(512 << 10)
 def matcher(patterns: tuple[str, ...]) -> Test:
-    """Without patterns everything matches. Raises InvalidPattern."""
+    """Compile patterns into a test. Without any, everything matches. Raises InvalidPattern."""
     rules = [
         sorted(rule.values(), key=lambda field: ".".join(field.path))
         for pattern in patterns
@@ -81,7 +81,11 @@ def _hold(fields: Sequence[_Field], depth: int, found: list[Any]) -> bool:
 
 
 def _hold_in_an_element(fields: Sequence[_Field], depth: int, found: list[Any]) -> bool:
-    """Until a field has chosen the element by a value, one is absent only if all lack it."""
+    """Return whether the fields all match within one element of a list.
+
+    Until a field has chosen the element by a value, a field counts as absent only if all elements
+    lack it.
+    """
     others = [each for each in found if type(each) is not list]
     elements = [it for each in found if type(each) is list for it in each]
     for at, field in enumerate(fields):
@@ -130,7 +134,7 @@ def _parsed(pattern: str) -> Any:
 
 
 def _with_object(rules: list[_Rule], above: Path, given: Any, depth: int) -> list[_Rule]:
-    """The rules with its fields. Of a field that comes twice the last counts."""
+    """Return the rules with an object's fields added. If a field comes twice, the last counts."""
     if not isinstance(given, _Members) or not given.pairs:
         _refuse("an object with members is needed")
     for name, value in given.pairs:
@@ -166,7 +170,7 @@ def _bounded(rules: list[_Rule]) -> list[_Rule]:
 
 
 def _alternative(given: Any) -> Test | None:
-    """None: the field is to be absent."""
+    """Compile one alternative into a test, or return None if the field must be absent."""
     if isinstance(given, list):
         _refuse("an alternative is no list")
     if not isinstance(given, _Members):
@@ -227,7 +231,7 @@ def _of_text(kind: str, text: str) -> Test:
 
 
 def _wildcard(text: str) -> Callable[[str], bool]:
-    """No regular expression: that could take very long over many stars."""
+    """Compile a wildcard. It uses no regular expression, which could be very slow on many stars."""
     parts = [""]
     for token in re.findall(r"\\.?|\*+|[^\\*]+", text, re.DOTALL):
         if token == "*":

@@ -20,7 +20,11 @@ from stator_core.times import time_text
 
 
 def event_of(definition: Definition, given_up: GivenUp, now: float) -> Event:
-    """Its request id is the same whenever these records are given up, so repeats can be told."""
+    """Return the invocation record of a batch that was given up.
+
+    Its request id is the same whenever these records are given up, so that repeats can be
+    recognized.
+    """
     ordered = sorted(given_up.records, key=lambda it: int(it.sequence_number))
     first, last = (orjson.loads(it.json) for it in (ordered[0], ordered[-1]))
     named = " ".join((definition.uuid, *(it.event_id for it in ordered)))
@@ -51,7 +55,7 @@ def event_of(definition: Definition, given_up: GivenUp, now: float) -> Event:
 
 
 def _response(definition: Definition, given_up: GivenUp) -> Json:
-    """A function that has answered with batchItemFailures has not failed itself."""
+    """Return the responseContext. A function that reported batchItemFailures has no error."""
     qualifier = "".join(definition.function_arn.split(":")[7:])
     has_answered = (given_up.problem or "").startswith((REPORTED, UNKNOWN_IDENTIFIER))
     return {

@@ -50,7 +50,7 @@ class Puts(outcomes.Requests):
         self._is_ended = False
 
     def requests(self) -> Iterator[list[int]]:
-        """The places of the records of each request. Note its answer before taking the next."""
+        """Yield the places of each request's records. Note its answer before taking the next."""
         rounds: dict[int, list[int]] = defaultdict(list)
         seen = Counter[str]()
         for place, record in enumerate(self._records):
@@ -74,7 +74,7 @@ class Puts(outcomes.Requests):
                 self._note_result(place, result if isinstance(result, dict) else {})
 
     def note_failure(self, failure: Outcome) -> None:
-        """A whole request has failed, so no other is made."""
+        """Note that a whole request has failed, after which no other is made."""
         self._failure, self._is_ended = failure, True
 
     def outcome(self) -> Outcome:
@@ -105,7 +105,11 @@ class Puts(outcomes.Requests):
 
 
 def naming(stream_arn: str) -> Json:
-    """Some servers know only the name. With the ARN, Kinesis takes no other account's for it."""
+    """Return the members that name a stream.
+
+    Some servers know only the name, and the ARN keeps Kinesis from taking another account's stream
+    of that name.
+    """
     return {"StreamName": stream_arn.partition("/")[2], "StreamARN": stream_arn}
 
 
@@ -118,7 +122,7 @@ def put_records(stream_arn: str, records: Sequence[Record]) -> Json:
 
 
 def of_summary(status: int, answer: bytes) -> Outcome:
-    """Of DescribeStreamSummary. Without a problem, the stream is there."""
+    """Interpret DescribeStreamSummary's answer. No problem means that the stream exists."""
     members = outcomes.members_of(answer)
     if status != 200:
         return _refusal(status, members)

@@ -49,7 +49,10 @@ _OF_OTHER_SOURCES: Final = """
 def created(
     body: Json, tables: Mapping[str, Table], uuid: str, now: float, *, is_strict: bool = False
 ) -> Trigger:
-    """Of CreateEventSourceMapping. `check_function` and `check_unique` are still to be asked."""
+    """Return the trigger that a CreateEventSourceMapping makes.
+
+    The caller must still call `check_function` and `check_unique`.
+    """
     asked = members.checked(members.CREATE, body)
     source = source_of(asked)
     start = _start(asked, now, is_strict=is_strict)
@@ -66,13 +69,13 @@ def created(
 
 
 def updated(trigger: Trigger, body: Json, now: float, *, is_strict: bool = False) -> Trigger:
-    """Of UpdateEventSourceMapping, which needs no UUID here. What it does not name stays."""
+    """Apply an UpdateEventSourceMapping, which needs no UUID here. What it does not name stays."""
     asked = members.checked(members.UPDATE, body | {"UUID": trigger.uuid})
     return _changed(replace(trigger, modified=now), body, asked, is_strict=is_strict)
 
 
 def restored(trigger: Trigger, table: Table, now: float) -> Trigger:
-    """Of a lost pool: disabled, and from the start of the new stream of `table`."""
+    """Return a lost pool's trigger for the restored `table`: disabled, at its stream's start."""
     label = table.latest_stream_label or ""
     feed = TableTrigger(trigger.uuid, label, horizon_at(int(now * 1000)), trigger.feed.groups)
     start = zip(_START, (stream_arn(table.arn, label), "TRIM_HORIZON", None), strict=True)
@@ -94,7 +97,7 @@ def tags_in(trigger: Trigger) -> dict[str, str]:
 
 
 def source_of(asked: Json) -> ResourceArn:
-    """The stream that checked members name."""
+    """Return the stream that the checked members name."""
     try:
         source = parse_resource_arn(asked.get("EventSourceArn", ""))
     except ValidationException:
@@ -105,7 +108,7 @@ def source_of(asked: Json) -> ResourceArn:
 
 
 def destination_of(asked: Json) -> str:
-    """The ARN of OnFailure in checked members, or in `Trigger.shown`. Empty: there is none."""
+    """Return the ARN of OnFailure in checked members or `Trigger.shown`, or "" if there is none."""
     return str(asked.get("DestinationConfig", {}).get("OnFailure", {}).get("Destination", ""))
 
 
@@ -115,7 +118,10 @@ def check_function(trigger: Trigger, functions: Container[str]) -> None:
 
 
 def check_move(old: Trigger, new: Trigger, functions: Mapping[str, Target]) -> None:
-    """An index or a bucket that got only later changes would look like a copy of the table."""
+    """Refuse to move a mapping that has sent the existing items to or from an index or bucket.
+
+    One that got only later changes would look like a copy of the table.
+    """
     targets = [functions.get(each.function) for each in (old, new)]
     is_copy = any(it and it.protocol in ("opensearch", "s3") for it in targets)
     if old.feed.has_items and is_copy and len({it and it.place for it in targets}) > 1:
@@ -139,12 +145,12 @@ def check_unique(trigger: Trigger, others: Iterable[Trigger]) -> None:
 
 
 def qualified_name(trigger: Trigger) -> str:
-    """Its function's name, with the version or alias if the mapping names one."""
+    """Return the function's name, with the version or alias if the mapping names one."""
     return ":".join(filter(None, (trigger.function, trigger.shown.get("Qualifier"))))
 
 
 def version_called(trigger: Trigger) -> tuple[str, str]:
-    """Each version and each alias of a function has mappings of its own."""
+    """Return the function's name and qualifier. Each version and alias has mappings of its own."""
     return trigger.function, trigger.shown.get("Qualifier", members.LATEST)
 
 
@@ -153,7 +159,10 @@ def function_arn(trigger: Trigger) -> str:
 
 
 def is_listed_for(trigger: Trigger, function_name: str) -> bool:
-    """A checked FunctionName without a version or alias finds the mappings of all."""
+    """Return whether a checked FunctionName selects the mapping.
+
+    A name without a version or alias selects the mappings of all of them.
+    """
     name, qualifier = members.function_of(function_name)
     return version_called(trigger) == (name, qualifier) if qualifier else trigger.function == name
 
@@ -171,7 +180,10 @@ def place_of(trigger: Trigger) -> str:
 
 
 def with_limit(trigger: Trigger, target: Target) -> Target:
-    """Its function's target. Nodes that know no limit for the pool keep it each by itself."""
+    """Return the target with the mapping's MaximumConcurrency, if any.
+
+    Nodes that know no limit for the whole pool each keep it by themselves.
+    """
     limit = trigger.shown.get("MaximumConcurrency")
     return target if limit is None else replace(target, concurrency=limit, limit=limit)
 
@@ -184,7 +196,7 @@ def check_changeable(trigger: Trigger) -> None:
 
 
 def is_mapping(trigger: Trigger) -> bool:
-    """The others are Kinesis destinations."""
+    """Return whether a trigger is an event source mapping, and not a Kinesis destination."""
     return trigger.feed.stream_label is not None
 
 
@@ -215,7 +227,7 @@ def last_result(progress: Progress, counts: Mapping[str, int]) -> str:
 
 
 def answer(trigger: Trigger, state: str, result: str) -> Json:
-    """Lambda's EventSourceMappingConfiguration."""
+    """Return a trigger as Lambda's EventSourceMappingConfiguration."""
     settings, shown = trigger.settings, trigger.shown
     patterns = [{"Pattern": each} for each in settings.patterns]
     return {
@@ -236,7 +248,7 @@ def answer(trigger: Trigger, state: str, result: str) -> Json:
 
 
 def _start(asked: Json, now: float, *, is_strict: bool) -> int:
-    """The timestamp after which it begins."""
+    """Return the timestamp after which a new mapping begins."""
     position, at = asked.get("StartingPosition"), asked.get("StartingPositionTimestamp")
     violations, milliseconds = Violations(), int(now * 1000)
     if position is None:
@@ -302,7 +314,7 @@ def _patterns(given: Iterable[Json], most: int) -> tuple[str, ...]:
 
 
 def _only_shown(asked: Json) -> Json:
-    """An empty value removes the member."""
+    """Return the request's members for `Trigger.shown`. An empty value removes the member."""
     shown = {"KMSKeyArn": asked["KMSKeyArn"]} if "KMSKeyArn" in asked else {}
     if "MetricsConfig" in asked:
         metrics = sorted({*asked["MetricsConfig"].get("Metrics", ())})

@@ -108,7 +108,10 @@ OPERATIONS: Final[dict[str, tuple[dict[str, Shape], str]]] = {
 
 
 def checked(operation: str, body: Json) -> Json:
-    """The members that the operation knows. Raises SerializationException, ValidationException."""
+    """Return the operation's checked members.
+
+    Raises SerializationException or ValidationException.
+    """
     members, required = OPERATIONS[operation]
     shape, violations = Structure("Request", members), Violations()
     check(body, shape)
@@ -120,26 +123,26 @@ def checked(operation: str, body: Json) -> Json:
 
 
 def function_of(text: str) -> tuple[str, str]:
-    """The name in a checked FunctionName, and its version or alias, which may be empty."""
+    """Split a checked FunctionName into the name and the version or alias, which may be empty."""
     match = FUNCTION.fullmatch(text)
     assert match is not None
     return match[1], match[2] or ""
 
 
 def version_of(qualifier: str) -> str:
-    """The version that runs. Stator keeps none, so every alias leads to the latest."""
+    """Return the version that runs. Stator keeps no versions, so every alias is the latest."""
     return qualifier if qualifier.isdecimal() else LATEST
 
 
 def resource_of(arn: str) -> tuple[bool, str]:
-    """Whether a checked Resource is a function, and its name or the mapping's UUID."""
+    """Return whether a checked Resource is a function, and its name or the mapping's UUID."""
     match = RESOURCE.fullmatch(arn)
     assert match is not None
     return match[1] == "function", match[2]
 
 
 def function_arn(beside: str, name: str) -> str:
-    """In the Region and account of the ARN `beside`."""
+    """Return a function's ARN in the Region and account of the ARN `beside`."""
     return _arn(beside, f"function:{name}")
 
 

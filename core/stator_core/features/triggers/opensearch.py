@@ -68,7 +68,11 @@ _ONE_INDEX: Final = "Updates and deletes reach only one index, so the others wou
 
 
 class Action(NamedTuple):
-    """`place` is that of its record in the batch. It stands for the item's records at `earlier`."""
+    """One action of a bulk request.
+
+    `place` is that of its record in the batch. It also stands for the same item's records at the
+    places `earlier`.
+    """
 
     place: int
     lines: bytes
@@ -111,7 +115,7 @@ class Bulk(outcomes.Requests):
         self._requests = deque(_cut(actions))
 
     def requests(self) -> Iterator[Sequence[Action]]:
-        """Until one has failed. Note what came of each before asking for the next."""
+        """Yield requests until one fails. Note the result of each before taking the next."""
         while self._requests and self._failure is None:
             yield self._requests.popleft()
             if not self._requests:
@@ -138,7 +142,7 @@ class Bulk(outcomes.Requests):
         return Action(place, _lines(id_of(change["Keys"]), change))
 
     def _note_result(self, action: Action, result: Json) -> None:
-        """The delete of an absent document has status 404, but no error."""
+        """Note one action's result. Deleting an absent document gives status 404, but no error."""
         error, index = result.get("error"), result.get("_index")
         if self._names and index and index not in self._names:
             self.note_failure(_went_elsewhere(index))
@@ -159,7 +163,7 @@ class Bulk(outcomes.Requests):
 
 
 def failure_of(status: int, body: bytes) -> Outcome:
-    """Of a whole request."""
+    """Return the outcome of a request that failed as a whole."""
     return search_errors.failure_of(status, outcomes.members_of(body).get("error"))
 
 
@@ -172,7 +176,7 @@ def mappings_by_index(body: bytes) -> dict[str, Json]:
 
 
 def fault_of_mappings(body: bytes, *, was_fed: bool = False) -> Outcome | None:
-    """What is wrong with the index, by the answer to GET _mapping."""
+    """Return what is wrong with the index by the answer to GET _mapping, or None."""
     if not (indexes := mappings_by_index(body)):
         return outcomes.failed("The answer is not that of a search index", is_away=True)
     if len(indexes) > 1:
@@ -188,14 +192,17 @@ def fault_of_mappings(body: bytes, *, was_fed: bool = False) -> Outcome | None:
 
 
 def _went_elsewhere(index: str) -> Outcome:
-    """A pipeline may build the name from an item's values, so the log does not get it."""
+    """Return the failure of a change that reached another index.
+
+    The log does not get the index's name, because a pipeline may build it from an item's values.
+    """
     cause = "A change went to another index, because an alias has moved or a pipeline sets _index"
     problem = f"{cause}. {_ONE_INDEX}. Let all changes go to one index. This one went to {index}"
     return outcomes.failed(problem, is_away=True, cause=cause)
 
 
 def _decides_on_numbers(mappings: Json) -> bool:
-    """Whether whoever made the index has said what becomes of a new attribute's whole numbers."""
+    """Return whether the mappings say what becomes of a new attribute's whole numbers."""
     if str(mappings.get("dynamic")).lower() in ("false", "strict", "strict_allow_templates"):
         return True
     templates = (it for named in mappings.get("dynamic_templates", ()) for it in named.values())

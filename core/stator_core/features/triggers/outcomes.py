@@ -31,13 +31,14 @@ _CLOCK_TEXTS: Final = ("Signature expired: ", "Signature not yet current: ")
 
 
 class Outcome(NamedTuple):
-    """The first `done` records are delivered. `problem` None: all are, and a window has `state`.
+    """The result of one call.
 
-    `is_away`: the others have not reached the function, so no retry is used. `also_done` has the
-    places of later records that need not be sent again. `skipped`: so many of all that are done
-    were passed over instead, being too large. `cause` is set where `problem` quotes the target.
-    `refused` has the places of those among them that the target will never take, each with its
-    reason. They become dead letters.
+    The first `done` records are delivered. If `problem` is None, all are, and a window has `state`.
+    `is_away` means that the others have not reached the function, so no retry is used up.
+    `also_done` has the places of later records that need not be sent again. `skipped` counts those
+    of the done records that were passed over as too large, and `refused` has the places of those
+    that the target will never take, each with its reason; they become dead letters. `cause` is set
+    where `problem` quotes the target.
     """
 
     done: int
@@ -64,12 +65,15 @@ def failed(problem: str, done: int = 0, *, is_away: bool = False, cause: str = "
 
 
 def blames_clock(status: int, code: str, message: str) -> bool:
-    """Whether AWS refuses a signature for its time. No record is at fault, so it is waited out."""
+    """Return whether AWS refuses a signature for its time.
+
+    That is waited out: no record is at fault.
+    """
     return status in (400, 403) and (code in _CLOCK_CODES or message.startswith(_CLOCK_TEXTS))
 
 
 def one_line(text: str) -> str:
-    """The text may be a target's, so it is cut and made printable."""
+    """Shorten a text and make it printable, because it may come from a target."""
     return "".join(it if it.isprintable() else " " for it in text[:PROBLEM_CHARACTERS_MAX])
 
 
@@ -106,14 +110,14 @@ class Requests(ABC):
 
 
 def members_of(answer: bytes) -> Json:
-    """Empty where the answer is no object of JSON."""
+    """Parse an answer as a JSON object. Anything else gives an empty one."""
     return object_of(answer) or {}
 
 
 def failure_in(answer: bytes, *, is_error: bool | None) -> Outcome | None:
-    """The function's failure, if an answer with a status of success tells of one.
+    """Return the function's failure, if an answer with a status of success reports one.
 
-    `is_error` None: the target does not say. AWS's runtime interface emulator never does, and
+    `is_error` is None if the target does not say. AWS's runtime interface emulator never does, and
     hands on a runtime's error like a result, so the body has to tell them apart.
     """
     if is_error is False:
@@ -134,7 +138,9 @@ def failure_in(answer: bytes, *, is_error: bool | None) -> Outcome | None:
 
 
 def _is_runtimes_error(members: dict[str, Any]) -> bool:
-    """Runtimes leave out the type or the message where an error has none, and custom ones add more.
+    """Return whether an answer's members are a runtime's error, and not a result.
+
+    Runtimes leave out the type or the message where an error has none, and custom ones add more.
 
     A result may have a member errorMessage too. So beside unknown members, one of the two counts
     only together with the other or with a stack trace.
@@ -150,7 +156,7 @@ def _is_runtimes_error(members: dict[str, Any]) -> bool:
 def of_answer(
     settings: Settings, event: Event, answer: bytes, *, is_error: bool | None = None
 ) -> Outcome:
-    """Of Invoke's status 200. `is_error` is that of `failure_in`."""
+    """Interpret an answer of Invoke with status 200. `is_error` is as in `failure_in`."""
     try:
         found = orjson.loads(answer) if answer.strip() else None
     except orjson.JSONDecodeError:

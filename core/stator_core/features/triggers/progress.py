@@ -25,9 +25,10 @@ def delivered_to(place: str) -> str:
 
 @dataclass(slots=True)
 class Progress:
-    """`lag_seconds`: the age of the oldest change that it lacks. `problem`: what that waits for.
+    """How far a trigger has come.
 
-    `called_at` and `failed_at` are the times of the last call and the last failure; 0: none.
+    `lag_seconds` is the age of the oldest change that is not sent, and `problem` is what that waits
+    for. `called_at` and `failed_at` are the times of the last call and the last failure, or 0.
     `counts` are those since the last report.
     """
 

@@ -39,7 +39,7 @@ _ABOUT_MESSAGE: Final = re.compile(
 
 
 class Address(NamedTuple):
-    """Of a queue or a topic. `service` is sqs or sns; `endpoint` has a scheme, host and port."""
+    """Where a queue or topic is. `service` is sqs or sns; `endpoint` has scheme, host and port."""
 
     service: str
     endpoint: str
@@ -58,7 +58,7 @@ class Address(NamedTuple):
 
 
 class Message(NamedTuple):
-    """The messages of one `group` keep their order. `size` is that of the body, in bytes."""
+    """One message. Those of one `group` keep their order. `size` is the body's, in bytes."""
 
     body: str
     size: int
@@ -68,7 +68,7 @@ class Message(NamedTuple):
 
 
 class Fault(NamedTuple):
-    """Of a request, or of one of its entries. An entry's status is 400 or 500, by whose it is."""
+    """An error of a request or an entry. An entry has status 400 or 500, by whose fault it is."""
 
     status: int
     code: str = ""
@@ -76,12 +76,12 @@ class Fault(NamedTuple):
 
     @property
     def is_about_message(self) -> bool:
-        """Sending the same message again would not help."""
+        """Whether the message itself is at fault, so that sending it again would not help."""
         is_named = _ABOUT_MESSAGE.search(f"{self.code} {self.text}") is not None
         return self.status == 413 or (self.status == 400 and is_named)
 
     def failure(self, service: str) -> Outcome:
-        """A denial may quote the request with its session token, so only its code is shown."""
+        """Return the outcome. A denial may quote the session token, so only its code is shown."""
         code = self.code if _CODE.fullmatch(self.code) else self.status
         cause = f"{service.upper()} answers {code}"
         text = "" if self.status in (401, 403) else self.text.partition("\n")[0]
@@ -94,7 +94,7 @@ Results = dict[str, Fault | None]  # by an entry's Id; None: the message is take
 
 
 def messages_of(event: Event) -> Iterator[Message]:
-    """A change is in the group of its item. A bare event names its group as `partition_key`."""
+    """Yield an event's messages, grouped by item. A bare event's group is its `partition_key`."""
     subject = outcomes.one_line(event.subject)[:SUBJECT_CHARACTERS_MAX]
     for record in event.records:
         body = record.json.decode()
@@ -130,7 +130,7 @@ class Sends(outcomes.Requests):
         self._unsent = deque(self._in_rounds(places) if address.is_fifo else places)
 
     def requests(self) -> Iterator[list[int]]:
-        """The places of the messages of each request. Note its answer before taking the next."""
+        """Yield the places of each request's messages. Note its answer before taking the next."""
         while self._unsent and self._failure is None:
             places = [self._unsent.popleft()]
             while self._unsent and self._has_room(places, self._messages[self._unsent[0]]):
@@ -138,7 +138,7 @@ class Sends(outcomes.Requests):
             yield places
 
     def members(self, places: Sequence[int]) -> Json:
-        """Those of SendMessageBatch, or the fields of PublishBatch's form."""
+        """Return the members of SendMessageBatch, or the fields of PublishBatch's form."""
         address, entries = self._address, [*map(self._entry, places)]
         if address.service == "sqs":
             url = f"{address.endpoint}/{address.account}/{address.name}"
@@ -162,7 +162,7 @@ class Sends(outcomes.Requests):
             self._note_results(places, {str(place): found for place in places})
 
     def _in_rounds(self, places: list[int]) -> list[int]:
-        """Each item's first change, then each item's second, and so on: that fills the requests."""
+        """Order places so that requests fill up: each item's first change, then its second, etc."""
         seen, rounds = Counter[str](), {}
         for place in places:
             seen[group := self._messages[place].group] += 1

@@ -41,7 +41,10 @@ _USUAL_EVENTS: Final = {
 
 
 class Record(NamedTuple):
-    """`stamp` is its place in the feed; NO_STAMP: of an item that existed, or a dead letter."""
+    """One record to send.
+
+    `stamp` is its place in the feed, or NO_STAMP for an existing item or a dead letter.
+    """
 
     stamp: int
     shard_id: str
@@ -52,7 +55,7 @@ class Record(NamedTuple):
 
     @property
     def is_removal(self) -> bool:
-        """The event's name stands at the start, before anything of the item."""
+        """Whether it is a REMOVE. The event's name comes first, before anything of the item."""
         return b'"eventName":"REMOVE"' in self.json[:_NAME_ENDS_BEFORE]
 
 
@@ -60,10 +63,10 @@ Splicer = Callable[[Change, str], Record | None]  # with an eventID, or "" for t
 
 
 class StreamRecords:
-    """Of the stream `label`, as a partition's `shards` have it now.
+    """Makes the records of the stream `label`, as a partition's `shards` have it now.
 
-    `is_lean`: the target reads neither OldImage nor SizeBytes, so records may lack them. Then no
-    image is parsed, which is most of the work.
+    With `is_lean` the target reads neither OldImage nor SizeBytes, so records may lack them. Then
+    no image is parsed, which is most of the work.
     """
 
     def __init__(
@@ -87,7 +90,7 @@ class StreamRecords:
         return not _SILENT & int(change.flags) and self.shard_of(change.stamp) is not None
 
     def of_change(self, change: Change) -> Record | None:
-        """Of one that `is_shown`. None: no filter matches it."""
+        """Return the record of a change that `is_shown`, or None if no filter matches it."""
         shard = self.shard_of(change.stamp)
         assert shard is not None
         if record := self._spliced(shard, change, ""):
@@ -95,7 +98,7 @@ class StreamRecords:
         return self._record(change.stamp, shard, stream.record(self._stream, shard, change))
 
     def of_item(self, key: bytes, stored: bytes, at: int | None = None) -> Record | None:
-        """An INSERT at the timestamp `at`, or else of its last write.
+        """Return an existing item as an INSERT at the timestamp `at`, or that of its last write.
 
         Raises item_format.Damaged.
         """
@@ -128,9 +131,9 @@ class StreamRecords:
 
 
 def _splicer(of: Stream, shard: Shard, *, is_lean: bool) -> Splicer:
-    """The fast path of a shard's records: the same bytes, with the images as they are stored.
+    """Return a shard's fast path, which makes the same records from the images as stored.
 
-    It gives None for an expiry, and where a number set may need DynamoDB's order.
+    It returns None for an expiry, and where a number set may need DynamoDB's order.
     """
     key_of, key_names = keys.layout(of.table, None).decode, of.table.key_names
     shard_id = shard.shard_id
@@ -191,7 +194,7 @@ def _size_of(key: Item, new: Item, old: Item) -> int:
 
 
 class KinesisRecords:
-    """Of all changes, with both images."""
+    """Makes the records for Kinesis: one for every change, with both images."""
 
     def __init__(self, table: Table, partition_id: int, settings: Settings) -> None:
         self._stream = Stream(table, "", BOTH_IMAGES, "", ())
@@ -227,7 +230,7 @@ class KinesisRecords:
         return Record(change.stamp, "", number, event_id, orjson.dumps(record), partition_key)
 
     def of_item(self, key: bytes, stored: bytes, at: int | None = None) -> None:
-        """Kinesis gets only changes."""
+        """Return None, because Kinesis gets only changes and no existing items."""
 
 
 def as_uuid(digits: str) -> str:
@@ -235,7 +238,7 @@ def as_uuid(digits: str) -> str:
 
 
 def _encoded_twice(value: Json) -> Json:
-    """DynamoDB puts binary values into base64 once more for Kinesis."""
+    """Encode binary values in base64 once more, as DynamoDB does for Kinesis."""
     ((kind, content),) = value.items()
     again: Any = content
     if kind == "B":

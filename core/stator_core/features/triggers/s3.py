@@ -35,7 +35,7 @@ _LINES_AT_ONCE: Final = 256
 
 
 class Destination(NamedTuple):
-    """`prefix` is empty or ends with a slash.
+    """Where objects go, and when. `prefix` is empty or ends with a slash.
 
     An object is due when its lines have `size` bytes, or its first change is `seconds` old.
     """
@@ -46,13 +46,13 @@ class Destination(NamedTuple):
     seconds: int
 
     def seconds_under(self, settings: Settings) -> int:
-        """No record may wait so long that its mapping gives it up as too old."""
+        """Return how long a change may wait: never so long that it is given up as too old."""
         age = settings.record_age_seconds
         return self.seconds if age == ENDLESS else min(self.seconds, age // 2)
 
 
 def destination_of(url: str) -> Destination:
-    """Raises ValueError, whose text does not show the URL: it may have a password."""
+    """Parse a bucket's URL. Raises ValueError, without the URL, which may have a password."""
     if (found := _URL.fullmatch(url)) is None:
         raise ValueError(f"give {FORM}; the endpoint and credentials are the object store's")
     folders = found[2].removesuffix("/").split("/") if found[2] else []
@@ -93,7 +93,7 @@ class Tally(ObjectBatch):
 
 
 def read_at(item: Record, stamp: int) -> Record:
-    """The line of an existing item that was read when its partition's feed ended at `stamp`.
+    """Mark the line of an existing item as read when its partition's feed ended at `stamp`.
 
     Its SequenceNumber cannot place it among the changes. That is the timestamp of its last write,
     which in a global table is by another Region's clock, and may be greater than that of a later
@@ -104,7 +104,9 @@ def read_at(item: Record, stamp: int) -> Record:
 
 
 def object_of(prefix: str, records: Sequence[Record], now: float) -> tuple[str, bytes]:
-    """Its name and content. Existing items and dead letters go to the start of the present hour.
+    """Return an object's name and content.
+
+    Existing items and dead letters go to the start of the present hour.
 
     It is long work, and holds the interpreter only for a few lines at a time.
     """

@@ -26,7 +26,7 @@ _LIKE_OWN_FIELD: Final = re.compile(
 
 
 def id_of(keys: Item) -> str:
-    """`keys` has the partition key first. No two keys of a table have the same id.
+    """Return a document's id. `keys` has the partition key first. No two keys share an id.
 
     Before a sort key, a backslash escapes each `|` and backslash of the partition key. An id of 512
     bytes or more ends in its SHA-256 and has exactly 512, so it differs from all shorter ones.
@@ -42,7 +42,10 @@ def id_of(keys: Item) -> str:
 
 
 def document_of(item: Item) -> Json:
-    """For orjson. A name like one of the index's own fields gets one more underscore."""
+    """Return an item's document for orjson.
+
+    A name like the index's own gets one more underscore.
+    """
     return {
         "_" + name if name[:1] == "_" and _LIKE_OWN_FIELD.fullmatch(name) else name: _plain(value)
         for name, value in item.items()
@@ -50,14 +53,14 @@ def document_of(item: Item) -> Json:
 
 
 def is_current(record: Record, item: Item | None) -> bool:
-    """Whether a record shows its item as that is now. None: the item is absent."""
+    """Return whether a record shows its item as that is now. `item` is None if it is absent."""
     if item is not None:
         number_set_order.reorder(item)  # as a record has them
     return bool(orjson.loads(record.json)["dynamodb"].get("NewImage") == item)
 
 
 def _plain(value: AttributeValue) -> Any:
-    """A number keeps all its digits. A set becomes an array, and a binary its base64."""
+    """Convert a value to plain JSON. Numbers keep all digits, sets are arrays, binaries base64."""
     if "S" in value:  # the usual type
         return value["S"]
     ((kind, content),) = value.items()

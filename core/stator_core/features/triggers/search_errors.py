@@ -51,10 +51,13 @@ FIELDS_REMEDY: Final = (
 
 
 def is_caused_by_document(status: int, error: Any, key_names: Collection[str]) -> bool:
-    """Every document has `key_names`, so a strict mapping that lacks one of them refuses all."""
+    """Return whether an error is one document's fault.
+
+    A strict mapping that lacks one of `key_names` is not, because every document has them.
+    """
     causes = [*_causes(error)]
     if status != 400:
-        return type_of(error) == "find_match"  # The dissect CPU reports a mismatch as 500.
+        return type_of(error) == "find_match"  # The dissect processor reports this as 500.
     for _, reason in causes:
         not_mapped = _NOT_MAPPED.match(reason)
         if _TEMPLATE_REASONS.match(reason) or (not_mapped and not_mapped[1] in key_names):
@@ -108,7 +111,10 @@ def _field_count(field: Json) -> int:
 
 
 def _reasons_of(error: Any) -> str:
-    """Each is cut, because the first may quote a long value and the next says what is wrong."""
+    """Join an error's reasons.
+
+    Each is cut, because the first may quote a long value and the next says what is wrong.
+    """
     return ": ".join(reason[:220] for _, reason in _causes(error) if reason)
 
 

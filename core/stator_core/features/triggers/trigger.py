@@ -1,7 +1,7 @@
 """A trigger as the control role keeps it, and its `Definition` as partitions' leaders get it.
 
 Their JSON is stored and on the wire, as version 1. Golden bytes in
-tests/core/features/triggers/test_trigger.py pin it. Release 0.2.0 refuses members that it does not
+tests/core/features/triggers/test_trigger.py pin it. Version 0.2.0 refuses members that it does not
 know, so later ones are stored in `Trigger.shown`, and are on the wire as `additions_of` gives them.
 It would use up retries on a protocol that it does not know, so such a target is only an addition.
 """
@@ -41,7 +41,7 @@ Protocol = Literal["invoke", "cloudevents", "kinesis", "opensearch", "s3", "sns"
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """Those of an event source mapping that say how records are sent. The defaults are Lambda's."""
+    """A mapping's settings for how records are sent. The defaults are Lambda's."""
 
     batch_size: int = 100
     batching_window_seconds: int = 0
@@ -56,10 +56,11 @@ class Settings:
 
 @dataclass(frozen=True, slots=True)
 class Trigger:
-    """`function` is a name, or for Kinesis a stream's ARN.
+    """An event source mapping or Kinesis destination, as the control role stores it.
 
-    `shown` has members that the API only shows again. `owner` names a `Trigger` object, if one made
-    it. `ended`: when its stream was found disabled, or its table gone.
+    `function` is a name, or for Kinesis a stream's ARN. `shown` has members that the API only shows
+    again. `owner` names the `Trigger` object that made it, if any. `ended` is when its stream was
+    found disabled, or its table gone.
     """
 
     feed: TableTrigger
@@ -82,8 +83,8 @@ class Trigger:
 class Target:
     """Where the requests for a function go. `headers` may be secret.
 
-    `concurrency`: so many requests at once go to the URL from each process. `limit`: so many calls
-    at once go to it from all processes together.
+    `concurrency` bounds the requests at once to the URL from each process, and `limit` the calls at
+    once from all processes together.
     """
 
     url: str
@@ -95,7 +96,7 @@ class Target:
 
     @property
     def has_own_scheme(self) -> bool:
-        """Whether it is bound by a URL such as sqs+https://. Release 0.2.0 knows none of these."""
+        """Whether it is bound by a URL such as sqs+https://. Version 0.2.0 knows none of these."""
         return self.protocol not in ("invoke", "cloudevents", "kinesis")
 
     @property
@@ -113,11 +114,13 @@ class Target:
 
 @dataclass(frozen=True, slots=True)
 class Definition:
-    """`target` None: nothing is bound to the function. `dead_letters`: how their table is.
+    """What a partition's leader needs to know to deliver for a trigger.
 
-    `function_arn` is the ARN by which the function is called, with its version or alias.
+    `target` is None if nothing is bound to the function. `dead_letters` is the state of their
+    table. `function_arn` is the ARN by which the function is called, with its version or alias.
     `on_failure` is the queue or topic that is told of what is given up, if one is bound.
-    `has_fed_index`: its target is a search index that has taken records of this trigger before.
+    `has_fed_index` says that its target is a search index that has taken records of this trigger
+    before.
     """
 
     uuid: str
@@ -141,12 +144,12 @@ def trigger_of(stored: Json) -> Trigger:
 
 
 def target_json(target: Target) -> Json:
-    """Without its limit."""
+    """Return a target as JSON, without its limit."""
     return {name: each for name, each in asdict(target).items() if name != "limit"}
 
 
 def definition_json(definition: Definition) -> Json:
-    """Without what `additions_of` gives."""
+    """Return a definition as JSON, without the members that `additions_of` returns."""
     target = definition.target
     told = target_json(target) if target and not target.has_own_scheme else None
     members = asdict(definition) | {"target": told}

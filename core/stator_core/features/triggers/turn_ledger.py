@@ -21,19 +21,25 @@ class Ticket(NamedTuple):
 
 
 class TurnLedger:
-    """Times are seconds of one monotonic clock."""
+    """Queues tickets, and grants turns in order. Times are seconds of one monotonic clock."""
 
     def __init__(self) -> None:
         self._waiting: dict[Ticket, float] = {}  # when each expires, in the order of asking
         self._taken: dict[Ticket, float] = {}
 
     def enqueue(self, ticket: Ticket, now: float) -> None:
-        """A ticket that asks again keeps its place, or the turn whose grant it has not heard of."""
+        """Queue a ticket.
+
+        One that asks again keeps its place, or a turn that it has not heard of.
+        """
         self._expire(now)
         (self._taken if ticket in self._taken else self._waiting)[ticket] = now + OFFER_SECONDS
 
     def grant(self, ticket: Ticket, now: float) -> bool:
-        """Whether it has its turn. Nobody passes the first in the queue, whatever their limits."""
+        """Grant a ticket its turn if possible, and return whether it has it.
+
+        Nobody passes the first in the queue, whatever their limits.
+        """
         self._expire(now)
         if ticket in self._taken:
             return True
@@ -45,7 +51,7 @@ class TurnLedger:
         return True
 
     def hold(self, ticket: Ticket, now: float, seconds: float) -> None:
-        """Its call may run for so long, whoever has granted it. With 0 it has ended."""
+        """Let a ticket's call run for `seconds`, whoever has granted it. With 0 it has ended."""
         self._waiting.pop(ticket, None)
         self._taken[ticket] = now + seconds
         self._expire(now)

@@ -37,14 +37,14 @@ AGE_SECONDS_MAX: Final = 3_600.0
 PAUSE_SECONDS_MIN: Final = 1.0
 PAUSE_SECONDS_MAX: Final = 60.0
 SAVED_AT_ONCE: Final = 100
-# Release 0.2.0 refuses a further member of an `Action`, so this is stored in its event.
+# Version 0.2.0 refuses a further member of an `Action`, so this is stored in its event.
 CALLED_AS: Final = "statorFunctionArn"
 SENT, FAILED, EXPIRED, DROPPED = OUTCOMES = "sent", "failed", "expired", "dropped"
 
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """`since`: when the alarm changed its state."""
+    """An event to send for an alarm. `since` is when the alarm changed its state."""
 
     alarm: str
     function: str
@@ -54,7 +54,7 @@ class Action:
 
 @dataclass(slots=True)
 class Waiting:
-    """`due` is a time of the loop."""
+    """An action that waits to be sent. `due` is a time of the event loop."""
 
     action: Action
     due: float = 0.0
@@ -63,14 +63,14 @@ class Waiting:
 
 @dataclass(slots=True)
 class Queue:
-    """Of one function. `waiting` is by the names of the records, the oldest first."""
+    """One function's actions. `waiting` is by the names of their records, the oldest first."""
 
     waiting: dict[str, Waiting] = field(default_factory=dict)
     news: asyncio.Event = field(default_factory=asyncio.Event)
     counts: Counter[str] = field(default_factory=Counter)
 
     def next_name(self) -> str:
-        """Of each alarm's oldest, that which is due first."""
+        """Return the name of the action that is due first, among each alarm's oldest."""
         oldest = {it.action.alarm: name for name, it in reversed(self.waiting.items())}
         return min(oldest.values(), key=lambda name: (self.waiting[name].due, name))
 
@@ -81,7 +81,10 @@ def _stored_event(action: str, before: Json, after: Json) -> Json:
 
 
 class AlarmActions:
-    """A function that a `Trigger` object has bound is that object's own, and gets none."""
+    """Stores and sends alarms' actions.
+
+    A function that a `Trigger` object has bound gets none, because it is that object's own.
+    """
 
     def __init__(self, role: ControlRole, kept: Control, alarms: Alarms) -> None:
         self._records = Records(role.store, KIND, role.life.storage_failed)
@@ -96,7 +99,7 @@ class AlarmActions:
         role.add_metrics(self.families)
 
     def take(self, changes: Sequence[tuple[Json, Json]]) -> None:
-        """Alarms before and after their changes of state. Raises StorageFailed."""
+        """Queue the actions of alarms, given before and after a change. Raises StorageFailed."""
         now = self._role.clock.now()
         actions = (
             Action(after["AlarmName"], function, now, _stored_event(arn, before, after))
@@ -165,7 +168,7 @@ class AlarmActions:
         waiting.due = asyncio.get_running_loop().time() + next(waiting.pauses)
 
     async def _send(self, action: Action) -> str | None:
-        """Returns the problem, as the log may have it. Raises StoreAway."""
+        """Send an action, and return its problem in the log's form, or None. Raises StoreAway."""
         if (target := self._target_of(action.function)) is None:
             return "Nothing is bound to it any more"
         await self._role.leadership.confirm()
@@ -176,12 +179,15 @@ class AlarmActions:
         return (await self._call(definition, sent)).for_log
 
     def _target_of(self, function: str) -> Target | None:
-        """A search index or a bucket takes only a table's changes."""
+        """Return a function's target, or None. A search index or bucket takes no alarms."""
         target = self._functions.of_flags.get(function)
         return target if target and target.protocol in ("invoke", *MESSAGE_PROTOCOLS) else None
 
     def _end(self, function: str, names: list[str], outcome: str) -> None:
-        """Raises StorageFailed."""
+        """Remove actions from the queue and the store, and log the outcome.
+
+        Raises StorageFailed.
+        """
         queue = self._queues[function]
         names = [name for name in names if name in queue.waiting]  # One is dropped in its call.
         self._records.save(dict.fromkeys(names))

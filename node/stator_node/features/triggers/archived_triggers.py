@@ -85,7 +85,10 @@ class ArchivedTriggers:
             await rest(self._news, ROUND_SECONDS)
 
     async def _give(self, table: Table, record: Json) -> None:
-        """Safe to do twice. What the table has got meanwhile stays."""
+        """Give a restored table its destinations and mappings.
+
+        It is safe to do twice, and what the table has got meanwhile stays.
+        """
         for each in record["destinations"]:
             self._destinations.restore(table, Destination(**each))
         for old in map(trigger_of, record["mappings"] if table.stream_view else ()):

@@ -23,7 +23,7 @@ KIND: Final = "dead-letters"
 
 
 class DeadLetterKeeping:
-    """`source` is always the name of the table that the trigger is on."""
+    """Manages the tables of dead letters. `source` always names the table that a trigger is on."""
 
     def __init__(self, role: ControlRole) -> None:
         self._records = Records(role.store, KIND, role.life.storage_failed)
@@ -39,7 +39,7 @@ class DeadLetterKeeping:
         return "full" if size >= dead_letters.TABLE_BYTES_MAX else "ready"
 
     async def make(self, source: str) -> None:
-        """One step towards `ready`. Raises DynamoDBError, StorageFailed."""
+        """Take one step towards a `ready` table. Raises DynamoDBError or StorageFailed."""
         name = dead_letters.table_name(source)
         table, record = self._catalog.tables.get(name), self._records.get(name)
         if table is None:
@@ -71,7 +71,7 @@ class DeadLetterKeeping:
         return {name: {"version": 1} for name in ready}
 
     def restore(self, archived: ByName) -> None:
-        """The restore of the pool has just begun these tables. Raises StorageFailed."""
+        """Adopt the tables that the pool's restore has just begun. Raises StorageFailed."""
         tables = filter(None, map(self._catalog.tables.get, archived))
         self._records.save({it.name: {"table_id": it.table_id, "is_ready": True} for it in tables})
 

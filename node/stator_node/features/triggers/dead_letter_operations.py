@@ -49,7 +49,7 @@ class DeadLetterOperations:
         return {"Deleted": len(letters)} | _next(marker)
 
     async def _redrive(self, body: Json, _: Caller) -> Json:
-        """One call at a time for each trigger, so that two clients do not send a letter twice."""
+        """Send dead letters again. A trigger has one call at a time, so no letter is sent twice."""
         trigger = self._trigger(body)
         call = self._calls.get(trigger.uuid)
         if call is None or (call.done() and not body.get("Continue")):
@@ -92,7 +92,10 @@ class DeadLetterOperations:
         return answer | (_next(marker) if outcome.problem is None else {"Problem": outcome.problem})
 
     async def _drop_outdated(self, source: str, letters: list[Letter]) -> list[Letter]:
-        """Returns the others. A search index may have forgotten that their items were deleted."""
+        """Delete the letters whose items have changed since, and return the others.
+
+        A search index may have forgotten that their items were deleted.
+        """
         tables = self._kept.dead_letters
         current: list[Letter] = []
         outdated: list[Letter] = []
@@ -103,7 +106,7 @@ class DeadLetterOperations:
         return current
 
     async def _read(self, trigger: Trigger, body: Json, limit: int) -> tuple[list[Letter], str]:
-        """Nothing is taken from a table of that name that somebody else has made."""
+        """Read a page of letters, but none from a table of that name that somebody else made."""
         if self._kept.service.definition(trigger).dead_letters == "absent":
             return [], ""
         after = body.get("Marker", "")

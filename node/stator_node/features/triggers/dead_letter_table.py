@@ -32,7 +32,7 @@ Execute = Callable[[str, Json], bytes | Pending[bytes]]
 
 
 class DeadLetterTables:
-    """`source` is always the name of the table that the trigger is on."""
+    """Accesses the tables of dead letters. `source` always names the table that a trigger is on."""
 
     def __init__(self, execute: Execute, clock: Clock) -> None:
         self._execute = execute
@@ -49,7 +49,7 @@ class DeadLetterTables:
     async def read(
         self, source: str, uuid: str, after: str, limit: int
     ) -> tuple[list[Letter], str]:
-        """The oldest after a marker, and the marker to go on from; empty at the end."""
+        """Return the oldest letters after a marker, and the next marker, which is "" at the end."""
         items: list[Item] = []
         letters: list[Letter] = []
         last = after
@@ -68,7 +68,7 @@ class DeadLetterTables:
             last = page["LastEvaluatedKey"]["letter"]["S"]
 
     async def item_of(self, source: str, letter: Letter) -> Item | None:
-        """The item of the source that a letter is about, as it is now."""
+        """Return the item of the source table that a letter is about, as it is now."""
         key = orjson.loads(letter.record.json)["dynamodb"]["Keys"]
         found = await self._ask(
             "GetItem", {"TableName": source, "Key": key, "ConsistentRead": True}

@@ -44,7 +44,7 @@ NO_LEADERS: Final = "Not all partitions of the table have a leader that knows of
 
 
 class Destinations:
-    """`target` gives the endpoint; None: there is none."""
+    """Manages the Kinesis destinations. `target` returns the endpoint, or None if there is none."""
 
     def __init__(
         self, role: ControlRole, kept: Control, target: Callable[[], Target | None]
@@ -65,14 +65,14 @@ class Destinations:
         role.run(self.run)
 
     def enabled(self) -> Iterator[tuple[str, Destination]]:
-        """Each with its table's name."""
+        """Yield each enabled destination with its table's name."""
         for table_id, record in self._records.items():
             newest = self._known(table_id)[0]
             if newest.status in ("ENABLING", "ACTIVE", "UPDATING") and self._table(table_id):
                 yield record["table_name"], newest
 
     def restore(self, table: Table, ended: Destination) -> None:
-        """Unless the table has had one. Raises StorageFailed."""
+        """Store an archived destination, unless the table has had one. Raises StorageFailed."""
         if table.table_id not in self._records:
             self._store(table, ended)
             self._news.set()
@@ -131,7 +131,7 @@ class Destinations:
         return status in ("ENABLING", "UPDATING", "DISABLING") or self._table(table_id) is None
 
     async def _work(self, table_id: str) -> None:
-        """One try. While there is work, `run` begins the next."""
+        """Try once to settle a table's destination. While there is work, `run` tries again."""
         newest = self._known(table_id)[0]
         try:
             if (table := self._table(table_id)) is None:
@@ -152,7 +152,7 @@ class Destinations:
             del self._working[table_id]
 
     async def _settled(self, table: Table, destination: Destination) -> Destination | None:
-        """None: not all leaders go by it yet."""
+        """Return the destination in its final state, or None until all leaders follow it."""
         trigger = self._service.triggers.get(destination.uuid)
         if destination.status == "DISABLING":
             if trigger is not None and not await self._drain(trigger):
@@ -191,7 +191,7 @@ class Destinations:
         return NO_ENDPOINT
 
     async def _drain(self, trigger: Trigger) -> bool:
-        """Until the changes so far are sent. Those that are left after that are logged as lost.
+        """Wait until the changes so far are sent. Those left after a time limit are logged as lost.
 
         Returns False if a partition has not reported, so that nobody knows what is left.
         """

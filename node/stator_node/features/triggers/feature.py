@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 class Triggers(Feature):
-    """Set `call` to reach functions in another way than by HTTP."""
+    """The feature of triggers. Set `call` to reach functions in another way than by HTTP."""
 
     operations = (*OPERATIONS, *kinesis_destinations.OPERATIONS)
     kept: Control  # of the present control role

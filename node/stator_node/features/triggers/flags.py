@@ -64,7 +64,10 @@ def _add_with_handlers(parser: argparse.ArgumentParser) -> None:
 
 
 def _add(parser: argparse.ArgumentParser, targets: str = "", processes: str = "") -> None:
-    """`targets` and `processes` extend the help of `--function` and `--function-concurrency`."""
+    """Add the flags.
+
+    `targets` and `processes` extend the help of `--function` and `--function-concurrency`.
+    """
     flags = group(parser, topics.TRIGGERS)
     flags.add_argument(
         "--function",
@@ -140,7 +143,7 @@ def _functions(
 def _function(
     name: str, target: str, parsed: argparse.Namespace, runs_handlers: bool
 ) -> FunctionSettings:
-    """Raises ValueError, whose text does not show the target: it may have a password."""
+    """Parse a `--function`. Raises ValueError, without the target, which may have a password."""
     timeout, concurrency = parsed.function_timeout or TIMEOUT_SECONDS, parsed.function_concurrency
     if limit := parsed.function_maximum_concurrency:
         concurrency = min(concurrency or limit, limit)
@@ -179,7 +182,10 @@ def _is_url(text: str) -> bool:
 
 
 def _has_other_scheme(text: str, aws_folder: Path | None) -> bool:
-    """Raises ValueError for a URL that no protocol takes."""
+    """Return whether it is the URL of an index, bucket, queue or topic.
+
+    Raises ValueError for a URL that no protocol takes.
+    """
     if "://" not in text:
         return False
     from stator_node.features.triggers.targets import binding, protocols

@@ -1,7 +1,7 @@
 """The functions: names that are bound to targets, by flags or by `Trigger` objects.
 
     function/NAME   a record of the control store, version 1: the target, its headers sealed
-    target/NAME     the same for a target with a scheme of its own, which release 0.2.0 would hand
+    target/NAME     the same for a target with a scheme of its own, which version 0.2.0 would hand
                     to nodes that cannot call it. Where a name has both, the former is the newer
 
 No request of a client binds one, so nobody else chooses where requests go.
@@ -30,7 +30,11 @@ KIND_WITH_SCHEME: Final = "target"
 
 
 class Functions(Mapping[str, Target]):
-    """`of_flags` lasts as long as the process, and wins. `on_changed` is called after a change."""
+    """The targets by function name.
+
+    `of_flags` lasts as long as the process, and takes precedence. `on_changed` is called after a
+    change.
+    """
 
     def __init__(self, role: ControlRole) -> None:
         self.of_flags: dict[str, Target] = {}
@@ -53,14 +57,14 @@ class Functions(Mapping[str, Target]):
         return len({*self.of_flags, *self._stored})
 
     def bound_to(self, arn: str) -> str | None:
-        """The function that a flag has bound to the queue or topic with exactly this ARN."""
+        """Return the function that a flag has bound to the queue or topic with exactly this ARN."""
         for name, target in self.of_flags.items():
             if target.protocol in MESSAGE_PROTOCOLS and arn_of(target) == arn:
                 return name
         return None
 
     def bind(self, name: str, target: Target | None) -> None:
-        """Durably; None unbinds it. Raises StorageFailed."""
+        """Bind a name to a target durably, or unbind it with None. Raises StorageFailed."""
         if target is None:
             for records in (self._with_scheme, self._records):
                 _remove(records, name)
@@ -89,7 +93,7 @@ class Functions(Mapping[str, Target]):
 
 
 def arn_of(target: Target) -> str | None:
-    """That of a queue, a topic, or the objects in a bucket.
+    """Return the ARN of a queue, a topic or a bucket's objects, or else None.
 
     An index's ARN has an account and a domain, and its URL tells neither.
     """
@@ -102,7 +106,7 @@ def arn_of(target: Target) -> str | None:
 
 
 def on_failure_name(owner: str) -> str:
-    """That by which the OnFailure destination of a `Trigger` object is bound."""
+    """Return the name under which a `Trigger` object's OnFailure destination is bound."""
     return f"{owner}/on-failure"
 
 

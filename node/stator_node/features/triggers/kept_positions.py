@@ -21,13 +21,13 @@ OF_THE_POOL_MAX: Final = 1_000
 
 
 class KeptPositions:
-    """Every change raises StorageFailed."""
+    """The kept mappings. Every change may raise StorageFailed."""
 
     def __init__(self, store: ItemStore, storage_failed: Callable[[StorageFailed], None]) -> None:
         self.records = Records(store, "kept-trigger", storage_failed)
 
     def add(self, record: Record, uuid: str, now: float) -> None:
-        """The oldest ones make room."""
+        """Keep a deleted object's mapping, and drop the oldest ones beyond the limits."""
         newest = sorted(self.records, key=lambda it: self.records[it]["until"], reverse=True)
         table_id = record["trigger"]["table_id"]
         of_table = [it for it in newest if self.records[it]["trigger"]["table_id"] == table_id]

@@ -30,7 +30,10 @@ OLDER_NODE = "Storage node {} is of a release without this kind of target: finis
 
 
 class Reports(NamedTuple):
-    """Those of each process, by UUID. `is_whole`: every node that runs has the definitions."""
+    """Each process's progress by UUID.
+
+    `is_whole` means that all running nodes have the definitions.
+    """
 
     progress: list[dict[str, Progress]]
     is_whole: bool
@@ -38,7 +41,7 @@ class Reports(NamedTuple):
 
 class Leaders(Protocol):
     def check_able(self) -> None:
-        """Raises ServiceUnavailable while a table's description must not name a trigger."""
+        """Raise ServiceUnavailable while a table's description must not name a trigger."""
 
     def have(self, table: Table) -> bool:
         """Return whether each of its partitions has a leader, and that has its triggers."""
@@ -50,7 +53,10 @@ class Leaders(Protocol):
 
 
 class LocalLeaders:
-    """It watches the partitions only once there is a trigger, because each write pays for that."""
+    """The leaders of one process.
+
+    It watches the partitions only once there is a trigger, because each write pays for that.
+    """
 
     def __init__(self, partitions: LedPartitions, deliverers: Deliverers) -> None:
         self._partitions = partitions
@@ -58,7 +64,7 @@ class LocalLeaders:
         self._unwatch: Callable[[], None] | None = None
 
     def check_able(self) -> None:
-        """There is no other process."""
+        """Do nothing, because no other process could be too old for triggers."""
 
     def have(self, table: Table) -> bool:
         return True
@@ -73,7 +79,7 @@ class LocalLeaders:
         return Reports([self._deliverers.report()], True)
 
     def stop(self) -> None:
-        """The next start sends nothing twice, but what is being sent now."""
+        """Save the cursors and stop, so that the next start repeats only what is being sent now."""
         if self._unwatch is not None:
             self._unwatch()
         self._deliverers.save_cursors()
@@ -83,7 +89,7 @@ class LocalLeaders:
 class ClusterLeaders:
     def __init__(self, view: ClusterView) -> None:
         self._view = view
-        # The partitions in each node's last report. None: an older release does not name them.
+        # The partitions in each node's last report. An older version's is None: it names none.
         self._reported: dict[str, set[int] | None] = {}
 
     def check_able(self) -> None:

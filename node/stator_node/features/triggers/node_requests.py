@@ -3,9 +3,9 @@
     request   {"version", "definitions"?}   all `Definition`s, where the node has another version
     answer    {"version", "progress"}       with that version: a `Progress` by UUID
 
-With the definitions comes "additions", by UUID: their members that release 0.2.0 does not know.
+With the definitions comes "additions", by UUID: their members that version 0.2.0 does not know.
 Its answer lacks "knows_schemes", by which a node says that it reads a target among them.
-The answer's "led", which releases up to 0.3.0 lack, names the partitions in the progress.
+The answer's "led", which 0.3.0 and earlier lack, names the partitions in the progress.
 
 The definitions are only in memory, since a target's headers may be secret.
 """
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 
 class TriggerRequests:
-    """Make it before the node starts."""
+    """Answers a storage node's requests about triggers. Create it before the node starts."""
 
     def __init__(self, node: Node, call: Call) -> None:
         self._host, self._calls = node.host, node.partition_calls
@@ -72,7 +72,11 @@ class TriggerRequests:
         request.answer(Status.RESULT, orjson.dumps(answer | {"knows_schemes": True, "led": led}))
 
     def _cursor_of(self, table: Table, partition_id: int, name: str) -> int:
-        """Any replica's is in the log. After a split one is here, until it moves."""
+        """Return how far a partition has delivered.
+
+        Any replica's cursor will do, because cursors are in the log. After a split a replica is on
+        this node, until it moves.
+        """
         hosted = self._host.partitions.get(partition_id)
         if hosted and hosted.state and not hosted.rebuilding and not hosted.stopped:
             if (cursor := hosted.state.cursor(name)) is not None and hosted.raft.leader:
@@ -110,7 +114,7 @@ class TriggerRequests:
 
     @cached_property
     def _router(self) -> ClusterRouter:
-        """A node loads a gateway's code only for its first dead letter."""
+        """The router for dead letters. A node loads a gateway's code only for the first one."""
         from stator_node.engine.routing.router import ClusterRouter
 
         return ClusterRouter(self._calls.view, self._calls, {})

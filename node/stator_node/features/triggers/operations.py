@@ -211,7 +211,11 @@ class TriggerOperations:
             raise members.invalid(HAS_NO_WINDOWS)
 
     def _is_visible(self, trigger: Trigger, caller: Caller) -> bool:
-        """With `--strict` alone, one catalog has the tables of Regions that are kept apart."""
+        """Return whether the caller sees a trigger as a mapping.
+
+        With `--strict` but no `--regions`, one catalog has the tables of Regions that are kept
+        apart.
+        """
         if not mappings.is_mapping(trigger):
             return False
         is_apart = self._is_strict and self._role.ask_region is None
@@ -241,7 +245,7 @@ class TriggerOperations:
 
 
 def _page(names: Iterable[str], body: Json) -> tuple[list[str], Json]:
-    """Those that are asked for, and the member that says where to go on."""
+    """Return one page of the names, and the NextMarker member if more follow."""
     rest = sorted(each for each in names if each > body.get("Marker", ""))
     page = rest[: min(body.get("MaxItems", PAGE_MAX), PAGE_MAX)]
     return page, {"NextMarker": page[-1]} if len(rest) > len(page) else {}

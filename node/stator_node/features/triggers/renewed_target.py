@@ -19,12 +19,12 @@ KINESIS_TIMEOUT_SECONDS: Final = 10.0
 
 
 class RenewedTarget:
-    """`read` raises ValueError. `flag` says in messages which target it is."""
+    """Keeps a target fresh. `read` may raise ValueError. `flag` names the target in messages."""
 
     def __init__(
         self, flag: str, read: Callable[[], Target], now: Callable[[], float] = time.monotonic
     ) -> None:
-        """Raises CannotStart."""
+        """Read the target for the first time. Raises CannotStart."""
         self._flag = flag
         self._read = read
         self._now = now
@@ -36,7 +36,7 @@ class RenewedTarget:
             raise CannotStart(f"{flag}: {error}") from None
 
     def target(self) -> Target:
-        """While the credentials cannot be read, it has the last ones."""
+        """Return the target. While its credentials cannot be read, it keeps the last ones."""
         if self._now() - self._read_at >= READ_SECONDS:
             self._read_at = self._now()
             try:
@@ -51,7 +51,7 @@ class RenewedTarget:
 def kinesis_endpoint(
     url: str, folder: Path | None, now: Callable[[], float] = time.monotonic
 ) -> RenewedTarget:
-    """The target of all Kinesis destinations. Raises CannotStart.
+    """Return the target of all Kinesis destinations. Raises CannotStart.
 
     Without a `folder` the environment has the credentials. Nothing else is asked for them.
     """

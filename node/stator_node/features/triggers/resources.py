@@ -30,7 +30,7 @@ class TriggerResources:
         }
 
     def _mapping(self, name: str) -> Iterator[Resource]:
-        """Once with its function, and once with the one that may follow the UUID after a slash."""
+        """Yield a mapping with its function, and again with one that follows `UUID/` in `name`."""
         uuid, _, other = name.partition("/")
         for it in filter(mappings.is_mapping, self._named(uuid)):
             arn, tags = mappings.arn_of(it), tuple(mappings.tags_in(it).items())
@@ -55,7 +55,7 @@ class TriggerResources:
             yield Resource(mappings.source_arn(it), (), policy)
 
     def _items(self, uuid: str) -> Iterator[Resource]:
-        """Its table, if it gets more than a stream shows."""
+        """Yield a trigger's table, if the trigger gets more than a stream shows."""
         for it in self._named(uuid):
             if it.feed.has_items or not mappings.is_mapping(it):
                 yield from self._table(uuid)

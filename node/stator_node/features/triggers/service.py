@@ -63,9 +63,10 @@ LOSSES: Final = {
 
 @dataclass(slots=True)
 class Status:
-    """`counts` are those since its creation. `is_settled`: all leaders go by its last change.
+    """What the control role knows of a trigger's delivery.
 
-    Unless `is_complete`, some partition has not reported, and the true lag may be greater.
+    `counts` are those since its creation. `is_settled` means that all leaders follow its last
+    change. Unless `is_complete`, some partition has not reported, and the true lag may be greater.
     """
 
     progress: Progress = field(default_factory=Progress)
@@ -76,7 +77,7 @@ class Status:
 
 
 class TriggerService:
-    """`triggers` and `statuses` are by UUID, and only for reading.
+    """Keeps the triggers. `triggers` and `statuses` are by UUID, and only for reading.
 
     `kinesis` gives the target of all Kinesis destinations, or None if there is no endpoint.
     """
@@ -106,7 +107,7 @@ class TriggerService:
         role.before_undeletion.append(self._before_undeletion)
 
     async def save(self, trigger: Trigger) -> None:
-        """A new or changed one. Returns when it is in force, or after `SETTLE_SECONDS`.
+        """Store a new or changed trigger, and wait up to `SETTLE_SECONDS` until it is in force.
 
         It is on record before anything is awaited. Raises DynamoDBError, StorageFailed.
         """
@@ -121,7 +122,7 @@ class TriggerService:
         await self._spread(lambda: uuid not in self.statuses or self.statuses[uuid].is_settled)
 
     async def delete(self, uuid: str) -> None:
-        """The same. Its dead letters stay until they expire."""
+        """Delete a trigger, and wait as `save` does. Its dead letters stay until they expire."""
         self._records.save({uuid: None})
         del self.triggers[uuid], self.statuses[uuid]
         change = self._changes + 1
@@ -167,7 +168,10 @@ class TriggerService:
         return self.table_of(trigger) or next(deleted, None)
 
     def reconcile(self, rewind: Rewind) -> None:
-        """A trigger that was deleted since would send its whole stream again, so it is disabled."""
+        """Correct the triggers after a quorum recovery.
+
+        One that may have been deleted since would send its whole stream again, so it is disabled.
+        """
         if not rewind.includes_records:
             return
         for table in self._catalog.tables.values():
@@ -207,7 +211,7 @@ class TriggerService:
             await rest(self.news, SOON_SECONDS if is_soon else ROUND_SECONDS)
 
     def store_counts(self) -> None:
-        """Raises StorageFailed."""
+        """Store the counts that have grown, and log new losses. Raises StorageFailed."""
         changed = {}
         for uuid, status in self.statuses.items():
             news = status.counts - Counter(self._records[uuid]["counts"])
@@ -240,7 +244,7 @@ class TriggerService:
                     await asyncio.sleep(SOON_SECONDS / 5)
 
     async def _round(self) -> bool:
-        """True: all leaders go by the records."""
+        """Tell the leaders the definitions and gather progress. Return whether all follow them."""
         self._note_ends()
         self.kept.expire(self._clock.now())
         self._describe()
@@ -298,7 +302,9 @@ class TriggerService:
                 self._records.save({trigger.uuid: record | {"table": to_json(last)}})
 
     def _describe(self) -> None:
-        """A table names its triggers until the last records of their streams are gone.
+        """Update the triggers that the tables' descriptions name.
+
+        A table names its triggers until the last records of their streams are gone.
 
         An undeleted table has a new TableId, and goes on naming those of its former streams.
         """
@@ -341,6 +347,6 @@ class TriggerService:
 
 
 def _with_past(told: Progress, past: Progress) -> Progress:
-    """A node that has restarted knows no call from before."""
+    """Add the past calls and errors to a report, because a restarted node has forgotten them."""
     last = Progress(0.0, None, past.called_at, past.failed_at, past.last_error)
     return progress.together([told, last])

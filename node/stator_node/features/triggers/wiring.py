@@ -30,7 +30,7 @@ MakeDelivery = Callable[[ControlRole, Call], Delivery]
 
 
 class NoTurn(Exception):
-    """Its text says why."""
+    """A call got no turn. The message says why."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +49,7 @@ class Control:
 def control(
     role: ControlRole, delivery: MakeDelivery, call: Call, kinesis: Callable[[], Target | None]
 ) -> Control:
-    """`kinesis` gives the target of all Kinesis destinations."""
+    """Assemble a control role's triggers. `kinesis` returns the target of Kinesis destinations."""
 
     leaders, tables, turns = delivery(role, call)
     functions = Functions(role)
@@ -70,7 +70,7 @@ def control(
 async def _call_in_turn(
     role: ControlRole, call: Call, turns: Turns, definition: Definition, event: Event
 ) -> Outcome:
-    """A call that has no turn within its timeout fails."""
+    """Call a target, taking a turn if it has a limit. Without a turn in time the call fails."""
 
     async def give_up(reason: str | None) -> None:
         if reason is not None:
@@ -94,7 +94,7 @@ def _limited(target: Target, by: FunctionSettings) -> Target:
 
 
 def _bind_with_credentials(role: ControlRole, function: FunctionSettings, to: Functions) -> None:
-    """Raises CannotStart."""
+    """Bind a function, and keep reading its credentials again. Raises CannotStart."""
 
     def read() -> Target:
         aws_folder = targets_of(role.settings).kinesis_credentials

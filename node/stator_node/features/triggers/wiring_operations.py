@@ -19,7 +19,7 @@ from stator_node.roles.control import ControlRole
 def attach(
     role: ControlRole, kept: Control, kinesis: Callable[[], Target | None], alarms: Alarms
 ) -> None:
-    """Each of these objects adds its operations and its background work to the role."""
+    """Create the objects, each of which adds its operations and background work to the role."""
     TriggerOperations(role, kept)
     DeadLetterOperations(role, kept)
     TriggerResources(role, kept)

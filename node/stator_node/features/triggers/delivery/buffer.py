@@ -24,7 +24,7 @@ READ_SECONDS: Final = 10.0  # Changes and existing items take turns, so neither 
 
 
 class Buffer:
-    """Of the changes behind the timestamp `after`. Make a new one when they are sent.
+    """Measures the changes after the timestamp `after`. Make a new one when they are sent.
 
     Its `definition` is without the mapping's windows, because the target has its own age.
     """
@@ -51,7 +51,10 @@ class Buffer:
         return s3.ObjectBatch(self._destination)
 
     def seconds_left(self) -> float:
-        """0: an object is due. Neither an election nor a clock that is set back delays it."""
+        """Return the seconds until an object is due.
+
+        Neither an election nor a clock that is set back delays it.
+        """
         if not self._tally.records:
             return math.inf
         written = milliseconds_of(self._tally.records[0].stamp) / 1000
@@ -74,7 +77,7 @@ class Buffer:
                 counts.update(filtered)
 
     async def items(self, start: bytes, after: int) -> tuple[list[Record], bytes | None]:
-        """Those of one object from a key on, and the key to go on from, or None.
+        """Return one object's items from the key `start`, and the key to go on from, or None.
 
         They may leave before older changes, because each line says where it belongs among those.
         """

@@ -36,10 +36,10 @@ class Call(Protocol):
 
 @dataclass(slots=True)
 class Calls:
-    """Of one trigger in this process. Times are 0 until there is one.
+    """The state of one trigger's calls in this process. Times are 0 until there is a call.
 
-    A partition holds `objects` while it has an object for a bucket in memory. So that memory grows
-    neither with the number of partitions nor while the store is unavailable.
+    A partition holds `objects` while it has an object for a bucket in memory. Memory therefore
+    grows neither with the number of partitions nor while the store is unavailable.
     """
 
     counts: Counter[str] = field(default_factory=Counter)
@@ -54,7 +54,10 @@ class Calls:
 
 @dataclass(slots=True)
 class DeliveryContext:
-    """`definitions` are by UUID. None: the control role has not told them since the start."""
+    """What deliverers share.
+
+    `definitions` are by UUID, and None until the control role sends them.
+    """
 
     call: Call
     dead_letters: DeadLetterTables

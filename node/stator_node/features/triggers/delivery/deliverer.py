@@ -70,11 +70,11 @@ FOR_DEAD_LETTERS = "The table for dead letters is being created"
 
 
 class Outdated(Exception):
-    """The trigger has changed, or the batch has expired. It goes on from its cursor."""
+    """The trigger has changed or the batch has expired, so delivery restarts at its cursor."""
 
 
 class Deliverer(Consumer):
-    """`interrupt` it when the trigger has changed."""
+    """Delivers one group's changes. Call `interrupt` when the trigger has changed."""
 
     save_seconds = 2.0  # so much is sent twice after an election
     retry_seconds = RETRY_SECONDS, RETRY_SECONDS
@@ -118,7 +118,7 @@ class Deliverer(Consumer):
         super().interrupt()
 
     def waits_for(self, former: Self) -> bool:
-        """Its last call may have the same items."""
+        """Return whether `former` is of the same trigger: its last call may have the same items."""
         return former.uuid == self.uuid
 
     def complain(self, problem: str, for_log: str | None = None) -> None:
@@ -176,7 +176,7 @@ class Deliverer(Consumer):
         return split.parent_id if cursor < split.stamp else None
 
     async def _rest(self, definition: Definition) -> None:
-        """Until there are changes, or the open window ends."""
+        """Wait until there are changes, or the open window ends."""
         seconds = math.inf
         if (window := self._window) is not None:
             left = window.end + WINDOW_GRACE_SECONDS - self._context.clock.now()
@@ -187,7 +187,7 @@ class Deliverer(Consumer):
         await self.rest(seconds)
 
     async def _send_items(self, definition: Definition, start: bytes) -> None:
-        """Some of those that exist, each after its changes so far and before all later ones."""
+        """Send a batch of existing items, each after its changes so far and before later ones."""
         await self.await_earlier_writes()
         batch = Batch(definition.settings)
         following, until = await self._group.items(batch, definition, start, self._sent)
@@ -198,7 +198,7 @@ class Deliverer(Consumer):
         self.position.fill(following)
 
     async def _send_objects(self, definition: Definition) -> None:
-        """For a bucket: an object of changes if one is due, and then one of existing items.
+        """Send a bucket an object of changes if one is due, and then one of existing items.
 
         Objects are few and large, so the cursor is stored after each.
         """
@@ -222,7 +222,7 @@ class Deliverer(Consumer):
             await self.rest(buffer.seconds_left())
 
     def _new_buffer(self, definition: Definition) -> Buffer:
-        """It has a reader of its own, because each reader keeps the pace of one cursor."""
+        """Make a buffer with its own reader, because each reader keeps the pace of one cursor."""
         self._buffer = Buffer(self._group.twin(), definition, self._context.clock, self._sent)
         return self._buffer
 
@@ -235,7 +235,7 @@ class Deliverer(Consumer):
     async def _send_changes(
         self, definition: Definition, until: int, batch: Batch | None = None
     ) -> bool:
-        """One batch of those up to a timestamp. True: there is no other."""
+        """Send one batch of the changes up to `until`, and return whether none is left."""
         if (shard_end := last_shard_end(self.source.shards(), until)) > self._sent:
             await self.source.commit.drain()  # One process may have older changes on their way.
         batch = batch or Batch(definition.settings)
@@ -255,7 +255,7 @@ class Deliverer(Consumer):
         return read.is_all
 
     async def _gather(self, batch: Batch, definition: Definition, until: int) -> Changes:
-        """From its first record on, a batch waits for its batching window or until it is full."""
+        """Fill a batch. From its first record on, it waits out its batching window unless full."""
         now, settings = self.now, definition.settings
         gathers_longer = definition.feeds_index and until == STAMPS
         apart = INDEX_GATHER_SECONDS if gathers_longer else GATHER_SECONDS
@@ -289,7 +289,7 @@ class Deliverer(Consumer):
         self._advance(self._sent)
 
     async def _deliver(self, definition: Definition, records: Sequence[Record]) -> None:
-        """Until each is delivered or given up. Raises Outdated."""
+        """Call the target until each record is delivered or given up. Raises Outdated."""
         attempts = Attempts(records, definition.settings)
         age = definition.settings.record_age_seconds
         if self._redefined.is_set():  # while the batch was read
@@ -380,7 +380,7 @@ class Deliverer(Consumer):
         self.problem, self._unreported_at = None, self.now() if outcome.problem else -math.inf
 
     async def _wait_for_turn(self, problem: str | None) -> None:
-        """Raises Outdated, NotLeading."""
+        """Check that it is still worth waiting for a turn. Raises Outdated or NotLeading."""
         if not self.is_current():
             raise NotLeading
         if problem is not None:
@@ -388,13 +388,13 @@ class Deliverer(Consumer):
         await self.pause(0)
 
     async def confirm(self) -> None:
-        """Before each request. Raises NotLeading."""
+        """Confirm the leadership before each request. Raises NotLeading."""
         await self.source.confirm()
         if not self.is_current():
             raise NotLeading
 
     async def pause(self, seconds: float) -> None:
-        """Within a batch. Raises Outdated, NotLeading."""
+        """Pause within a batch. Raises Outdated or NotLeading."""
         self.save_cursor_if_due()
         if await wait_until_set(self._redefined, seconds) or await self._pass_expired():
             raise Outdated

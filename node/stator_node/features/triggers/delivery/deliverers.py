@@ -63,7 +63,7 @@ class Deliverers:
         self._calls = {uuid: calls for uuid, calls in self._calls.items() if uuid in used}
 
     def report(self) -> dict[str, Progress]:
-        """By UUID. Its counts are told once."""
+        """Return each trigger's progress by UUID. Every count is reported only once."""
         reports = self._progress()
         for uuid, calls in self._calls.items():
             news, calls.reported = dict(calls.counts - calls.reported), calls.counts.copy()

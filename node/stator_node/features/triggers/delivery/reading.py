@@ -23,7 +23,7 @@ ITEMS = Limit(1_024, 1 << 20)
 
 
 class GroupReader:
-    """A group has the items whose partition keys' hashes leave one remainder."""
+    """Reads one group: the items whose partition keys' hashes leave the same remainder."""
 
     def __init__(self, reader: FeedReader, trigger: TableTrigger, group: int) -> None:
         self._reader = reader
@@ -32,7 +32,7 @@ class GroupReader:
         self._group = group
 
     def twin(self) -> GroupReader:
-        """Another of the same group."""
+        """Return another reader of the same group."""
         return GroupReader(FeedReader(self._reader.source), self._trigger, self._group)
 
     async def changes(
@@ -53,7 +53,7 @@ class GroupReader:
         return changes
 
     async def count(self, after: int, until: int) -> tuple[Changes, int]:
-        """Those of one portion, up to the timestamp `until`. No filter is asked."""
+        """Read one portion of changes up to `until`, and count the group's, ignoring filters."""
         changes = await self._counter.changes(after, CHANGES, until)
         records, count = self._records(Settings()), 0
         async for entry in changes:

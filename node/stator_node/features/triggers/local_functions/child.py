@@ -38,11 +38,11 @@ Handler = Callable[[Any, "LambdaContext"], Any]
 
 
 class Missing(Exception):
-    """The module or its handler."""
+    """The module or its handler does not exist."""
 
 
 class CognitoIdentity:
-    """A stream's event has none, but handlers read its members."""
+    """An empty Cognito identity. A stream's event has none, but handlers read its members."""
 
     cognito_identity_id = cognito_identity_pool_id = None
 
@@ -68,7 +68,7 @@ class LambdaContext:
         return max(0, int(1000 * (self._deadline - time.time())))
 
     def w3c(self) -> dict[str, str]:
-        """The caller's trace context, of which a stream has none."""
+        """Return the caller's trace context, which is empty for a stream."""
         return {}
 
     def log(self, msg: object) -> None:
@@ -90,7 +90,7 @@ class RequestFilter(logging.Filter):
 
 
 class JsonFormatter(logging.Formatter):
-    """For AWS_LAMBDA_LOG_FORMAT=JSON. A record's `extra` becomes further members."""
+    """Formats logs for AWS_LAMBDA_LOG_FORMAT=JSON. A record's `extra` becomes further members."""
 
     _USUAL: Final = frozenset((*vars(logging.makeLogRecord({})), "aws_request_id", "tenant_id"))
 
@@ -124,7 +124,11 @@ class Sources:
         self._versions: dict[str, int | None] = {}
 
     def note(self, since: float) -> None:
-        """Those that are new. One that was written meanwhile may have been read before that."""
+        """Note the files of newly loaded modules.
+
+        One that was written after `since` counts as changed, because it may have been read before
+        that.
+        """
         for name in sys.modules.keys() - self._seen if len(sys.modules) > len(self._seen) else ():
             self._seen.add(name)
             path = str(getattr(sys.modules.get(name), "__file__", None) or "")
@@ -174,7 +178,7 @@ def main() -> None:
 
 
 def _end_with_input() -> None:
-    """The handler itself gets an empty input."""
+    """Kill this process group when the parent closes its input. The handler gets an empty input."""
     parent = os.dup(0)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
 
@@ -204,7 +208,7 @@ def _begin_logging() -> RequestFilter:
 
 
 def _load(named: str) -> Handler:
-    """Raises Missing, and whatever the module does."""
+    """Import a handler. Raises Missing, or whatever its module raises."""
     module_name, _, name = named.rpartition(".")
     try:
         module = _import(module_name)
@@ -275,7 +279,9 @@ def _error(kind: str, message: str, request_id: str, trace: list[str]) -> tuple[
 
 
 def _json(value: Any, above: set[int]) -> str:
-    """Unlike `json`, Lambda takes decimals with all digits, bytes, and named tuples as objects.
+    """Encode a result as Lambda does.
+
+    Unlike `json`, it takes decimals with all their digits, bytes, and named tuples as objects.
 
     `above` has the ids of the lists and objects that the value is in.
     """
@@ -305,7 +311,7 @@ def _key(key: object) -> str:
 
 
 def _print(error: Exception) -> None:
-    """Without this program's own frame."""
+    """Print a traceback without this program's own frame."""
     traceback.print_exception(
         error.with_traceback(error.__traceback__ and error.__traceback__.tb_next)
     )

@@ -39,11 +39,11 @@ STOPPING: Final = "The server is stopping"
 
 
 class Missing(NotRun):
-    """The module or the function that the flag names."""
+    """The module or the function that the flag names does not exist."""
 
 
 class Process:
-    """It has ended and is cleared away when `ended` is done."""
+    """One child process. It has ended and is cleared away when `ended` is done."""
 
     def __init__(
         self, name: str, process: asyncio.subprocess.Process, channel: socket.socket
@@ -59,7 +59,7 @@ class Process:
         return self._process.returncode is None
 
     async def ask(self, *event: bytes) -> tuple[int | None, bytes]:
-        """Its next message. Of the kind None: it has ended, and how.
+        """Return the kind and body of the process's next message, or None and how it has ended.
 
         The parts of `event` are sent first. They may be large, so they are not joined.
         """
@@ -111,7 +111,7 @@ class Process:
 
 
 class Handlers:
-    """A `Runner`. Calls wait for `start`, since a handler may use the server while it loads."""
+    """A `Runner` of a handler. Calls wait for `start`, as loading it may use the server."""
 
     def __init__(self, function: FunctionSettings, arn: str) -> None:
         self._function = function
@@ -164,7 +164,10 @@ class Handlers:
             await asyncio.wait(ending, timeout=2 * END_SECONDS)
 
     def _take_idle(self, arn: str) -> Process | None:
-        """None: start one. An idle one of another Region or version makes room for it."""
+        """Take an idle process, or return None if one must be started.
+
+        An idle process of another Region or version is then closed if room is needed.
+        """
         wanted = _variables_of(arn)
         process = next((it for it, its in reversed(self._idle.items()) if its == wanted), None)
         if process is not None:
@@ -176,7 +179,7 @@ class Handlers:
         return process
 
     async def _run(self, process: Process, event: bytes, arn: str) -> Result | None:
-        """None: the process has not taken the event, and is gone."""
+        """Run an event in a process. Return None if the process is gone and has not taken it."""
         seconds, kind = self._function.timeout_seconds, None
         context = orjson.dumps(
             [invocations.trace_id(), str(uuid.uuid4()), arn, time.time() + seconds]
@@ -205,7 +208,7 @@ class Handlers:
         return Result(body, kind == child.ERROR)
 
     async def _load(self, arn: str) -> Process:
-        """Raises NotRun."""
+        """Start a process, and wait until it has loaded the handler. Raises NotRun."""
         process, kind, handler = await self._spawn(arn), None, self._function.handler
         try:
             async with asyncio.timeout(LOAD_SECONDS):
@@ -223,7 +226,7 @@ class Handlers:
         return process
 
     async def _spawn(self, arn: str) -> Process:
-        """Raises NotRun."""
+        """Start a child process. Raises NotRun."""
         if self._is_closed:
             raise NotRun(STOPPING)
         ours, theirs = socket.socketpair()
@@ -252,7 +255,7 @@ class Handlers:
 
 
 def _variables_of(arn: str) -> dict[str, str]:
-    """The part of a process' environment that follows from the ARN by which it is called."""
+    """Return the environment variables that follow from the ARN by which it is called."""
     region, qualifier = region_of(arn), "".join(arn.split(":")[7:])
     return {
         "AWS_REGION": region,

@@ -31,7 +31,7 @@ class Runner(Protocol):
 
 
 def trace_id() -> str:
-    """X-Ray's, of a call that is not sampled. Its SDKs expect one in each call."""
+    """Return an X-Ray trace id that is not sampled. X-Ray's SDKs expect one in each call."""
     root = f"1-{int(time.time()):08x}-{secrets.token_hex(12)}"
     return f"Root={root};Parent={secrets.token_hex(8)};Sampled=0"
 

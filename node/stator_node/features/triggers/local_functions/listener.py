@@ -37,7 +37,7 @@ CLOSE_SECONDS: Final = 0.1
 
 
 class Listener:
-    """`routes` are served beside Invoke."""
+    """Serves Invoke for one function, and also the given `routes`."""
 
     def __init__(
         self, function: FunctionSettings, runner: Runner, routes: Iterable[web.RouteDef] = ()
@@ -53,9 +53,10 @@ class Listener:
         )
 
     async def open(self) -> Target:
-        """Its timeout lets the runner wait, load and run: that keeps the deadline itself.
+        """Start listening, and return the function's target. Raises CannotStart.
 
-        Raises CannotStart.
+        The target's timeout leaves the runner time to wait, load and run, because the runner
+        enforces the deadline itself.
         """
         function = self._function
         await self._server.setup()
@@ -89,7 +90,11 @@ class Listener:
 
 @web.middleware
 async def _no_browser(request: web.Request, handler: Handler) -> web.StreamResponse:
-    """A page's own host name may lead here. Node's `fetch` sends Sec-Fetch-Mode, but not -Site."""
+    """Refuse requests from browsers.
+
+    A page's own host name may resolve to this port. Node's `fetch` sends Sec-Fetch-Mode, but not
+    -Site.
+    """
     host = request.headers.get("Host", HOST).partition(":")[0].lower()
     if host not in HOST_NAMES or "Origin" in request.headers or "Sec-Fetch-Site" in request.headers:
         said = f"Browsers are not served, and the host must be one of {', '.join(HOST_NAMES)}"

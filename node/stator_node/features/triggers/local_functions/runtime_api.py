@@ -24,7 +24,7 @@ ATTACH_SECONDS: Final = 2.0  # for a runtime to ask, while none is at work
 
 
 class Runtimes:
-    """A `Runner`."""
+    """A `Runner` that hands events to the runtimes that ask for them."""
 
     def __init__(self, function: FunctionSettings, arn: str) -> None:
         self._function = function
@@ -65,7 +65,7 @@ class Runtimes:
             self._asking.get_nowait().cancel()
 
     async def _free_runtime(self) -> asyncio.Future[web.Response]:
-        """Raises NotRun."""
+        """Wait for a runtime that asks for an event. Raises NotRun if none does in time."""
         seconds = self._function.timeout_seconds
         try:
             async with asyncio.timeout(seconds if self._running else min(seconds, ATTACH_SECONDS)):
@@ -83,7 +83,10 @@ class Runtimes:
         return given
 
     async def _answer(self, request: web.Request) -> web.Response:
-        """A late one is accepted too: AWS's clients end at a refusal, and nobody restarts them."""
+        """Accept a runtime's result, even a late one.
+
+        AWS's clients end at a refusal, and nobody restarts them.
+        """
         try:
             result = Result(await request.read(), request.match_info["kind"] == "error")
         except web.HTTPRequestEntityTooLarge:

@@ -17,7 +17,7 @@ from stator_node.roles.control import ControlRole
 
 
 class LocalFunctions:
-    """They start and stop with the role."""
+    """The local functions of a control role, which start and stop with it."""
 
     def __init__(self, role: ControlRole, bound: Functions) -> None:
         self._region = role.settings.region
@@ -37,7 +37,7 @@ class LocalFunctions:
             role.at_stop(listener.close)
 
     async def load(self, endpoint: str, *, takes_any_key: bool) -> None:
-        """The handlers, once clients are served at this URL. Raises CannotStart."""
+        """Load the handlers, once clients are served at `endpoint`. Raises CannotStart."""
         common = environment_of(os.environ, endpoint, self._region, takes_any_key=takes_any_key)
         starts = [it.start(common | of_lambda(each)) for each, it in self._handlers.items()]
         for failure in await asyncio.gather(*starts, return_exceptions=True):
@@ -52,7 +52,7 @@ class LocalFunctions:
 def environment_of(
     own: Mapping[str, str], endpoint: str, region: str, *, takes_any_key: bool
 ) -> dict[str, str]:
-    """A handler's: the server's without its secrets, and such that an SDK finds the server."""
+    """Return a handler's environment: the server's without secrets, pointing SDKs at the server."""
     hidden = "STATOR_ACCESS_KEYS", "AWS_ENDPOINT_URL_DYNAMODB"
     kept = {name: value for name, value in own.items() if not name.startswith(hidden)}
     defaults = {"AWS_EC2_METADATA_DISABLED": "true"}

@@ -19,7 +19,7 @@ from stator_node.features.triggers.targets.credentials import AUTHORITY, PASSWOR
 
 
 def of_flag(url: str, aws_folder: Path | None) -> Target:
-    """Raises ValueError, whose text shows no secret.
+    """Return the target of a flag's URL. Raises ValueError, whose text shows no secret.
 
     Without `credentials`, those of AWS are in `aws_folder`, or else in the environment.
     """
@@ -55,7 +55,10 @@ def of_flag(url: str, aws_folder: Path | None) -> Target:
 
 
 def target_of(url: str, secrets: Mapping[str, str]) -> Target:
-    """It reads no file and no variable, so it lends nothing of this process. Raises ValueError."""
+    """Return a URL's target. Raises ValueError.
+
+    It reads no file and no variable, so it lends none of this process's credentials.
+    """
     if (protocol := protocols.protocol_of(url)) is None:
         raise ValueError(f"a URL's scheme is one of {', '.join(protocols.BY_SCHEME)}")
     if PASSWORD in secrets and USER not in secrets:

@@ -34,7 +34,7 @@ PROTOCOLS: Final[dict[str, Callable[[Post, Target, Settings, Event], Awaitable[O
 
 
 class TargetCalls:
-    """`call` is a `Call`, and `post` a `Post`."""
+    """Calls targets by their protocols. Its `call` is a `Call`, and its `post` a `Post`."""
 
     def __init__(self, objects: Store | None = None, now: Callable[[], float] = time.time) -> None:
         """`now` dates a bucket's objects, so in a cluster it must give the agreed time."""
@@ -75,7 +75,7 @@ class TargetCalls:
             return await PROTOCOLS[name](post, target, definition.settings, event)
         if name == "kinesis":
             return await kinesis.send(post, definition, event)
-        if name not in protocols.BY_SCHEME.values():  # It is one of a later release.
+        if name not in protocols.BY_SCHEME.values():  # Only a newer version has it.
             return outcomes.failed(f"This node's release has no protocol {name}", is_away=True)
         if name not in self._modules:
             self._modules[name] = await asyncio.to_thread(protocols.module_of, name)

@@ -24,7 +24,7 @@ TOO_SLOW: Final = "A batch has taken longer than the timeout, and goes on: choos
 
 
 async def send(post: Post, target: Target, _: Settings, event: Event) -> Outcome:
-    """No POST begins after the timeout: the caller must get to store its cursor."""
+    """Send the records. No POST begins after the timeout, so the caller can store its cursor."""
     now = asyncio.get_running_loop().time
     due = now() + target.timeout_seconds
     for done, record in enumerate(event.records):

@@ -41,7 +41,7 @@ class Progress:
     is_answered: bool = False
 
     def no_answer(self, error: Exception) -> NoAnswer:
-        """Most of aiohttp's own texts show the URL."""
+        """Describe a failed POST in its own words, because most of aiohttp's texts show the URL."""
         kind = type(error).__name__
         if not self.is_connected:
             why = explained(error) if isinstance(error, aiohttp.ClientConnectorError) else kind
@@ -140,7 +140,7 @@ class Connections:
 
 @lru_cache(maxsize=256)  # Connections are kept by their context.
 def _trusting(authority: str) -> ssl.SSLContext:
-    """That authority alone."""
+    """Return a TLS context that trusts only this authority."""
     return client_context(text=authority)
 
 

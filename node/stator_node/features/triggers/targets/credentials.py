@@ -31,12 +31,15 @@ _START_CHARACTERS: Final = 16  # by which a secret is known whose end was cut of
 
 
 def read(folder: Path | None, names: Iterable[str]) -> dict[str, str]:
-    """Those that are there. Without a directory the environment has them. Raises ValueError."""
+    """Read the named credentials that exist, from `folder` or else the environment.
+
+    Raises ValueError.
+    """
     return {name: value for name in names if (value := _value(folder, name))}
 
 
 def of_aws(secrets: Mapping[str, str], where: str = "its credentials") -> dict[str, str]:
-    """The headers of a target whose requests are signed. Raises ValueError."""
+    """Return AWS's credentials as the headers of a target that signs. Raises ValueError."""
     found = {name: secrets[name] for name in OF_AWS if name in secrets}
     for name in (KEY_ID, SECRET):
         if name not in found:
@@ -48,7 +51,11 @@ def of_aws(secrets: Mapping[str, str], where: str = "its credentials") -> dict[s
 
 
 def sent_headers(target: Target) -> Mapping[str, str]:
-    """A function gets all, whatever their names. Others get a user and password as Basic."""
+    """Return the headers to send.
+
+    A function gets all, whatever their names. Other targets get a user and password as Basic
+    authentication.
+    """
     if target.protocol in ("invoke", "cloudevents"):
         return target.headers
     sent = {name: value for name, value in target.headers.items() if name not in NAMES}
@@ -59,7 +66,10 @@ def sent_headers(target: Target) -> Mapping[str, str]:
 
 
 def without_secrets(outcome: Outcome, target: Target) -> Outcome:
-    """A target's error may quote a credential, and goes into statuses and dead letters."""
+    """Remove credentials from an outcome.
+
+    A target's error may quote one, and goes into statuses and dead letters.
+    """
     if outcome.problem is None and not outcome.refused:
         return outcome
     if (pattern := _pattern(target)) is None:

@@ -19,13 +19,13 @@ def path_of(function: str) -> str:
 
 
 def url_of(url: str, function: str) -> str:
-    """One without a path gets Invoke's."""
+    """Return the URL, with Invoke's path added if it has none."""
     parts = urlsplit(url)
     return parts._replace(path=parts.path or path_of(function)).geturl()
 
 
 async def send(post: Post, target: Target, settings: Settings, event: Event) -> Outcome:
-    """Any 2xx counts as Invoke's 200, since a plain web server may answer 204."""
+    """Invoke the function. Any 2xx counts as 200, since a plain web server may answer 204."""
     answer = await post(target, event.json(), HEADERS)
     if not 200 <= answer.status < 300:
         return answer.failure()

@@ -38,7 +38,7 @@ _checked: dict[str, tuple[float, tuple[str, ...]]] = {}
 
 
 def target_of(url: str, secrets: Mapping[str, str]) -> Target:
-    """Raises ValueError."""
+    """Return the target of an index's URL. Raises ValueError."""
     parts = urlsplit(url.partition("+")[2])
     options = dict(parse_qsl(parts.query, keep_blank_values=True))
     if not parts.hostname or not options.keys() <= {"region", "service"}:
@@ -48,7 +48,7 @@ def target_of(url: str, secrets: Mapping[str, str]) -> Target:
     if not options:
         headers = {name: secrets[name] for name in (USER, PASSWORD) if name in secrets}
         if API_KEY in secrets and not headers:
-            # As a finished header, which storage nodes of earlier releases send too.
+            # It is kept as a finished header, so that older storage nodes send it too.
             headers = {"Authorization": f"ApiKey {_encoded(secrets[API_KEY])}"}
     elif options.get("service", "es") not in ("es", SERVERLESS):
         raise ValueError("the service is es or aoss")
@@ -60,7 +60,7 @@ def target_of(url: str, secrets: Mapping[str, str]) -> Target:
 
 
 def _encoded(api_key: str) -> str:
-    """Elastic shows a key both as ID:KEY and as the base64 of that. Raises ValueError."""
+    """Return an API key in base64. Elastic also shows keys as ID:KEY. Raises ValueError."""
     if not re.fullmatch(r"[!-~]+", api_key):
         raise ValueError(f"{API_KEY} must be one word: the key's `encoded` value, or ID:KEY")
     return base64.b64encode(api_key.encode()).decode() if ":" in api_key else api_key
@@ -128,7 +128,7 @@ async def _prepare(post: Post, target: Target, *, was_fed: bool) -> Outcome | No
 
 
 async def _ask(post: Post, target: Target, method: str, path: str, body: bytes = b"") -> Answer:
-    """`path` follows the index's name."""
+    """Send a request to the index. `path` follows the index's name."""
     asked, options = replace(target, url=target.url.partition("?")[0] + path), _options(target)
     headers = {"Content-Type": "application/x-ndjson" if method == "POST" else "application/json"}
     if options:

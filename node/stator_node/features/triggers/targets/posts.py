@@ -20,7 +20,7 @@ LOCAL_HEADER: Final = "X-Stator-Local-Function"  # in each answer of a function 
 
 
 class Answer(NamedTuple):
-    """Of any status. The names of `headers` are in either case."""
+    """An HTTP answer of any status. The names of `headers` are looked up ignoring case."""
 
     status: int
     headers: Mapping[str, str]
@@ -28,13 +28,16 @@ class Answer(NamedTuple):
 
     @property
     def is_error(self) -> bool | None:
-        """Whether the function has failed. None: the headers do not tell."""
+        """Whether the function has failed, or None if the headers do not tell."""
         if ERROR_HEADER in self.headers:
             return True
         return False if LOCAL_HEADER in self.headers else None
 
     def failure(self, done: int = 0) -> Outcome:
-        """For a status that is no success. A denial may quote the secret, so it is not shown."""
+        """Return the outcome of a failing status.
+
+        A denial's text may quote a secret, so is hidden.
+        """
         members = outcomes.members_of(self.body)
         name, message = error_of(members)
         said = members.get("errorMessage") or message
@@ -50,7 +53,7 @@ class Answer(NamedTuple):
 
 
 class NoAnswer(Exception):
-    """Its text shows no header, and of the URL only host and port."""
+    """A POST got no answer. The message shows no header, and only the URL's host and port."""
 
     def __init__(self, problem: str, *, is_away: bool = False) -> None:
         super().__init__(problem)

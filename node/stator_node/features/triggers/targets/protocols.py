@@ -27,14 +27,17 @@ BY_SCHEME: Final = {
 
 class ProtocolModule(Protocol):
     def target_of(self, url: str, secrets: Mapping[str, str]) -> Target:
-        """Raises ValueError, whose text shows no secret.
+        """Return the target of a URL. Raises ValueError, whose text shows no secret.
 
         The URL has its scheme, and no user, password, `credentials` or `ca`. Of `secrets`, by the
         names in `credentials.py`, it puts those that it needs into the target's `headers`.
         """
 
     async def send(self, post: Post, definition: Definition, event: Event) -> Outcome:
-        """It may raise NoAnswer while no record is delivered. `s3.py` has `upload` instead."""
+        """Send an event.
+
+        It may raise NoAnswer as long as no record is delivered. `s3.py` has `upload` instead.
+        """
 
 
 def protocol_of(url: str) -> str | None:
@@ -43,6 +46,6 @@ def protocol_of(url: str) -> str | None:
 
 
 def module_of(protocol: str) -> ProtocolModule:
-    """The first call for each blocks while it imports."""
+    """Return a protocol's module. The first call for each blocks while it is imported."""
     name = "queues" if protocol in MESSAGE_PROTOCOLS else protocol
     return cast(ProtocolModule, import_module(f"{__package__}.{name}"))

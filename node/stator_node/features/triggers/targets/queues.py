@@ -41,7 +41,7 @@ _OF_SNS: Final = {"content-type": "application/x-www-form-urlencoded; charset=ut
 
 
 def target_of(url: str, secrets: Mapping[str, str]) -> Target:
-    """Raises ValueError."""
+    """Return the target of a queue's or topic's URL. Raises ValueError."""
     service, _, plain = url.partition("+")
     target = Target(plain, "sqs" if service.lower() == "sqs" else "sns")
     address_of(target)
@@ -49,7 +49,7 @@ def target_of(url: str, secrets: Mapping[str, str]) -> Target:
 
 
 def address_of(target: Target) -> Address:
-    """Raises ValueError, but not for a target that `target_of` has made."""
+    """Parse a target's URL. Raises ValueError, but not for one that `target_of` has made."""
     url, service = urlsplit(target.url), target.protocol
     path, query = _PATH.fullmatch(url.path), _QUERY.fullmatch(url.query)
     if not url.hostname or path is None or query is None:
@@ -61,7 +61,10 @@ def address_of(target: Target) -> Address:
 
 
 async def send(post: Post, definition: Definition, event: Event) -> Outcome:
-    """No request begins after the timeout: the caller must get to store its cursor."""
+    """Send the messages.
+
+    No request begins after the timeout, so the caller can store its cursor.
+    """
     target, now = definition.target, asyncio.get_running_loop().time
     assert target is not None
     address, due = address_of(target), now() + target.timeout_seconds

@@ -21,7 +21,7 @@ NO_STORE: Final = "This process has no object store: give all processes --archiv
 
 
 def target_of(url: str, secrets: Mapping[str, str]) -> Target:
-    """Raises ValueError, whose text shows no secret."""
+    """Return the target of a bucket's URL. Raises ValueError, whose text shows no secret."""
     s3.destination_of(url)
     if AUTHORITY in secrets:
         raise ValueError("a bucket takes no authority of its own: it is one of the object store")
@@ -31,7 +31,10 @@ def target_of(url: str, secrets: Mapping[str, str]) -> Target:
 async def upload(
     store: Store | None, target: Target, event: Event, confirm: Confirm | None, now: float
 ) -> Outcome:
-    """No failure is a record's fault, so each is waited out. Raises what `confirm` raises."""
+    """Upload the records as one object. Raises what `confirm` raises.
+
+    No failure of the store is a record's fault, so each is waited out.
+    """
     if store is None:
         return outcomes.failed(NO_STORE, is_away=True)
     if event.is_bare:  # An alarm's event would be no line that the prefix's readers know.

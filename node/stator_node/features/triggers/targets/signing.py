@@ -20,7 +20,7 @@ def signed(
     region: str,
     method: str = "POST",
 ) -> dict[str, str]:
-    """The headers for `post(target, body, ...)`. Path and query are those of the target's URL."""
+    """Return the signed headers for `post(target, body, ...)`, with the target's path and query."""
     url, keys = urlsplit(target.url), target.headers
     key = AccessKey(keys[KEY_ID], keys[SECRET], session_token=keys.get(TOKEN))
     named = {name.lower(): value for name, value in headers.items()} | {"host": url.netloc}

@@ -48,7 +48,10 @@ class ClusterKeeper:
         return bool(orjson.loads(answer)["is_granted"])
 
     async def tell(self, ticket: Ticket, seconds: float) -> bool:
-        """It is safely known once the leader and a majority of the voters have answered."""
+        """Tell the replicas how long a call may run, and return whether that is safely known.
+
+        It is once the leader and a majority of the voters have answered.
+        """
         view = self._calls.view
         if (partition := view.partition_of(SYSTEM_IDENTIFIER, 0)) is None:
             return False

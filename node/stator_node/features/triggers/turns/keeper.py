@@ -14,10 +14,10 @@ ASK_SECONDS: Final = 0.5  # An ask waits so long for its turn. Whoever has a tur
 
 
 class Keeper(Protocol):
-    """Both methods end in bounded time."""
+    """Grants turns to call a target. Both methods end in bounded time."""
 
     async def ask(self, ticket: Ticket) -> bool | None:
-        """Whether it has its turn. None: no keeper answers."""
+        """Return whether the ticket has its turn, or None if no keeper answers."""
 
     async def tell(self, ticket: Ticket, seconds: float) -> bool:
         """Say for how long its call may still run. Returns whether that is safely known."""
@@ -33,7 +33,7 @@ class MemoryKeeper:
         self._grants_from = -math.inf
 
     def lead(self, term: int) -> None:
-        """In a new term, wait until the turns that the former keeper has granted are known."""
+        """Begin to lead. In a new term, grant nothing until the former keeper's turns are known."""
         if term != self._term:
             self._term, self._grants_from = term, _now() + OFFER_SECONDS
 

@@ -24,7 +24,7 @@ NO_KEEPER: Final = "No slot to call the target is granted: the system partition 
 
 
 class Turns:
-    """`process` is a name that no other process has or had."""
+    """Takes turns from a keeper. `process` is a name that no other process has or had."""
 
     def __init__(self, keeper: Keeper, process: str) -> None:
         self._keeper = keeper
@@ -92,7 +92,11 @@ class Turns:
                     return ticket
 
     async def _try(self, ticket: Ticket, target: Target) -> bool:
-        """False: its turn has come, but was not safely known in time, and may be another's now."""
+        """Wait for a ticket's turn.
+
+        Return False if the turn came but was not safely known in time, so that it may be another's
+        now.
+        """
         now = asyncio.get_running_loop().time
         while True:
             asked_at, is_granted = now(), await self._keeper.ask(ticket)
