@@ -18,7 +18,7 @@ _NO_INDEXES: Final[Mapping[str, float]] = {}
 
 
 def read_units(size: int, consistent: bool) -> float:
-    """Units of one read of `size` bytes; a Query or Scan sums its bytes first.
+    """Return the units of one read of `size` bytes. A Query or Scan sums its bytes first.
 
     A read that finds nothing costs the minimum. Source: AWS: Read consumption.
     """
@@ -27,7 +27,7 @@ def read_units(size: int, consistent: bool) -> float:
 
 
 def write_units(before_size: int, after_size: int) -> float:
-    """Units of one write of an item; 0 stands for an absent item. Source: AWS: Write consumption.
+    """Return the units of one write. An absent item has size 0. Source: AWS: Write consumption.
 
     A failed condition costs the same with the existing item's size on both sides.
     """
@@ -36,7 +36,7 @@ def write_units(before_size: int, after_size: int) -> float:
 
 
 def index_write_units(change: IndexChange) -> float:
-    """Units of one index's share of a write; an unchanged entry has no change and costs nothing.
+    """Return the units of one index's share of a write. An unchanged entry costs nothing.
 
     Source: AWS: Global Secondary Indexes, "Write capacity units".
     """
@@ -47,7 +47,7 @@ def index_write_units(change: IndexChange) -> float:
 
 
 def index_units(changes: Iterable[IndexChange]) -> tuple[dict[str, float], dict[str, float]]:
-    """(units by local index, units by global index) of the changes of one or several writes."""
+    """Return the units of one or several writes' changes, by local and by global index."""
     local: dict[str, float] = {}
     global_: dict[str, float] = {}
     for change in changes:

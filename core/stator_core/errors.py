@@ -33,7 +33,7 @@ class DynamoDBError(Exception):
 
     @classmethod
     def name(cls) -> str:
-        """DynamoDB's name of the error, without prefix: `ValidationException`."""
+        """Return DynamoDB's name of the error without prefix, such as `ValidationException`."""
         return cls.__name__
 
     def body(self) -> dict[str, Any]:

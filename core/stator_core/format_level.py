@@ -33,7 +33,7 @@ def obstacles(wanted: int, processes: Mapping[str, int], silent_nodes: Iterable[
     """Return why the level cannot rise to `wanted` now, each reason with its remedy.
 
     `processes` has the newest level that each running process supports. A silent node counts as an
-    obstacle, because it may run the old release and would be locked out with its replicas.
+    obstacle, because it may run the old version and would be locked out with its replicas.
     """
     return [
         *(
@@ -49,7 +49,7 @@ def obstacles(wanted: int, processes: Mapping[str, int], silent_nodes: Iterable[
 
 
 def too_old(name: str, supported: int, level: int) -> str:
-    """Return why a process of an older release is refused by a finalized cluster."""
+    """Return why a process of an older version is refused by a finalized cluster."""
     return (
         f"this cluster is at format level {level}, and {name} supports only level {supported}: "
         "upgrade it, because a finalized upgrade cannot be rolled back"

@@ -59,7 +59,7 @@ _CAUSES = {each.value: each for each in Cause}
 
 
 def from_json(reported: Iterable[Mapping[str, Any]]) -> list[Problem]:
-    """Leaves out the causes that only a later release knows."""
+    """Read reported problems, leaving out the causes that only a newer version knows."""
     return [
         Problem(_CAUSES[it["cause"]], it["detail"]) for it in reported if it["cause"] in _CAUSES
     ]
@@ -83,7 +83,7 @@ class PartProblem:
 
     @classmethod
     def from_json(cls, told: Mapping[str, Any]) -> PartProblem:
-        """Raises KeyError."""
+        """Read a problem from JSON. Raises KeyError."""
         return cls(*(str(told[each.name]) for each in fields(cls)))
 
     def to_json(self) -> dict[str, str]:
@@ -91,7 +91,7 @@ class PartProblem:
 
     @property
     def where(self) -> str:
-        """Such as `storage pod music-a-0 in zone-1`."""
+        """Where the problem is, such as `storage pod music-a-0 in zone-1`."""
         return f"{self.part} pod {self.pod}" + (f" in {self.zone}" if self.zone else "")
 
     @property

@@ -10,7 +10,7 @@ Precision = Literal["seconds", "milliseconds", "microseconds", "auto"]
 
 
 def time_text(time: datetime | float, precision: Precision = "seconds") -> str:
-    """`2026-10-09T23:23:37Z`. A number is seconds since 1970. Finer digits are cut off."""
+    """Format a time as `2026-10-09T23:23:37Z`, cutting finer digits. A number is epoch seconds."""
     if not isinstance(time, datetime):
         time = datetime.fromtimestamp(time, UTC)
     return time.astimezone(UTC).isoformat(timespec=precision).replace("+00:00", "Z")

@@ -145,7 +145,7 @@ class AgreedTime:
     def _has_only_own_clock(self, walls: Mapping[str, float], wall: float) -> bool:
         """Return whether an assumed time should follow the wall clock, which no node disputes.
 
-        Earlier releases follow their clocks. If all clocks step, a node that did not would stay
+        Older versions follow their clocks. If all clocks step, a node that did not would stay
         behind.
         """
         return self.certainty is Certainty.ASSUMED and not self._disputed(walls, wall)

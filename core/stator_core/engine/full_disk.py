@@ -58,7 +58,7 @@ def space_of_majority(reachable: Sequence[Space], voters: int) -> Space:
 
 
 def check_writes(space: Space, writes: Iterable[tuple[Table, object]]) -> None:
-    """Raises ServiceUnavailable unless all of a client's writes have room."""
+    """Raise ServiceUnavailable unless all of a client's writes have room."""
     for table, request in writes:
         if space is Space.AMPLE or isinstance(request, ConditionCheck):
             continue
@@ -79,6 +79,6 @@ def check_following_write(space: Space) -> None:
 
 
 def check_disk_space(free_bytes: int) -> None:
-    """Raises ServiceUnavailable unless a job may go on filling a table."""
+    """Raise ServiceUnavailable unless a job may go on filling a table."""
     if free_bytes < SPARED_MEBIBYTES << 20:
         raise ServiceUnavailable(f"A disk has less than {SPARED_MEBIBYTES} MiB left: make room.")

@@ -256,7 +256,11 @@ def merged(ranges: Iterable[KeyRange]) -> list[KeyRange]:
 
 
 def mode_of(written_bytes: int, seconds: float, *, has_dropped: bool) -> Mode:
-    """`has_dropped`: a table, an index or a replica was deleted, which is rare and frees much."""
+    """Choose the mode by the rate of writes.
+
+    `has_dropped` means that a table, an index or a replica was deleted, which is rare and frees
+    much.
+    """
     is_calm = has_dropped or written_bytes <= CALM_BYTES_PER_SECOND * seconds
     return Mode.CALM if is_calm else Mode.BUSY
 

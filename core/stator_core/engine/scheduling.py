@@ -114,7 +114,10 @@ class Slice(NamedTuple):
 
 
 class Schedule:
-    """Each class has a credit, which grows by its share of the time and shrinks by what it uses."""
+    """Shares the loop among classes of work.
+
+    Each has a credit, which grows by its share of the time and shrinks by what it uses.
+    """
 
     def __init__(self, now: float) -> None:
         self._credits = dict.fromkeys(WorkClass, 0.0)  # The class that ran last is the last key.

@@ -71,7 +71,7 @@ def value(of: float) -> Point:
 
 
 def events(number: int) -> Point:
-    """So many things that count one each."""
+    """Return the point for `number` events that count one each."""
     return Point(number, number, 1, 1)
 
 
@@ -81,6 +81,6 @@ def to_json(sample: Sample) -> list[Any]:
 
 
 def from_json(encoded: list[Any]) -> Sample:
-    """Raises ValueError, TypeError for what is no sample."""
+    """Read a sample from JSON. Raises ValueError or TypeError if it is malformed."""
     metric, dimensions, number, total, least, most, buckets = encoded
     return series(metric, **dimensions), Point(number, total, least, most, tuple(buckets))

@@ -124,7 +124,10 @@ def _incoming(
 
 
 def encode_change(change: MembershipChange) -> bytes:
-    """Version 1, ASCII words: `1 auto voter:4 remove:1`; `1 auto` leaves a joint configuration."""
+    """Encode a change as ASCII words of version 1, such as `1 auto voter:4 remove:1`.
+
+    `1 auto` alone leaves a joint configuration.
+    """
     words = [f"{one.kind.value}:{one.replica}".encode() for one in change.changes]
     return b" ".join([FORMAT_VERSION, b"auto" if change.auto_leave else b"explicit", *words])
 

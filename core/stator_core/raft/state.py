@@ -146,7 +146,7 @@ class ReplicaState:
         self.election_timer_start = self.now
 
     def draw_election_timeout(self) -> None:
-        """Section 5.2: a random timeout, so that split votes are rare."""
+        """Draw a random timeout, so that split votes are rare (section 5.2)."""
         shortest = self.settings.election_timeout
         self.election_timeout = shortest + self.random_below(shortest)
         assert shortest <= self.election_timeout < 2 * shortest

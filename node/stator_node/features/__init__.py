@@ -44,7 +44,7 @@ class Flags(NamedTuple):
 
 
 def flags_of(command: str) -> list[Flags]:
-    """The flags that features add to this command."""
+    """Return the flags that features add to this command."""
     names = (name for name in FEATURES if PathFinder.find_spec("flags", [f"{__path__[0]}/{name}"]))
     listed = (import_module(f"{__name__}.{name}.flags").BY_COMMAND for name in names)
     return [each[command] for each in listed if command in each]

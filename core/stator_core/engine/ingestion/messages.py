@@ -60,7 +60,7 @@ def encode(step: Stage, name: Name, content: bytes = b"", **members: Any) -> byt
 
 
 def decode(body: bytes) -> Message:
-    """Raises ValueError."""
+    """Decode a request to stage a file. Raises ValueError."""
     content_at = _LENGTH_BYTES + int.from_bytes(body[:_LENGTH_BYTES], "big")
     try:
         members = orjson.loads(body[_LENGTH_BYTES:content_at])

@@ -92,7 +92,7 @@ class Ingest:
 
     @classmethod
     def from_json(cls, body: bytes) -> Ingest:
-        """Raises EntryRefused."""
+        """Decode the body of a log entry. Raises EntryRefused."""
         try:
             members = orjson.loads(body)
             if (version := members.pop("version")) != VERSION:

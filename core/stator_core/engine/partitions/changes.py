@@ -288,7 +288,10 @@ def _cursors_of(state: PartitionState, description: Table, stamp: int) -> tuple[
 
 
 def _fills_local_indexes(state: PartitionState, description: Table) -> bool:
-    """They are filled once a job has deferred them, and when an unfinished table is undeleted."""
+    """Return whether the local indexes must be filled.
+
+    They are once a job has deferred them, and when an unfinished table is undeleted.
+    """
     if not description.local_indexes or description.fill is None or description.defers_indexes:
         return False
     is_due = state.table.defers_indexes or state.cursor(LOCAL_INDEXES) is not None

@@ -94,7 +94,7 @@ def ranges_to_json(ranges: Iterable[OwnedRange]) -> list[list[str]]:
 
 
 def ranges_from_json(members: Any) -> tuple[OwnedRange, ...]:
-    """Raises TypeError, ValueError."""
+    """Read owned ranges from JSON. Raises TypeError or ValueError."""
     return tuple((of, bytes.fromhex(start), bytes.fromhex(end)) for of, start, end in members)
 
 

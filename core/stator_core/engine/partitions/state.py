@@ -125,7 +125,7 @@ class PartitionState:
         return self.table.is_being_filled if index is None else self.table.is_filling(index)
 
     def check_table(self, table_id: str) -> None:
-        """Raises ValueError unless this is a partition of that table, or of an index of it."""
+        """Raise ValueError unless this is a partition of that table, or of an index of it."""
         if table_id != self.table.first_table_id:
             raise ValueError(f"{self._name} is of the table with the id {self.table.table_id}")
 
@@ -294,7 +294,7 @@ def to_json(state: PartitionState) -> bytes:
 
 
 def from_json(stored: bytes) -> PartitionState:
-    """Raises ValueError for what this code did not write, or a newer version did."""
+    """Decode a stored state. Raises ValueError if it is invalid or of a newer version."""
     members: Any = orjson.loads(stored)
     versions = (PLAIN_VERSION, STATE_VERSION)
     if not isinstance(members, dict) or members.get("version") not in versions:
@@ -322,7 +322,7 @@ def from_json(stored: bytes) -> PartitionState:
 
 
 def generation_of(members: Any) -> Generation:
-    """Raises ValueError or TypeError."""
+    """Read a generation from JSON. Raises ValueError or TypeError."""
     partition_id, range_epoch = members
     return Generation(int(partition_id), int(range_epoch))
 
@@ -332,7 +332,7 @@ def cursors_to_json(cursors: Iterable[FeedCursor]) -> list[dict[str, Any]]:
 
 
 def cursor_of(members: Any) -> FeedCursor:
-    """Raises TypeError."""
+    """Read a cursor from JSON. Raises TypeError."""
     cursor = FeedCursor(**members)
     filled = cursor.filled
     if type(cursor.delivered) is not int or not (filled is None or isinstance(filled, str)):
@@ -341,7 +341,7 @@ def cursor_of(members: Any) -> FeedCursor:
 
 
 def table_of(members: Any) -> Table:
-    """Raises ValueError."""
+    """Read a table's description from JSON. Raises ValueError."""
     try:
         return table.from_json(members)
     except (KeyError, TypeError, AttributeError) as error:

@@ -132,7 +132,10 @@ class SplitRules:
 
 
 def _busiest(partition: Partition) -> ReplicaReport:
-    """Eventual reads go to the nearest replica, so the leader may have seen none of them."""
+    """Return the busiest replica's report.
+
+    Eventual reads go to the nearest replica, so the leader may have seen none of them.
+    """
     assert partition.leader is not None
     return max(
         (partition.leader, *partition.members.values()),

@@ -51,7 +51,7 @@ class Partition:
 
     @property
     def leader_node_id(self) -> str:
-        """Only for a partition that has a leader, as all of `ClusterView.led` do."""
+        """The leader's node. The partition must have a leader, as all of `ClusterView.led` do."""
         assert self.leader is not None
         return self.leader.node_id
 
@@ -204,7 +204,7 @@ class ClusterView:
         return maps
 
     def _led(self) -> dict[int, Partition]:
-        """Partitions with a leader and a range that nothing newer contradicts.
+        """Return the partitions with a leader and a range that nothing newer contradicts.
 
         No rule moves those of a keyless or unknown table, so nothing may wait for them either.
         """

@@ -53,7 +53,10 @@ UNKNOWN_PERIOD_SECONDS: Final = 86_400
 
 
 class Description(NamedTuple):
-    """`confirms`: it is the leader's, in a partition of the table that has kept its majority."""
+    """A table as a replica describes it.
+
+    It `confirms` if it is the leader's, in a partition of the table that has kept its majority.
+    """
 
     table: Table
     confirms: bool = False
@@ -136,7 +139,10 @@ def _kept_anew(
 
 
 def _keep_without_name(found: Corrections, taken: NameTaken, now: float) -> None:
-    """Its name was free, so it was deleted. But it may have been kept, and even undeleted."""
+    """Keep a table whose name another has taken.
+
+    Its name was free, so it was deleted. But it may have been kept, and even undeleted.
+    """
     table, until = taken.table, now + UNKNOWN_PERIOD_SECONDS
     unknown = deletion_record(table, now, "REQUESTED", taken.reason, until)
     deleting = table.changed(status="DELETING", deletion=table.deletion or unknown)
@@ -200,7 +206,10 @@ def _newest(before: Table | None, others: Sequence[Description], next_identifier
 
 
 def _deleted_indexes(before: Table | None, confirming: list[Table]) -> set[int]:
-    """All partitions know of an index that came with its table, or whose backfill is recorded."""
+    """Return the recorded indexes that the confirming partitions lack, and so were deleted.
+
+    All partitions know of an index that came with its table, or whose backfill is recorded.
+    """
     if before is None or not confirming:
         return set()
     present = {index.name for each in confirming for index in each.global_indexes}

@@ -24,7 +24,10 @@ class DeletionReported(RecoveryEvidence):
 
 
 def deletion_reported(recorded: Table | None, reported: Table) -> DeletionReported | None:
-    """A partition is told of a deletion or purge only once that is recorded."""
+    """Return the evidence if a partition reports a deletion or purge that the catalog lacks.
+
+    A partition is told of one only once it is recorded.
+    """
     is_news = recorded is None or deletion_order(reported) > deletion_order(recorded)
     return DeletionReported(reported) if is_news and stage_of(reported) > Stage.LIVING else None
 
@@ -37,7 +40,7 @@ class NameTaken(RecoveryEvidence):
 
 
 def name_taken(table: Table, holder: Table | None) -> NameTaken | None:
-    """`holder` has the table's name, which only a deletion frees."""
+    """Return the evidence if `holder` has taken the table's name, which only a deletion frees."""
     return NameTaken(table) if holder and name_order(holder) >= name_order(table) else None
 
 
@@ -53,7 +56,7 @@ def no_replica_left(deleted: Table, replicas: Sized, *, all_answer: bool) -> NoR
 
 
 class DeletionEvent(NamedTuple):
-    """It is stored with the corrected catalog, because the audit starts only later."""
+    """A deletion to audit. It is stored with the corrected catalog, as the audit starts later."""
 
     event: Literal["TableDropped", "TablePurged"]
     table_name: str

@@ -102,7 +102,9 @@ def restarted_kept(
 
 
 def _refilled(table: Table, identifiers: Iterator[int], *, may_have_served: bool) -> Table:
-    """The indexes are deferred, because writing an item again would give them no change.
+    """Return a table that is set back to be filled again.
+
+    Its indexes are deferred, because writing an item again would give them no change.
 
     The protection keeps a failed job from deleting the table. The job lifts it when it succeeds,
     and that of a pool's restore sets the stream and the time to live again. Another Region fills

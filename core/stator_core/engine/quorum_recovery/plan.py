@@ -64,7 +64,7 @@ class Loss(NamedTuple):
 
 
 class Action(Enum):
-    """In the order in which a node must take them: a promotion deletes what it does not keep."""
+    """What a node does, in the order required: a promotion deletes what it does not keep."""
 
     APPLY_LOG = 1  # The replica applies its whole log, committed or not.
     CARVE = 2  # A new partition takes over a range of the replica's items.
@@ -91,7 +91,9 @@ class Result(NamedTuple):
 
 @dataclass(frozen=True)
 class Plan:
-    """`lost_nodes` are silent and not excluded yet. `orphans` discard blanks of unknown origin.
+    """The plan of a recovery.
+
+    `lost_nodes` are silent and not excluded yet. `orphans` discard blanks of unknown origin.
 
     `stalled` names the new tables and indexes that lack a partition. They need no step, because the
     supervisor creates it anew once the lost nodes are excluded.

@@ -63,7 +63,7 @@ class Recovery:
 
     `is_audited`: it was asked for through a gateway, whose audit has therefore seen it.
     `by_identifier` has the times of `losses` again, since a deleted table may change its name.
-    Release 0.4.0 ignores it, and `damaged_items`, which a survivor may add after the end.
+    Version 0.4.0 ignores it, and `damaged_items`, which a survivor may add after the end.
     """
 
     plan_id: str
@@ -111,7 +111,7 @@ class Recovery:
 
     @classmethod
     def from_json(cls, members: Mapping[str, Any]) -> Recovery:
-        """Raises ValueError for another version."""
+        """Read a recovery from JSON. Raises ValueError for another version."""
         _check_version(members)
         return cls(
             members["plan_id"],
@@ -137,7 +137,7 @@ def encode(**members: object) -> bytes:
 
 
 def decode(stored: bytes) -> dict[str, Any]:
-    """Raises log_format.LogDamaged, and ValueError for another version."""
+    """Decode the stored record. Raises log_format.LogDamaged, or ValueError for another version."""
     members: dict[str, Any] = orjson.loads(log_format.without_checksum(RECOVERIES_KEY, stored))
     _check_version(members)
     return members

@@ -16,13 +16,16 @@ Reconciler = Literal[
 
 
 class Reconciled(NamedTuple):
-    """It is corrected before any work begins. The supervisor does its own part first."""
+    """A kind of record that is corrected before any work begins, the supervisor's first."""
 
     by: Reconciler | Literal["supervisor"]
 
 
 class Setting(NamedTuple):
-    """Only a person knows its latest state, so the plan names it. An old one destroys no data."""
+    """A kind of record whose latest state only a person knows, so the plan names it.
+
+    An old one destroys no data.
+    """
 
     plural: str
 

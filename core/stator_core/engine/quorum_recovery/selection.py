@@ -73,7 +73,10 @@ def _only(nodes: Sequence[Survey], surveys: Sequence[Survey]) -> Selection:
 
 
 def _until_its_copy(survey: Survey) -> Survey:
-    """Entries from after the volume's return must not hide that earlier ones are missing."""
+    """Count a rewound volume's replicas as complete only until its copy was taken.
+
+    Entries from after the volume's return must not hide that earlier ones are missing.
+    """
     if (until := survey.rewound_to) is None:
         return survey
     held = (replace(it, complete_until=min(it.complete_until, until)) for it in survey.survivors)

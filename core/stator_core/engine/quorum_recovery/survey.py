@@ -44,7 +44,7 @@ class Keyspace:
         return replace(self, name=self.name + OF_DELETED, table_name=self.table_name + OF_DELETED)
 
     def to_json(self) -> dict[str, Any]:
-        """Release 0.4.0 refuses the members that only format level 3 sets."""
+        """Return the JSON, without unset members of format level 3, which version 0.4.0 refuses."""
         later = "is_kept", "name_order"
         return {name: each for name, each in vars(self).items() if each or name not in later}
 

@@ -21,7 +21,10 @@ GAP_WITHOUT_CLOCK: Final = 10 * MARKS_PER_SECOND
 
 @dataclass(frozen=True, slots=True)
 class VolumeHistory:
-    """Both ends of a gap were stored. `rewound_to` is the last mark of a detected copy."""
+    """A volume's mark, and the gaps that its starts have left.
+
+    Both ends of a gap were stored. `rewound_to` is the last mark of a detected copy.
+    """
 
     mark: int = 0
     gaps: tuple[tuple[int, int], ...] = ()
@@ -41,7 +44,11 @@ class VolumeHistory:
         return self.compared_with_gaps(remembered, self.gaps)
 
     def compared_with_gaps(self, remembered: int, gaps: Iterable[Sequence[int]]) -> VolumeHistory:
-        """The mark and the gaps may be a peer's: a volume that has followed a copy is no better."""
+        """Return the history as rewound if a remembered mark lies in a gap.
+
+        The mark and the gaps may be a peer's, because a volume that has followed a copy is no
+        better than that copy.
+        """
         for last, first in gaps:
             if last < remembered < first and self.rewound_to is None:
                 return replace(self, rewound_to=last)

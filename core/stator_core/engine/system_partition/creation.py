@@ -18,7 +18,10 @@ NODES_MIN: Final = 2  # with fewer no table could be made
 
 
 class Ballot(NamedTuple):
-    """No two attempts may share a ballot: `latest` could not tell which proposal was chosen."""
+    """Numbers one attempt.
+
+    No two may share a ballot, or `latest` could not tell which proposal was chosen.
+    """
 
     number: int = 0
     supervisor: str = ""
@@ -67,7 +70,7 @@ def proposal_of(members: list[Any] | None) -> Proposal | None:
 
 
 def from_json(members: dict[str, Any]) -> Acceptor:
-    """Raises ValueError for another version."""
+    """Read an acceptor from JSON. Raises ValueError for another version."""
     if (version := members["version"]) != VERSION:
         raise ValueError(f"a node's promise is of version {version}, this code reads {VERSION}")
     ballots = Ballot(*members["promised"]), Ballot(*members["accepted_at"])

@@ -58,14 +58,14 @@ class Head:
 
 
 def from_json(members: dict[str, Any]) -> Head:
-    """Raises ValueError for another version."""
+    """Read a head from JSON. Raises ValueError for another version."""
     if (version := members["version"]) != VERSION:
         raise ValueError(f"the control store is of version {version}, this code reads {VERSION}")
     return Head(*(members[name] for name in asdict(Head())))
 
 
 def read(stored: bytes | None) -> Head:
-    """Raises item_format.Damaged, ValueError."""
+    """Decode the stored head. Raises item_format.Damaged or ValueError."""
     if stored is None:
         return Head()
     return from_json(orjson.loads(item_format.payload_of(HEAD_KEY, stored)))
@@ -80,7 +80,7 @@ class Lease:
         self.renewals = 0  # A standby sees from this count that the leader is alive.
 
     def renew(self, term: int, now: float) -> None:
-        """`term` is Raft's; `now` is monotonic."""
+        """Renew the lease in Raft's `term`, at the monotonic time `now`."""
         self._term, self._ends = term, now + LEASE_SECONDS
         self.renewals += 1
 

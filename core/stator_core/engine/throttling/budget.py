@@ -76,7 +76,10 @@ class Budget:
                 self._too_hot.add(prefix)
 
     def _limited_as(self, key: bytes) -> bytes:
-        """A partition key has one ceiling in each partition that has some of its entries."""
+        """Return the name of the ceiling that limits a key.
+
+        A partition key has one ceiling in each partition that has some of its entries.
+        """
         if self.part_of is None:
             return key[:PREFIX_BYTES]
         return key[:PREFIX_BYTES] + self.part_of(key)

@@ -124,7 +124,7 @@ class Meter:
             self.charge(*cost)
 
     def take(self, budget: Budget, key: bytes, units: float) -> None:
-        """`admit` and `charge` in one, for the hot path."""
+        """Admit and charge in one call, for the hot path."""
         now = self._now()
         limit = budget.short_of(key, now)
         if limit is None:

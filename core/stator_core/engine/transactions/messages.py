@@ -74,7 +74,10 @@ def step_body(
     *,
     is_alone: bool = False,
 ) -> bytes:
-    """`is_alone`: the attempt has no locks other than this step's. Releases ignore that."""
+    """Encode a step.
+
+    `is_alone` says that the attempt has no locks but this step's, which older versions ignore.
+    """
     told = votes.answers, [each.hex() for each in votes.anchors], votes.stamp, votes.all_agree
     sent, sizes = [each.sent for each in actions], [each.size for each in actions]
     named = [*map(bytes.hex, attempt)]
@@ -84,7 +87,7 @@ def step_body(
 
 
 def read_step(body: bytes) -> tuple[Attempt, list[Write], Votes]:
-    """Parse a `step_body`. Earlier releases send no sizes. Raises DynamoDBError."""
+    """Parse a `step_body`. Older versions send no sizes. Raises DynamoDBError."""
     members = orjson.loads(body)
     answers, anchors, stamp, all_agree = members["votes"]
     votes = Votes(answers, list(map(bytes.fromhex, anchors)), stamp, all_agree)
@@ -140,7 +143,7 @@ class Seen(NamedTuple):
 def seen_body(seen: Sequence[Seen]) -> bytes:
     """Return a JSON list with each item on a line of its own, so that no gateway has to parse it.
 
-    Earlier releases send no line feeds, and read these as the whitespace that they are.
+    Older versions send no line feeds, and read these as the whitespace that they are.
     """
     pieces: list[bytes] = []
     for version, item, size in seen:

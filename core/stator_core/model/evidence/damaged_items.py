@@ -18,7 +18,10 @@ class LastCopyUnreadable(Evidence):
 
 
 def is_unreadable(key: bytes, stored: bytes) -> bool:
-    """Only the checksum counts, because a later release may read another version."""
+    """Return whether an item's checksum fails.
+
+    Only that counts, because a newer version of Stator may be able to read an unknown format.
+    """
     try:
         item_format.check_all("items", [(key, stored)])
     except item_format.Damaged:
@@ -29,6 +32,9 @@ def is_unreadable(key: bytes, stored: bytes) -> bool:
 def last_copy_unreadable(
     key: bytes, stored: bytes | None, *, is_last_copy: bool
 ) -> LastCopyUnreadable | None:
-    """`stored` is what a writer sees now. A client may have replaced the item since a search."""
+    """Return the evidence if this is the last copy, and it is unreadable.
+
+    `stored` is what a writer sees now, because a client may have replaced the item since a search.
+    """
     is_lost = is_last_copy and stored is not None and is_unreadable(key, stored)
     return LastCopyUnreadable(key) if is_lost else None

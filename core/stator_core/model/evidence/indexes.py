@@ -23,7 +23,7 @@ class IndexDeletionRequested(Evidence):
 def index_deletion_requested(
     named: Collection[str], by: Requester
 ) -> IndexDeletionRequested | None:
-    """`named` are the indexes of an UpdateTable's Delete actions."""
+    """Return the evidence for the indexes `named` by an UpdateTable's Delete actions, if any."""
     return IndexDeletionRequested(frozenset(named), by) if named else None
 
 

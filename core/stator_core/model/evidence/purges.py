@@ -74,7 +74,10 @@ class DiskShort(PurgeEvidence):
 
 
 def disk_short(kept: Table, node: str, free_bytes: int, wanted_bytes: int) -> DiskShort | None:
-    """`free_bytes` is from a present report of a node that holds some of the table."""
+    """Return the evidence if a node is short of disk.
+
+    `free_bytes` is from a present report of a node that holds some of the table.
+    """
     is_short = free_bytes < wanted_bytes
     return DiskShort(kept.table_id, node, free_bytes, wanted_bytes) if is_short else None
 
@@ -90,6 +93,9 @@ class PoolShrinks(PurgeEvidence):
 
 
 def pool_shrinks(kept: Table, node: str, needed_bytes: int, room_bytes: int) -> PoolShrinks | None:
-    """The replicas of the leaving `node` take `needed_bytes`. The others report `room_bytes`."""
+    """Return the evidence if the other nodes lack room for the replicas of the leaving `node`.
+
+    Those take `needed_bytes`, and the others report `room_bytes`.
+    """
     lacking = needed_bytes - room_bytes
     return PoolShrinks(kept.table_id, node, lacking) if lacking > 0 else None

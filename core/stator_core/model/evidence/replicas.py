@@ -24,7 +24,9 @@ class DeletionRecorded(Evidence):
 def deletion_recorded(
     identifier: int, table: Table | None, deleted_id: str | None
 ) -> DeletionRecorded | None:
-    """`table` is the catalog's that has this identifier, or an index with it.
+    """Return the evidence if the deletion of a table or index is on record.
+
+    `table` is the catalog's table that has this identifier, or an index with it.
 
     `deleted_id` is what the supervisor recorded at the end of that identifier's deletion.
     """
@@ -54,7 +56,7 @@ class ReplicaEmpty(DestroyEvidence):
 def replica_empty(
     partition_id: int, replica_id: int, *, was_removed: bool, is_range_held: bool
 ) -> ReplicaEmpty | None:
-    """Leaders say that its group has removed it, or that other partitions hold all its keys."""
+    """Return the evidence if an empty replica was removed, or others hold all its keys."""
     return ReplicaEmpty(partition_id, replica_id) if was_removed or is_range_held else None
 
 
@@ -68,7 +70,10 @@ class SupervisorOrdered(DestroyEvidence):
 def supervisor_ordered(
     partition_id: int, replica_id: int, *, only_if_empty: bool, is_empty: bool
 ) -> SupervisorOrdered | None:
-    """The supervisor's reports lag, so a replica that it took for empty may hold items by now."""
+    """Return the evidence for a supervisor's order, unless the replica must be empty and is not.
+
+    The supervisor's reports lag, so a replica that it took for empty may hold items by now.
+    """
     return SupervisorOrdered(partition_id, replica_id) if is_empty or not only_if_empty else None
 
 
@@ -80,7 +85,10 @@ class ReplicaReplaced(DestroyEvidence):
 
 
 def replica_replaced(partition_id: int, replica_id: int, addressed: int) -> ReplicaReplaced | None:
-    """A leader's message is `addressed` to a replica here. A node holds one of each partition."""
+    """Return the evidence if a leader has `addressed` a newer replica on this node.
+
+    A node holds only one replica of each partition.
+    """
     return ReplicaReplaced(partition_id, replica_id) if replica_id < addressed else None
 
 

@@ -48,7 +48,10 @@ class JobCancelled(DropEvidence):
 
 
 def job_cancelled(table: Table, job_kind: str, reported: Iterable[Table]) -> JobCancelled | None:
-    """`reported` are its replicas' descriptions. Silent replicas do not hold up a request."""
+    """Return the evidence if a cancelled job's table was never served.
+
+    `reported` are its replicas' descriptions. Silent replicas do not hold up a request.
+    """
     return JobCancelled(table.table_id, job_kind) if is_unserved(table, reported) else None
 
 
@@ -66,7 +69,10 @@ class NeverServed(DropEvidence):
 def never_served(
     table: Table, job_kind: str | None, reported: Iterable[Table], *, all_answer: bool
 ) -> NeverServed | None:
-    """`all_answer`: `reported` has the present word of every partition that there is."""
+    """Return the evidence if the table is known never to have been served.
+
+    `all_answer` means that `reported` has a present description from every partition.
+    """
     is_known = all_answer or not table.partitions_on_creation
     if is_known and is_unserved(table, reported):
         return NeverServed(table.table_id, job_kind)

@@ -18,7 +18,7 @@ TEXT_CHARACTERS_KEPT_MAX: Final = 32 * 1024  # of one entry
 
 
 class ExpressionCache(Generic[Made]):
-    """Made things by key, oldest out first. `entries` may be read directly: it is the hot path."""
+    """Compiled expressions by key, oldest out first. The hot path reads `entries` directly."""
 
     __slots__ = ("characters", "entries", "weights")
 

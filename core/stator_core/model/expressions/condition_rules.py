@@ -160,7 +160,7 @@ def _call_checks(call: Call) -> list[Check]:
 def type_checks(
     operator: str, operands: tuple[Operand, ...], allowed: frozenset[str]
 ) -> list[Check]:
-    """Constants must be of an allowed type; so must a size, which is a number."""
+    """Return the checks that constants, and sizes, which are numbers, have an allowed type."""
     checks: list[Check] = []
     for operand in operands:
         if isinstance(operand, Value):

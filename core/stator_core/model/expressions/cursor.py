@@ -136,7 +136,7 @@ class Cursor:
         return self.advance().text
 
     def raise_reserved(self) -> None:
-        """A reserved word, or an index that no list has."""
+        """Raise ValidationException if a reserved word or an impossible list index was met."""
         if self.reserved is not None:
             raise invalid(
                 self.parameter,
@@ -149,7 +149,7 @@ class Cursor:
             )
 
     def raise_deep_path(self) -> None:
-        """AWS: a path has at most 32 elements, the attribute's own name counted."""
+        """Raise ValidationException for a path of over 32 elements, counting the first name."""
         if self.deep_path is not None:
             raise invalid(
                 self.parameter,

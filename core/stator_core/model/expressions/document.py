@@ -76,5 +76,5 @@ def check_parent(before: Item, path: Elements) -> None:
 
 
 def order(path: Elements) -> tuple[tuple[bool, Any], ...]:
-    """Sorts paths; indexes by number. Names and indexes never meet below one parent."""
+    """Return a path's sort key, with indexes by number. Names and indexes never share a parent."""
     return tuple([(isinstance(element, int), element) for element in path])

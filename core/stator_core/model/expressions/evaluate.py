@@ -82,7 +82,7 @@ class Condition:
 
 @dataclass(frozen=True, slots=True)
 class _Template:
-    """What text and names decide: everything but the values."""
+    """A compiled condition without its values: all that its text and names decide."""
 
     matches: Matches
     top_level_names: frozenset[str]
@@ -233,7 +233,7 @@ def _comparison(comparison: Comparison) -> Matches:
 
 
 def _equals(comparison: Comparison, left: Reads, right: Reads) -> Matches:
-    """Canonical values are equal exactly if Python says so; a missing one equals nothing."""
+    """Compile `=`. Canonical values compare as in Python, and a missing one equals nothing."""
     if isinstance(comparison.right, Value):
         placeholder = comparison.right.placeholder
         # A constant is never missing, so None on the left already makes this false.

@@ -70,5 +70,5 @@ def contains(value: AttributeValue | None, element: AttributeValue | None) -> bo
 
 
 def has_type(value: AttributeValue | None, kind: AttributeValue | None) -> bool:
-    """attribute_type: whether the value is of the type that the string `kind` names."""
+    """Evaluate attribute_type: whether the value has the type that the string `kind` names."""
     return value is not None and kind is not None and kind.get("S") in value

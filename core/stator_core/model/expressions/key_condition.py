@@ -134,7 +134,7 @@ class KeyConditionClauses:
 
 
 def _check_operator(operator: str) -> None:
-    """KeyConditions can name operators that an expression cannot."""
+    """Refuse an operator that no key condition has. Only KeyConditions can name one."""
     if operator not in _KEY_OPERATORS:
         raise ValidationException(
             f"{INVALID}Attempted conditional constraint is not an indexable operation"
@@ -146,7 +146,7 @@ def _without_equality(keys: tuple[KeyAttribute, ...], clauses: Mapping[str, Clau
 
 
 def _check_gaps(key_schema: KeySchema, clauses: Mapping[str, Clause], last: KeyAttribute) -> None:
-    """All RANGE attributes before the last one asked for must be asked for by equality."""
+    """Refuse a condition on a RANGE attribute unless all those before it have an equality."""
     missing = _without_equality(key_schema.range[: key_schema.range.index(last)], clauses)
     if missing:
         raise ValidationException(
@@ -157,7 +157,7 @@ def _check_gaps(key_schema: KeySchema, clauses: Mapping[str, Clause], last: KeyA
 
 @dataclass(frozen=True, slots=True)
 class _Template:
-    """Attribute, operator and value placeholders of each clause, and the rules about the values."""
+    """A compiled key condition: each clause's attribute, operator and placeholders, and checks."""
 
     clauses: tuple[tuple[str, str, tuple[str, ...]], ...]
     checks: tuple[Check, ...]
@@ -214,7 +214,7 @@ def known_operand(text: str, names: Mapping[str, str], attribute: str) -> str:
 
 
 def _template(parsed: ParsedCondition, names: Mapping[str, str]) -> _Template:
-    """Raises ValidationException for a condition that no key can be asked."""
+    """Compile a parsed condition. Raises ValidationException if it is no key condition."""
     clauses: dict[str, tuple[str, str, tuple[str, ...]]] = {}
     checks: list[Check] = []
     for leaf in _clauses_of(parsed.root):
@@ -257,7 +257,7 @@ def _invalid_condition(reason: str) -> ValidationException:
 
 
 def _clause(leaf: Leaf) -> tuple[str, str, tuple[str, ...]]:
-    """Attribute, operator and placeholders of one condition, names resolved."""
+    """Return the attribute, operator and placeholders of a condition with resolved names."""
     operator = operator_of(leaf)
     if operator not in _KEY_OPERATORS:
         raise invalid(PARAMETER, _NO_KEY_OPERATOR)

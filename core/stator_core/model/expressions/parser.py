@@ -113,7 +113,10 @@ class _ConditionParser:
                 return self._take(cursor.path())
 
     def _closed(self) -> bool:
-        """Go on after an operand. True if that closed a bracket, which is an operand again."""
+        """Go on after an operand.
+
+        Return whether that closed a bracket, which is an operand again.
+        """
         cursor, frame = self.cursor, self.frames[-1]
         keyword = cursor.keyword()
         if cursor.token.kind == END:
@@ -132,7 +135,7 @@ class _ConditionParser:
         return False
 
     def _infix(self, frame: _Frame, keyword: str | None) -> None:
-        """A comparator, BETWEEN or IN after its first operand."""
+        """Read a comparator, BETWEEN or IN after its first operand."""
         cursor = self.cursor
         symbol = cursor.token.text if cursor.token.kind == SYMBOL else None
         is_infix = symbol in COMPARATORS or keyword in ("BETWEEN", "IN")
@@ -215,7 +218,7 @@ class _ConditionParser:
         frame.current = None
 
     def _take(self, node: Operand | ConditionTree, *, grouped: bool = False) -> None:
-        """A complete operand, or condition in parentheses, for the innermost frame."""
+        """Give the innermost frame a complete operand, or a condition in parentheses."""
         frame = self.frames[-1]
         frame.current = node
         frame.grouped = grouped
@@ -238,13 +241,13 @@ class _ConditionParser:
         self.leaves.append(leaf)
 
     def _check_use(self, operands: tuple[Operand, ...]) -> None:
-        """Of the functions only size may be an operand."""
+        """Note a function that is misused as an operand. Only size may be one."""
         for operand in operands:
             if isinstance(operand, Call) and operand.name != "size":
                 self.misused_function = self.misused_function or operand.name
 
     def _end_condition(self, frame: _Frame) -> None:
-        """What has been read since the last AND, OR or bracket is a condition on its own."""
+        """End the condition that was read since the last AND, OR or bracket."""
         condition = frame.current
         if frame.operator is not None or condition is None or isinstance(condition, Path | Value):
             raise self.cursor.error()

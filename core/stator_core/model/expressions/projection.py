@@ -34,12 +34,12 @@ _Wanted = dict[Any, Any] | None
 
 
 class Projection:
-    """Resolved paths. `nested_names` are the attributes it reaches into with `.` or `[]`."""
+    """A compiled projection. `nested_names` are the attributes it enters with `.` or `[]`."""
 
     __slots__ = ("_plain", "_wanted", "nested_names", "terms", "top_level_names")
 
     def __init__(self, paths: Iterable[Elements]) -> None:
-        """From resolved paths that neither overlap nor conflict."""
+        """Build it from resolved paths that neither overlap nor conflict."""
         wanted: dict[Any, Any] = {}
         self.terms = 0  # a measure of what projecting one item costs
         for path in paths:
@@ -71,7 +71,7 @@ class Projection:
         return projected
 
     def project_json(self, payload: bytes) -> bytes:
-        """Like `project`, from a stored item's JSON to JSON."""
+        """Project a stored item's JSON, and return JSON."""
         return orjson.dumps(self.project(parse_for(payload, self.top_level_names)))
 
 
@@ -99,7 +99,7 @@ def _part(value: AttributeValue, wanted: _Wanted) -> AttributeValue | None:
 
 @dataclass(frozen=True, slots=True)
 class _Template:
-    """What text and names decide, which is all."""
+    """A compiled projection, which depends only on its text and names."""
 
     projection: Projection
     used_names: frozenset[str]
@@ -147,7 +147,7 @@ def parse_projection(text: str, translated: bool = False) -> tuple[Path, ...]:
 
 
 def compile_attributes_to_get(attributes_to_get: Sequence[str | None]) -> Projection:
-    """AttributesToGet: names of whole attributes, whatever characters they have; null names none.
+    """Compile AttributesToGet, whose names are whole attributes. A null names none.
 
     Raises ValidationException for a name that is too long or stands there twice.
     """

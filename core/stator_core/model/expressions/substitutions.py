@@ -72,12 +72,12 @@ class Layer(Enum):
 
 
 class Substitutions:
-    """Checked placeholders, and which of them the expressions compiled so far have used."""
+    """A request's checked placeholders, and which of them its expressions have used so far."""
 
     __slots__ = ("names", "names_key", "translated", "used_names", "used_values", "values")
 
     def __init__(self, names: dict[str, str], values: dict[str, AttributeValue]) -> None:
-        """From maps that are checked already; values must be canonical."""
+        """Take maps that are already checked. The values must be canonical."""
         self.names = names
         self.values = values
         # What the caches of compiled expressions tell the names apart by.
@@ -123,7 +123,7 @@ class Substitutions:
         return sum([len(placeholder) + len(name) for placeholder, name in self.names_key])
 
     def note_use(self, names: frozenset[str], values: frozenset[str]) -> None:
-        """An expression uses these placeholders, all of them defined."""
+        """Note that an expression uses these placeholders, all of which are defined."""
         # Mostly there is one expression, whose sets are cached with it: nothing is made here.
         self.used_names = self.used_names | names if self.used_names else names
         self.used_values = self.used_values | values if self.used_values else values
@@ -152,7 +152,7 @@ def _check_names(names: Any, layer: Layer) -> None:
 
 
 def refuse_empty_names(body: dict[str, Any], layer: Layer) -> None:
-    """An empty name behind a placeholder: reported before the lack of an expression that uses it.
+    """Refuse a placeholder for an empty name. DynamoDB reports that before an unused one.
 
     Raises ValidationException.
     """

@@ -144,7 +144,7 @@ def walk(operand: Operand) -> Iterator[Operand]:
 
 
 def within(*leaves: Leaf) -> Iterator[Operand]:
-    """Every operand within these conditions, inner ones first; a leaf that is a call too."""
+    """Yield every operand in these conditions, inner ones first, and each leaf that is a call."""
     for leaf in leaves:
         for operand in (leaf,) if isinstance(leaf, Call) else operands_of(leaf):
             yield from walk(operand)

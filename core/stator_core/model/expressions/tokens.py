@@ -95,7 +95,7 @@ def redundant_parentheses(parameter: str) -> ValidationException:
 
 
 def check_operator_count(parameter: str, operators: int) -> None:
-    """AWS: at most 300 operators and functions in one expression."""
+    """Refuse an expression with over 300 operators and functions, as AWS does."""
     if operators > EXPRESSION_OPERATORS_MAX:
         raise invalid(
             parameter, f"The expression contains too many operators; operator count: {operators}"

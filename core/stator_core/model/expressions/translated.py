@@ -23,7 +23,7 @@ _PREFIXES: Final = (NAME_PREFIX, VALUE_PREFIX)
 
 
 class Translated(dict[str, Any]):
-    """Its names are legal and its values canonical."""
+    """A request body made from a statement, so its names are legal and its values canonical."""
 
     __slots__ = ()
 

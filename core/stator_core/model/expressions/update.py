@@ -55,7 +55,7 @@ Computes = Callable[[Item, Values], AttributeValue]
 
 
 class _Removed:
-    """What a target becomes if it is removed."""
+    """The marker that stands for the value of a removed target."""
 
 
 _REMOVED: Final = _Removed()
@@ -72,7 +72,7 @@ class _CompiledAction:
 
 @dataclass(frozen=True, slots=True)
 class Template:
-    """What text and names decide of an update: everything but the values."""
+    """A compiled update without its values: all that its text and names decide."""
 
     actions: tuple[_CompiledAction, ...]  # in order of evaluation
     flat: bool  # every target is a whole attribute
@@ -125,7 +125,7 @@ class Update:
         return {name: values[each] for name, each in self._template.given.items()}
 
     def request_charge(self) -> int:
-        """Bytes that DynamoDB charges this request against the limit on items (400 KB).
+        """Return the bytes that DynamoDB charges this request against the 400 KB limit on items.
 
         0 for AttributeUpdates. Nothing stored enters it (bisected at the limit, 2026-10).
         """
@@ -180,7 +180,7 @@ class Update:
         return document.item
 
     def updated(self, item: Item | None) -> Item:
-        """UPDATED_OLD of the item before, UPDATED_NEW of the item after: the parts at the targets.
+        """Return the parts of an item at the update's targets, for UPDATED_OLD or UPDATED_NEW.
 
         DynamoDB projects the targets as they are written: a list element appended by an index past
         the end is not found there, and one that has moved up to a removed index is.
@@ -266,7 +266,7 @@ def template_of(
 
 
 def _given(actions: Iterable[Action]) -> dict[str, str]:
-    """`a` and `:v` of `SET a = :v`, `SET a = if_not_exists(b, :v)` and `ADD a :v`."""
+    """Return `a` and `:v` of each `SET a = :v`, `SET a = if_not_exists(b, :v)` and `ADD a :v`."""
     given = {}
     for action in actions:
         name, *steps = action.target.elements

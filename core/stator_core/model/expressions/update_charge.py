@@ -36,7 +36,7 @@ _OPERATIONS: Final = {"+": 34, "-": 37, "if_not_exists": 39, "list_append": 37}
 
 @dataclass(frozen=True, slots=True)
 class Charge:
-    """`fixed` bytes, and the sizes of the values of these placeholders."""
+    """An update's charge: `fixed` bytes, plus the sizes of these placeholders' values."""
 
     fixed: int
     placeholders: tuple[str, ...]

@@ -120,7 +120,10 @@ class _UpdateParser:
                 return _take(frames[-1], cursor.path())
 
     def _closed(self, frames: list[_Frame]) -> bool:
-        """Go on after an operand. True if that closed a bracket, which is an operand again."""
+        """Go on after an operand.
+
+        Return whether that closed a bracket, which is an operand again.
+        """
         cursor, frame = self.cursor, frames[-1]
         assert frame.current is not None
         if cursor.at("+") or cursor.at("-"):

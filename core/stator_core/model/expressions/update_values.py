@@ -34,7 +34,7 @@ def calculated(operator: str, left: AttributeValue, right: AttributeValue) -> At
 
 
 def joined(left: AttributeValue, right: AttributeValue) -> AttributeValue:
-    """list_append: the elements of two lists. Raises ValidationException for other types."""
+    """Evaluate list_append. Raises ValidationException unless both are lists."""
     first, second = left.get("L"), right.get("L")
     if first is None or second is None:
         raise ValidationException(INCORRECT_TYPE)
@@ -42,7 +42,7 @@ def joined(left: AttributeValue, right: AttributeValue) -> AttributeValue:
 
 
 def added(stored: AttributeValue | None, operand: AttributeValue, mismatch: str) -> AttributeValue:
-    """ADD: a number to a number, elements to a set; AttributeUpdates adds to lists too.
+    """Evaluate ADD on a number or a set, or for AttributeUpdates also on a list.
 
     A missing attribute becomes the operand. Raises ValidationException(mismatch).
     """
@@ -63,7 +63,7 @@ def added(stored: AttributeValue | None, operand: AttributeValue, mismatch: str)
 def without(
     stored: AttributeValue, operand: AttributeValue, mismatch: str
 ) -> AttributeValue | None:
-    """DELETE: the set without the operand's elements, None if that leaves none.
+    """Evaluate DELETE: return the set without the operand's elements, or None if it is empty.
 
     Raises ValidationException(mismatch) unless both are sets of one type.
     """

@@ -27,7 +27,7 @@ class StreamsEnded(Evidence):
 
 
 def streams_trimmed(table: Table, leaders: Sequence[tuple[Table, Shards]]) -> StreamsEnded | None:
-    """`leaders` has the description and the shards of each partition's leader."""
+    """Return the evidence if no shard is left, by each leader's description and shards."""
     are_empty = all(stage_of(it) is Stage.PURGED and not shards for it, shards in leaders)
     has_ended = stage_of(table) is Stage.PURGED and leaders and are_empty
     return StreamsEnded(table, "no shard of a stream is left") if has_ended else None
@@ -36,7 +36,10 @@ def streams_trimmed(table: Table, leaders: Sequence[tuple[Table, Shards]]) -> St
 def streams_expired(
     table: Table, closed: Sequence[Shards], deleted_at: float, now: float
 ) -> StreamsEnded | None:
-    """For a table without leaders. `closed` is of the replicas that have heard of the deletion."""
+    """Return the evidence if the streams of a table without leaders have expired.
+
+    `closed` has the shards of the replicas that have heard of the deletion.
+    """
     if stage_of(table) is not Stage.PURGED:
         return None
     if table.latest_stream_label is None:

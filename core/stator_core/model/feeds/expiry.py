@@ -87,7 +87,10 @@ class ItemExpired(Evidence):
 def item_expired(
     table: Table, item: Item, now: float, *, written: float, confirmed_at: float
 ) -> ItemExpired | None:
-    """`item` is as stored now. All other Regions had the table's setting at `confirmed_at`."""
+    """Return the evidence if the item, as stored now, has expired.
+
+    All other Regions had the table's setting at `confirmed_at`.
+    """
     second = None if table.expires_by is None else second_of(item, table.expires_by)
     if second is None or second > confirmed_at or is_written_since(written, confirmed_at, now):
         return None
@@ -99,14 +102,14 @@ def entry_key(partition_id: int, second: int, item_key: bytes) -> bytes:
 
 
 def due_bounds(partition_id: int, now: float) -> tuple[bytes, bytes]:
-    """[start, end) of the keys of a partition's entries that are due, the oldest first."""
+    """Return the key range [start, end) of a partition's due entries, the oldest first."""
     latest = min(int(now), SECOND_MAX)
     oldest = max(0, ceil(now) - PAST_SECONDS_MAX)
     return _OPENING.pack(partition_id, oldest), _OPENING.pack(partition_id, latest + 1)
 
 
 def partition_bounds(partition_id: int) -> tuple[bytes, bytes]:
-    """[start, end) of the keys of all entries of a partition."""
+    """Return the key range [start, end) of all entries of a partition."""
     return _OPENING.pack(partition_id, 0), (partition_id + 1).to_bytes(8, "big")
 
 
@@ -136,7 +139,7 @@ def read_key(key: bytes) -> Expiry:
 
 
 def check(key: bytes, stored: bytes) -> None:
-    """Raises ExpiryDamaged for what is no entry."""
+    """Raise ExpiryDamaged unless this is a valid entry."""
     if len(key) < _OPENING.size or xxh3_64_digest(key + stored[8:]) != stored[:8]:
         raise ExpiryDamaged(f"expiry under key {shown_key(key, 16)}: the checksum does not match")
     if stored[8:] != _VERSION_BYTE:

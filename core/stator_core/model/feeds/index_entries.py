@@ -52,7 +52,7 @@ _REMOVED: Final = 0xFFFFFFFF
 
 
 class IndexEntry(NamedTuple):
-    """What becomes of one stored key of an index at a timestamp; `value` None: it has no entry."""
+    """A change of one stored key of an index, at a timestamp. A `value` of None removes it."""
 
     stamp: int
     key: bytes
@@ -67,7 +67,7 @@ class Tombstone(NamedTuple):
 
 
 class BatchRefused(ValueError):
-    """These bytes are no batch of entries."""
+    """The bytes are not a batch of entries."""
 
 
 def entries_of_change(table: Table, index: Index, change: Change) -> list[IndexEntry]:
@@ -121,7 +121,7 @@ def _entries(
 
 
 def encode_batch(sent_at: int, entries: Sequence[IndexEntry]) -> bytes:
-    """Entries as a request carries them; `sent_at` in milliseconds since 1970."""
+    """Encode entries for a request. `sent_at` is in milliseconds since 1970."""
     parts = [_SENT_AT.pack(sent_at)]
     for stamp, key, value in entries:
         if value is None:
@@ -132,7 +132,7 @@ def encode_batch(sent_at: int, entries: Sequence[IndexEntry]) -> bytes:
 
 
 def decode_batch(data: bytes) -> tuple[int, list[IndexEntry]]:
-    """When it was sent, and its entries. Raises BatchRefused."""
+    """Return when a batch was sent, and its entries. Raises BatchRefused."""
     entries: list[IndexEntry] = []
     try:
         (sent_at,) = _SENT_AT.unpack_from(data)

@@ -93,14 +93,14 @@ class Stream:
         return moment_of(self.label)
 
     def shard(self, shard_id: str) -> Shard:
-        """Raises ResourceNotFoundException."""
+        """Return the shard with this id. Raises ResourceNotFoundException."""
         for each in self.shards:
             if each.shard_id == shard_id:
                 return each
         raise ResourceNotFoundException(NO_SHARD)
 
     def first_stamp(self, shard: Shard) -> int:
-        """That of a shard's StartingSequenceNumber.
+        """Return the timestamp of a shard's StartingSequenceNumber.
 
         In a cluster the shards that a table is created with begin at timestamp 0, which would look
         trimmed. They are shown to begin just before the stream did.
@@ -256,7 +256,7 @@ class ShardIterator:
         return text
 
     def check_age(self, now_milliseconds: int) -> None:
-        """Raises ExpiredIteratorException."""
+        """Raise ExpiredIteratorException if the iterator is too old."""
         if now_milliseconds - self.issued_milliseconds > SHARD_ITERATOR_SECONDS * 1000:
             raise ExpiredIteratorException(EXPIRED)
 

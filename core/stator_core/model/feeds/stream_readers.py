@@ -44,7 +44,7 @@ class ShardReaders:
         self._calls = 0
 
     def note(self, shard: str, reader: int, began: int, now: int) -> None:
-        """A reader that began then asks for records now (milliseconds).
+        """Note that a reader, which began at `began`, asks for records now. Both are milliseconds.
 
         Raises LimitExceededException where two others are reading the shard.
         """

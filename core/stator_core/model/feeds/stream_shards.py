@@ -45,7 +45,7 @@ Shards = tuple["Shard", ...]
 
 @dataclass(frozen=True, slots=True)
 class Shard:
-    """`label` names the stream, which shows its changes as `view_type` says (AWS's names).
+    """One shard. `label` names its stream, and `view_type` is that stream's StreamViewType.
 
     `end` is None while records may still come.
     """
@@ -148,7 +148,7 @@ def opened(
 
 
 def closed(shards: Shards, stamp: int) -> Shards:
-    """No more records from this timestamp on."""
+    """Return the shards with the open one ended at this timestamp."""
     if open_shard(shards) is None:
         return shards
     return tuple(replace(each, end=stamp) if each.is_open else each for each in shards)
@@ -171,7 +171,7 @@ def split(shards: Shards, left_id: int, right_id: int, stamp: int) -> tuple[Shar
 
 
 def trimmed(shards: Shards, until: int) -> Shards:
-    """Without those that ended before `until`: their records are gone."""
+    """Return the shards without those that ended by `until`, whose records are gone."""
     return tuple(each for each in shards if each.end is None or each.end > until)
 
 
@@ -199,5 +199,5 @@ def to_json(shards: Shards) -> list[dict[str, Any]]:
 
 
 def from_json(stored: Iterable[Any]) -> Shards:
-    """Raises TypeError for members that are not a shard's."""
+    """Read shards from JSON. Raises TypeError for members that are not a shard's."""
     return tuple(Shard(**members) for members in stored)

@@ -97,7 +97,7 @@ def partition_of(key: bytes) -> int:
 
 
 def feed_bounds(partition_id: int, after: int = -1, until: int = 2**64) -> tuple[bytes, bytes]:
-    """[start, end) of the keys of a partition's records with after < timestamp < until."""
+    """Return the key range [start, end) of a partition's records with after < stamp < until."""
     return _bound(partition_id, after + 1), _bound(partition_id, until)
 
 
@@ -134,7 +134,7 @@ def encode(
 
 
 def checked_size(key: bytes, stored: bytes) -> int:
-    """Of a stored record. Raises ChangeDamaged."""
+    """Verify a stored record's checksum, and return its size. Raises ChangeDamaged."""
     if len(stored) < _HEADER_BYTES:
         raise ChangeDamaged(f"change under key {key.hex()}: {len(stored)} bytes")
     if xxh3_64_digest(key + stored[_CHECKSUM_BYTES:]) != stored[:_CHECKSUM_BYTES]:
@@ -162,7 +162,9 @@ def decode(key: bytes, stored: bytes) -> Change:
 
 
 def own_write(key: bytes, stored: bytes) -> tuple[bytes, Version, bytes, Version] | None:
-    """Of a write to a global table that began here: item key, version, item, replaced version.
+    """Return the item key, version, item and replaced version of a global table's write.
+
+    The result is None unless the write began in this Region.
 
     Raises ChangeDamaged.
     """

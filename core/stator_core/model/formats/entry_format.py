@@ -87,7 +87,7 @@ _WRITES_NUMBER: Final = int(WRITES)
 
 
 class EntryRefused(ValueError):
-    """These bytes are no entry that this code can read."""
+    """The bytes are not an entry that this code can read."""
 
 
 def encode_writes(timestamp: int, writes: Sequence[StoredWrite]) -> bytes:
@@ -123,7 +123,10 @@ def encode_with_deltas(timestamp: int, writes: Sequence[StoredWrite]) -> bytes |
 
 
 def _delta(item: bytes, value: bytes) -> bytes | None:
-    """Values that are large as JSON stay whole, because Raft allows time by an entry's size."""
+    """Return a value as a delta against an item, or None if it must stay whole.
+
+    Values that are large as JSON stay whole, because Raft allows time by an entry's size.
+    """
     if len(item) < DELTAS_FROM_BYTES or len(value) > DELTAS_UP_TO_BYTES:
         return None
     if len(item) < SEARCHED_FROM_BYTES or len(value) < SEARCHED_FROM_BYTES:

@@ -36,7 +36,7 @@ _TABLE_AND_HASH_BYTES: Final = 12  # as in `keys/key_format.py`
 
 
 def shown_key(key: bytes, at: int = 0) -> str:
-    """For a log: up to the table and hash that stand at `at`, without the key's attributes."""
+    """Return a key for the log: only up to the table and hash at `at`, without its attributes."""
     end = at + _TABLE_AND_HASH_BYTES
     return key[:end].hex() + ("..." if len(key) > end else "")
 
@@ -95,7 +95,7 @@ def payload_and_size(key: bytes, stored: bytes) -> tuple[bytes, int]:
 
 
 def contents_of(found: Sequence[tuple[bytes, bytes]]) -> tuple[list[bytes], list[int]]:
-    """JSON and sizes of many stored items: what a page of a Query needs. Raises Damaged.
+    """Return the JSON and sizes of many stored items, for a Query's page. Raises Damaged.
 
     The work of `payload_and_size` without a call for each item.
     """
@@ -144,7 +144,7 @@ def payloads_of(found: Sequence[tuple[bytes, bytes]]) -> list[bytes]:
 def moved(
     found: Iterable[tuple[bytes, bytes]], identifier: bytes, timestamp: int | None = None
 ) -> list[tuple[bytes, bytes]]:
-    """Stored items under the keys of another table. Raises Damaged.
+    """Return stored items under the keys of another table. Raises Damaged.
 
     With a `timestamp` they are as if written then, and else they keep their versions. It does the
     work of `payload_and_size` and `encode` without a call for each item.
@@ -165,7 +165,7 @@ def moved(
 
 
 def size_of(stored: bytes) -> int:
-    """DynamoDB's size of a stored item, from its header alone: for counting, not for answers."""
+    """Return DynamoDB's size of a stored item from its unverified header, for counting only."""
     return _big_endian(stored[_SIZE_AT:HEADER_BYTES])
 
 

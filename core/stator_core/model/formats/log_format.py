@@ -63,7 +63,7 @@ def record_key(partition_id: int, letter: bytes) -> bytes:
 
 
 def partition_bounds(partition_id: int) -> tuple[bytes, bytes]:
-    """[start, end) of everything that the log family holds of a partition."""
+    """Return the key range [start, end) of all that the log family holds of a partition."""
     return partition_id.to_bytes(8, "big"), (partition_id + 1).to_bytes(8, "big")
 
 
@@ -98,7 +98,7 @@ def encode_entry(key: bytes, entry: Entry) -> bytes:
 
 
 def decode_entry(key: bytes, stored: bytes) -> Entry:
-    """Raises LogDamaged."""
+    """Decode a stored log entry. Raises LogDamaged."""
     content = without_checksum(key, stored)
     try:
         term, kind = _ENTRY.unpack_from(content)
@@ -112,7 +112,7 @@ def encode_hard_state(key: bytes, state: HardState) -> bytes:
 
 
 def decode_hard_state(key: bytes, stored: bytes) -> HardState:
-    """Raises LogDamaged."""
+    """Decode the stored hard state. Raises LogDamaged."""
     return HardState(*_numbers(_HARD_STATE, key, stored))
 
 
@@ -121,7 +121,7 @@ def encode_position(key: bytes, index: int, term: int) -> bytes:
 
 
 def decode_position(key: bytes, stored: bytes) -> tuple[int, int]:
-    """(index, term). Raises LogDamaged."""
+    """Decode a stored position as (index, term). Raises LogDamaged."""
     index, term = _numbers(_POSITION, key, stored)
     return index, term
 
@@ -131,7 +131,7 @@ def encode_applied(key: bytes, index: int, timestamp: int) -> bytes:
 
 
 def decode_applied(key: bytes, stored: bytes) -> tuple[int, int]:
-    """(index, timestamp). Raises LogDamaged."""
+    """Decode the applied position as (index, timestamp). Raises LogDamaged."""
     index, timestamp = _numbers(_APPLIED, key, stored)
     return index, timestamp
 
@@ -161,7 +161,7 @@ def configuration_members(configuration: Configuration) -> dict[str, Any]:
 
 
 def configuration_of(members: Any) -> Configuration:
-    """Raises ValueError for members that are none."""
+    """Read a configuration from JSON members. Raises ValueError if they are invalid."""
     try:
         return Configuration(
             voters=_replica_ids(members["voters"]),
@@ -184,7 +184,7 @@ def snapshot_members(snapshot: SnapshotMetadata) -> dict[str, Any]:
 
 
 def snapshot_of(members: Any) -> SnapshotMetadata:
-    """Raises ValueError for members that are none."""
+    """Read a snapshot's metadata from JSON members. Raises ValueError if they are invalid."""
     configuration = configuration_of(members)
     index, term = members.get("index"), members.get("term")
     if type(index) is not int or type(term) is not int or min(index, term) < 0:
@@ -193,7 +193,7 @@ def snapshot_of(members: Any) -> SnapshotMetadata:
 
 
 def _replica_ids(members: Any) -> frozenset[int]:
-    """Raises TypeError or ValueError."""
+    """Read a set of replica ids. Raises TypeError or ValueError."""
     ids = frozenset(members)
     if not all(type(replica) is int and 0 < replica <= REPLICA_MAX for replica in ids):
         raise ValueError(f"no replica ids: {members!r}")

@@ -100,7 +100,7 @@ _unpack_response: Final[
 
 
 class MessageGarbled(ValueError):
-    """These bytes are no Raft message that this code can read."""
+    """The bytes are not a Raft message that this code can read."""
 
 
 def encode(message: Message) -> bytes:
@@ -246,14 +246,14 @@ def _read_install_snapshot(data: bytes) -> InstallSnapshot:
 
 
 def _writer(kind: type) -> Callable[[Any], bytes]:
-    """Writes a type whose fields have a fixed length."""
+    """Return the encoder of a message type whose fields have a fixed length."""
     pack = partial(Struct(_HEADER + _FIELDS_OF_FIXED_LENGTH[kind]).pack, VERSION, _NUMBERS[kind])
     values = attrgetter(*[field.name for field in fields(kind)])
     return lambda message: pack(*values(message))
 
 
 def _reader(kind: type) -> Callable[[bytes], Message]:
-    """Reads one. Version and type are known by then."""
+    """Return the decoder of such a type. It relies on version and type being checked already."""
     layout = Struct(_HEADER.replace("B", "x") + _FIELDS_OF_FIXED_LENGTH[kind])
 
     def read(data: bytes) -> Message:

@@ -60,7 +60,7 @@ class Attempt(NamedTuple):
 
     @property
     def lock_seconds(self) -> int:
-        """For how long its gateway may need its locks. It is 0 from releases up to 0.3.0."""
+        """For how long its gateway may need its locks. Versions 0.3.0 and earlier send 0."""
         return self.id[8]
 
 
@@ -92,7 +92,7 @@ class Memo(NamedTuple):
 
 
 def bounds(kind: bytes) -> tuple[bytes, bytes]:
-    """[start, end) of all keys of a kind."""
+    """Return the range [start, end) of all keys of a kind."""
     return kind, kind[:-1] + b"0"
 
 
@@ -106,7 +106,7 @@ def lock_write(lock: Lock) -> StoredWrite:
 
 
 def read_lock(key: bytes, stored: bytes) -> Lock:
-    """Raises Damaged, as the others do."""
+    """Decode a stored lock. Raises Damaged, as all readers here do."""
     content, size, prepared_at, _ = _read(key, stored)
     *attempt, effect = _LOCK.unpack_from(content)
     image = content[_LOCK.size :]
@@ -134,7 +134,11 @@ def read_memo(key: bytes, stored: bytes) -> Memo:
 
 
 def tombstone_write(item_key: bytes, version: tuple[int, int], expired_at: int = 0) -> StoredWrite:
-    """`expired_at` is the timestamp of a deletion by time to live. Releases up to 0.3 skip it."""
+    """Return the write that stores a tombstone.
+
+    `expired_at` is the timestamp of a deletion by time to live, which versions 0.3.0 and earlier
+    skip.
+    """
     key = TOMBSTONE + item_key
     payload = VERSION + expired_at.to_bytes(8, "big") if expired_at else VERSION
     return "transactions", key, item_format.encode(key, payload, 0, *version)

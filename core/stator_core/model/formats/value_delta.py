@@ -67,7 +67,7 @@ def _find(base: bytes, block: bytes, expected: int) -> int | None:
 
 
 def decode(base: bytes, delta: bytes) -> bytes:
-    """Raises ValueError if the delta is cut short, or reaches beyond its base."""
+    """Rebuild a value. Raises ValueError if the delta is cut short or reaches beyond its base."""
     parts, position = [], 0
     while position < len(delta):
         if position + _PIECE_BYTES > len(delta):

@@ -202,7 +202,7 @@ class Layout:
 
 
 def _collection_encoder(layout: Layout) -> Callable[[Sequence[dict[str, Any]]], bytes]:
-    """`Layout.collection`, compiled."""
+    """Compile `Layout.collection` for one layout."""
     opening, index_bytes = layout.opening, layout.index_bytes
     parts = [(each.type, COMPONENT[each.type], _LETTER[each.type]) for each in layout.hashed]
     if len(parts) == 1:
@@ -228,7 +228,7 @@ def _collection_encoder(layout: Layout) -> Callable[[Sequence[dict[str, Any]]], 
 
 
 def _key_encoder(layout: Layout) -> Callable[[dict[str, Any]], bytes]:
-    """`Layout.key`, compiled: this runs for every item of every request."""
+    """Compile `Layout.key` for one layout. The result runs for every item of every request."""
     if len(layout.hashed) > 1:
         return _several_hashed_encoder(layout)
     opening, index_bytes = layout.opening, layout.index_bytes
@@ -279,7 +279,7 @@ def _several_hashed_encoder(layout: Layout) -> Callable[[dict[str, Any]], bytes]
 
 
 def _ordered_encoders(layout: Layout) -> list[tuple[str, KeyType, Callable[[str], bytes]]]:
-    """Name, type and encoder of what follows the HASH attributes; the last one ends the key."""
+    """Return name, type and encoder of each attribute after HASH. The last one ends the key."""
     last = len(layout.ordered) - 1
     return [
         (each.name, each.type, (LAST_COMPONENT if at == last else COMPONENT)[each.type])

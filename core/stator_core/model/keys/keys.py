@@ -72,7 +72,10 @@ def _build_layouts(table: Table) -> Layouts:
 
 
 def _index_layout(table: Table, index: Index) -> Layout:
-    """A global entry ends with the whole table key as tie-break, a local one with its RANGE."""
+    """Return an index's layout.
+
+    A global entry ends with the table's key, a local one with its RANGE, to break ties.
+    """
     schema = index.key_schema
     if index.is_global:
         return Layout(index.identifier, schema.hash, schema.range + table.key_schema.attributes)

@@ -70,7 +70,7 @@ def _updated_to_empty(attribute: KeyAttribute) -> ValidationException:
 
 
 def check_key_value(attribute: KeyAttribute, value: AttributeValue, is_hash: bool) -> None:
-    """A value of a table's key, of the right type: neither empty nor too long.
+    """Refuse a value of a table's key that is empty or too long. Its type must be right.
 
     Source: AWS: Service quotas, "Partition key length", "Sort key length"; CreateTable.
     """
@@ -94,7 +94,7 @@ def surely_fits(attribute: KeyAttribute, value: Any) -> bool:
 
 
 def check_item_key(table: Table, item: Item, *, for_indexes: bool = True) -> None:
-    """PutItem: the item has the table's key attributes in their types; index keys fit as well.
+    """Check that a put item has the table's key attributes in their types, and valid index keys.
 
     Source: AWS: PutItem; wordings as DynamoDB answers (captured 2026-10).
     """
@@ -115,7 +115,7 @@ def check_item_key(table: Table, item: Item, *, for_indexes: bool = True) -> Non
 
 
 def check_key(table: Table, key: Item) -> None:
-    """GetItem, UpdateItem, DeleteItem: exactly the table's key attributes, in their types.
+    """Check that a request's key has exactly the table's key attributes, in their types.
 
     Source: AWS: GetItem; wordings as DynamoDB answers (captured 2026-10).
     """
@@ -132,7 +132,7 @@ def check_key(table: Table, key: Item) -> None:
 
 
 def check_index_keys(table: Table, item: Item) -> None:
-    """PutItem: an attribute that is an index key, if present, is a legal value for it.
+    """Check that each index key that a put item has is a legal value for its index.
 
     Of several indexes that the item breaks, global ones are reported first, and then the first by
     name.
@@ -165,7 +165,7 @@ def _check_index_keys(indexes: Iterable[Index], item: Item) -> None:
 
 
 def _check_for_search(index: Index, item: Item, before: Item) -> None:
-    """The vector and the inline filters, as far as they have changed."""
+    """Check an item's vector and inline filters, as far as they have changed."""
     assert index.vector is not None
     name = index.vector.attribute
     if (value := item.get(name)) is not None and value != before.get(name):
@@ -177,7 +177,7 @@ def _check_for_search(index: Index, item: Item, before: Item) -> None:
 
 
 def check_given_index_keys(table: Table, given: Item) -> None:
-    """UpdateItem, before its condition: the request's own values for index keys."""
+    """Check an UpdateItem's own values for index keys. DynamoDB does so before the condition."""
     for index in sorted(table.indexes, key=_rank):
         for attribute in index.key_schema.attributes:
             value = given.get(attribute.name)
@@ -190,7 +190,7 @@ def check_given_index_keys(table: Table, given: Item) -> None:
 
 
 def check_updated_index_keys(table: Table, before: Item | None, after: Item) -> None:
-    """UpdateItem: as `check_index_keys`, in its own words, of the attributes that changed.
+    """Check the index keys that an UpdateItem has changed, with that operation's messages.
 
     The others may be what no index takes: the item may be older than the index.
     """
@@ -213,7 +213,7 @@ def check_updated_index_keys(table: Table, before: Item | None, after: Item) -> 
 
 
 def _too_large(schema: KeySchema, item: Item) -> str | None:
-    """PutItem's words for key attributes of an index that are too long together, or None."""
+    """Return PutItem's message if an index's key attributes are too long together, or None."""
     characters = 0
     for attribute in schema.attributes:
         value = item.get(attribute.name)
@@ -229,7 +229,7 @@ def _too_large(schema: KeySchema, item: Item) -> str | None:
 
 
 def _key_bytes(attributes: tuple[KeyAttribute, ...], item: Item) -> int:
-    """Bytes of the attributes that the item has in their types."""
+    """Return the bytes of those attributes that the item has in the right types."""
     return sum(
         value_size(item[attribute.name])
         for attribute in attributes

@@ -17,7 +17,7 @@ _FLOAT: Final = "Expected: 32-bit floating point number"
 
 
 def check_vector(index: Index, value: AttributeValue) -> None:
-    """Raises ValidationException."""
+    """Raise ValidationException unless the value is a vector that fits the index."""
     assert index.vector is not None
     name, dimensions = index.vector.attribute, index.vector.dimensions
     if digits_of(value, dimensions) is not None:

@@ -101,7 +101,7 @@ def _fields(form: str) -> list[list[_Place]]:
 
 
 def _field_can_match(pattern: Pattern, places: list[_Place]) -> bool:
-    """Keeps the set of positions in the form that the pattern can have come to."""
+    """Return whether a pattern can match a field, by tracking the positions that it can reach."""
     reached = _skipping({0}, places)
     for piece in pattern:
         if piece is Wild.ANY:

@@ -48,7 +48,7 @@ SETS: Final = frozenset({LEADING_KEYS, ATTRIBUTES, TAG_KEYS})
 
 
 def tag_keys(prefix: str, tags: Mapping[str, str]) -> dict[str, Value]:
-    """Tags as context keys. Tags whose keys differ only in case become one key with all values."""
+    """Return tags as context keys. Tags whose keys differ only in case become one key."""
     keys: dict[str, Value] = {}
     for key, value in tags.items():
         name = prefix + key.lower()

@@ -60,7 +60,7 @@ class Match:
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """`matches` has the Denies that apply if there is one, otherwise the Allows that apply."""
+    """The result of an evaluation. `matches` has the Denies that apply, or else the Allows."""
 
     allowed: bool
     reason: str = ""
@@ -90,7 +90,10 @@ IN_DOUBT: Final = Decision(False, "because its policies could not be evaluated")
 def decide(
     principal: Principal, ask: AccessRequest, resource_policy: Policy | None = None
 ) -> Decision:
-    """`resource_policy` is the table's or stream's, or the trust policy of the role asked for."""
+    """Decide whether a principal may make a request.
+
+    `resource_policy` is the table's or stream's, or the trust policy of the role asked for.
+    """
     try:
         return _decide(principal, ask, resource_policy)
     except Exception:  # noqa: BLE001  # An error refuses.
@@ -133,7 +136,7 @@ def whole_context(principal: Principal, ask: AccessRequest) -> Context:
 
 
 def statements(principal: Principal, resource_policy: Policy | None) -> Iterator[Match]:
-    """All that could speak, in the order in which a Deny among them gives the reason."""
+    """Yield all statements that could apply, in the order in which a Deny gives the reason."""
     for named in principal.account_policies:
         yield from (Match(Kind.ACCOUNT, named, s, Part.ACCOUNT) for s in named.policy.statements)
     for named in principal.policies:

@@ -83,8 +83,8 @@ def parse(
 ) -> Policy:
     """Return the policy of a JSON text, or of what YAML made of one. Raises PolicyRefused.
 
-    A `stored` document was accepted once, perhaps by a release that knows more actions and keys.
-    It must be understood, but is not searched for mistakes or measured again.
+    A `stored` document was accepted once, perhaps by a newer version that knows more actions and
+    keys. It must be understood, but is not searched for mistakes or measured again.
     """
     kind = Kind(kind)
     text = document if isinstance(document, str) else _text_of(document)

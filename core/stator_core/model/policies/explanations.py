@@ -26,7 +26,10 @@ _BRACE: Final = re.compile(r'"(?>(?:[^"\\]|\\.)*)"|[{}]')
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """`unmatched` is the first of Principal, Resource and Condition that fails, or None."""
+    """Why a statement applies or not.
+
+    `unmatched` is the first of Principal, Resource and Condition that fails, or None.
+    """
 
     match: Match
     unmatched: str | None
@@ -35,7 +38,7 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class Explanation:
-    """`findings` has every statement that names the action."""
+    """A decision with its reasons. `findings` has every statement that names the action."""
 
     ask: AccessRequest
     context: Context
@@ -44,7 +47,7 @@ class Explanation:
 
     @property
     def verdict(self) -> str:
-        """In the words of IAM's simulator."""
+        """The decision in the words of IAM's simulator."""
         if self.decision.allowed:
             return "allowed"
         return "explicitDeny" if self.decision.denied else "implicitDeny"

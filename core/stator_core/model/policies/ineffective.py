@@ -88,7 +88,7 @@ _DIMENSIONS: Final = [
 
 
 def check(policy: Policy, account: str, attached_to: str | None = None) -> None:
-    """Raises PolicyRefused for the first of `mistakes`."""
+    """Raise the first of `mistakes`, if there is one, as a PolicyRefused."""
     for mistake in mistakes(policy, account, attached_to):
         raise mistake
 
@@ -96,7 +96,7 @@ def check(policy: Policy, account: str, attached_to: str | None = None) -> None:
 def mistakes(
     policy: Policy, account: str, attached_to: str | None = None
 ) -> Iterator[PolicyRefused]:
-    """`attached_to` is the ARN of the table or stream of a resource policy."""
+    """Yield a policy's ineffective parts. `attached_to` is the ARN of a resource policy's owner."""
     for statement in policy.statements:
         for member, reason in (
             *_of_resources(statement, account, attached_to),
@@ -144,7 +144,10 @@ def _malformed(pattern: Pattern) -> str | None:
 
 
 def _known_actions(statement: Statement) -> frozenset[str] | None:
-    """None: it names some that are not DynamoDB's, or reads of objects."""
+    """Return the actions that a statement covers.
+
+    The result is None if it names any but DynamoDB's and the reads of objects.
+    """
     written = [each.lower() for each in statement.actions]
     if not written or not all(each.startswith("dynamodb:") or each in _FORMS for each in written):
         return None

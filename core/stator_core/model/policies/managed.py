@@ -87,14 +87,14 @@ NAMES: Final = tuple(each.rpartition("/")[2] for each in _ACTIONS)
 
 
 def name_of(given: str) -> str:
-    """Of a built-in policy's ARN, its name. Anything else loses only `ARN_PREFIX`."""
+    """Return the name in a built-in policy's ARN. Anything else only loses `ARN_PREFIX`."""
     name = given.removeprefix(ARN_PREFIX)
     return name.rpartition("/")[2] if name != given and name in _ACTIONS else name
 
 
 @functools.cache
 def managed_policies() -> dict[str, Policy]:
-    """By ARN."""
+    """Return the built-in policies by ARN."""
     return {
         ARN_PREFIX + name: parse(
             {

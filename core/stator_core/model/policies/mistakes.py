@@ -57,7 +57,7 @@ def unknown_action(action: str, kind: Kind) -> str | None:
 
 
 def unknown_key(key: str, as_variable: bool = False) -> str | None:
-    """Keys of other services and of identity providers pass."""
+    """Return why a context key is wrong, or None. Other services' and providers' keys pass."""
     service, colon, _ = key.partition(":")
     if as_variable and key in keys.SETS:
         return f"{vocabulary.KEYS[key]} has several values, so it cannot be a variable"

@@ -54,7 +54,10 @@ def for_new_stream(text: str, old_arn: str, old_label: str, arn: str, label: str
 
 
 def _may_depend_on_label(pattern: str) -> bool:
-    """Few patterns do, so the others need not be tried on thousands of streams."""
+    """Return whether a pattern may depend on a stream's label.
+
+    Few do, so the others need not be tried on thousands of streams.
+    """
     is_open = pattern == "*" or pattern.endswith("/*")
     return not is_open and any(each in pattern for each in ("/stream/", "*", "?"))
 

@@ -20,7 +20,7 @@ def normalized(text: str) -> str:
 
 
 def are_equivalent(one: str, other: str) -> bool:
-    """Whether two texts differ at most in how they are written. Either may be no policy."""
+    """Return whether two texts differ at most in how they are written. Either may be no policy."""
     try:
         return one == other or _comparable(one) == _comparable(other)
     except PolicyRefused:

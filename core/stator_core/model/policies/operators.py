@@ -77,7 +77,11 @@ ADDRESS: Final = Type("an address or a range such as 10.0.0.0/8 or 2001:db8::/32
 
 @dataclass(frozen=True, slots=True)
 class Operator:
-    """`relation` holds between the request's value and one of the policy's, or none if negated."""
+    """A condition's operator.
+
+    `relation` must hold between the request's value and one of the policy's, or with none if
+    `negated`.
+    """
 
     type: Type
     relation: str
@@ -118,7 +122,7 @@ class Operator:
 
 
 def _within(networks: list[Any], negated: bool) -> Matcher:
-    """An address of a family of which no range is listed is neither inside nor outside."""
+    """Return a matcher of IP ranges. An address of an unlisted family is neither in nor out."""
     families = {version: [n for n in networks if n.version == version] for version in (4, 6)}
 
     def matches(text: str) -> bool:

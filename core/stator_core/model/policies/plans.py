@@ -25,8 +25,9 @@ from stator_core.model.policies.principal import Principal, is_principal_key
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """`always` is True or False if no request can change the answer, and `needs` is then empty.
+    """A precomputed decision.
 
+    `always` is True or False if no request can change the answer, and `needs` is then empty.
     Otherwise `allows` takes a context with those of `needs` that the request has.
     """
 
@@ -61,7 +62,7 @@ def plan(
     resource_policy: Policy | None = None,
     fixed: Context | None = None,
 ) -> Plan:
-    """`fixed` has the keys that all these requests share, with None for one that they all lack."""
+    """Make a plan. `fixed` has the keys that all its requests share, with None for absent ones."""
     ask = AccessRequest(action, resource, dict(fixed or {}))
     try:
         answer = _answer(principal, ask, resource_policy)
@@ -137,7 +138,7 @@ def _any(answers: Iterable[_Answer]) -> _Answer:
 
 
 def _until(deciding: bool, answers: Iterable[_Answer]) -> _Answer:
-    """`deciding` if one of the answers is, otherwise its opposite."""
+    """Combine answers: the result is `deciding` if one of them is, and otherwise its opposite."""
     left: list[_Open] = []
     for answer in answers:
         if isinstance(answer, _Open):

@@ -31,7 +31,7 @@ class PolicyRefused(ValueError):
 
 
 class PolicyTooLarge(PolicyRefused):
-    """AWS answers this one with an error of its own."""
+    """A policy exceeds its size limit. AWS answers this with an error of its own."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +64,7 @@ class Statement:
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """Two are equal if their kind and text are."""
+    """A parsed policy. Two are equal if their kind and text are."""
 
     kind: Kind
     text: str

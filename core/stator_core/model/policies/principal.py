@@ -41,7 +41,10 @@ class Named:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Principal:
-    """Hashed by identity, so that plans can be kept for it. Make a new one when anything changes.
+    """A caller, with its policies and its own context keys.
+
+    It is hashed by identity, so that plans can be kept for it. Make a new one when anything
+    changes.
 
     `arn` is what refusals name: a user's, or a session's. `context` has what only the maker knows,
     such as `aws:TokenIssueTime`, and `keys` adds what follows from the other members.

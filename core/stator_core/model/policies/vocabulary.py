@@ -193,7 +193,7 @@ KEYS: Final = _spellings(_KEYS)  # from small letters to AWS's spelling
 
 @functools.cache
 def actions() -> dict[str, str]:
-    """From small letters to AWS's spelling."""
+    """Return AWS's spelling of each action, by its name in lower case."""
     return _spellings(_ACTIONS) | _spellings({"dynamodb": _OWN})
 
 

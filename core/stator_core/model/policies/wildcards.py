@@ -138,7 +138,7 @@ def _fitter(run: _Run) -> Matcher:
 
 
 def _finder(run: _Run) -> Callable[[str, int, int], int]:
-    """Gives where the run's first occurrence within two bounds ends, or -1."""
+    """Return a function that finds the end of the run's first occurrence within bounds, or -1."""
     if None not in run:
         word = "".join(filter(None, run))
         return lambda text, at, end: (

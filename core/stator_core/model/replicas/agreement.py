@@ -47,7 +47,11 @@ class State(IntEnum):
 
 
 class Member(NamedTuple):
-    """`source` is the key of who invited it, at `added` (epoch ms). `is_made`: it had no table."""
+    """A replica in an agreement.
+
+    `source` is the key of the member that invited it, at `added` (epoch milliseconds). `is_made`
+    means that it had no table before.
+    """
 
     key: str
     region: str
@@ -88,12 +92,15 @@ class Agreement:
         return int(self.facts[name][0]) if name in self.facts else 0
 
     def put(self, name: str, value: object, now: float) -> None:
-        """It beats what is known here, whatever the clock says."""
+        """Set a fact, with a version that beats the one known here whatever the clock says."""
         if value != self.get(name):
             self.facts[name] = [max(self.version(name) + 1, int(now * 1000)), self.own, value]
 
     def merge(self, facts: Facts) -> None:
-        """Raises ValueError, TypeError, LookupError or AttributeError for what are no facts."""
+        """Merge another Region's facts.
+
+        Raises ValueError, TypeError, LookupError or AttributeError if they are malformed.
+        """
         self._everyone = None
         for name, fact in facts.items():
             version, author, value = fact
@@ -121,7 +128,7 @@ class Agreement:
         return "strong" in self.facts
 
     def everyone(self) -> list[Member]:
-        """In the order in which this Region learnt of them."""
+        """Return all members, in the order in which this Region learnt of them."""
         if self._everyone is None:
             names = (name for name in self.facts if name.startswith("member:"))
             self._everyone = [self.member(name.partition(":")[2]) for name in names]

@@ -18,7 +18,7 @@ AUDIT_KEY_NAMES: Final = ("tableName", "moment")  # Only gateways know that tabl
 
 
 class Mark(NamedTuple):
-    """`regions` names the other side, for people."""
+    """One mark on a table. `regions` names the other side, for people to read."""
 
     regions: str
     since: float

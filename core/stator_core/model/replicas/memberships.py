@@ -51,5 +51,8 @@ def _parted_at(table: Table) -> float:
 
 
 def _left_unmarked(table: Table) -> bool:
-    """Releases up to 0.4 set no mark, so nothing says which agreement such a table has left."""
+    """Return whether a table left an agreement without a mark, as under 0.4.0 and earlier.
+
+    Nothing then says which agreement it has left.
+    """
     return table.replication is None and table.parted is not None and not _parted_at(table)

@@ -63,9 +63,9 @@ def settings_of(table: Table) -> Settings:
 def note(
     agreement: Agreement, before: Settings, after: Settings, now: float, *, scaled: bool = False
 ) -> None:
-    """A client has changed this replica. That holds for all, and ends an override here.
+    """Record a client's change of this replica, which holds for all and ends an override here.
 
-    `scaled`: auto scaling has, and its read units are this replica's alone.
+    With `scaled` the change is auto scaling's, whose read units are this replica's alone.
     """
     for name in before | after:
         value = after.get(name)

@@ -36,7 +36,11 @@ def may_expire(table: Table) -> bool:
 
 
 def is_written_since(written: float, confirmed_at: float, now: float) -> bool:
-    """A time over a day ahead comes from a wrong clock, and must not keep its item for years."""
+    """Return whether an item was written after `confirmed_at`.
+
+    A time over a day ahead does not count: it comes from a wrong clock, and must not keep its item
+    for years.
+    """
     return confirmed_at < written < now + DAY_SECONDS
 
 
@@ -47,7 +51,7 @@ def setting_version(table: Table) -> int:
 
 
 def read_history(encoded: Any) -> History:
-    """Raises ValueError or TypeError."""
+    """Read the history of a time to live from JSON. Raises ValueError or TypeError."""
     history = tuple((since, attribute) for since, attribute in encoded)
     if any(list(map(type, each)) != [int, str] for each in history):
         raise ValueError("a change of time to live cannot be read")

@@ -24,7 +24,7 @@ NEVER_WRITTEN: Final[Version] = 0, 0
 def version_of(
     key: bytes, stored: bytes | None, record: Callable[[bytes], bytes | None]
 ) -> Version:
-    """Of a stored item whose checksum was checked, or else of its tombstone. Raises Damaged."""
+    """Return the version of a verified stored item, or else of its tombstone. Raises Damaged."""
     if stored is not None:
         return item_format.version_of(stored)
     tombstone = record(TOMBSTONE + key)
@@ -32,7 +32,10 @@ def version_of(
 
 
 def following(replaced: Version, stamp: int, region: int, *, by_service: bool) -> Version:
-    """An expiry gets the least version that will do, so a client's write elsewhere beats it."""
+    """Return a new write's version.
+
+    An expiry gets the least that will do, so that a client's write elsewhere beats it.
+    """
     least = replaced[0] + 1
     return (least, 0) if by_service else (max(least, stamp), region)
 

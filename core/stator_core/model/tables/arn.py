@@ -52,7 +52,7 @@ class ResourceArn:
 
 @dataclass(frozen=True, slots=True)
 class DatedArn:
-    """What has the form of a backup's, an export's or an import's ARN."""
+    """The parts of a backup's, an export's or an import's ARN."""
 
     text: str
     table_arn: str
@@ -69,12 +69,15 @@ class DatedArn:
 
 
 def dated_arn(table: str, kind: str, started: float, digits: str) -> str:
-    """`TABLE/KIND/01796117400250-5c1d90ae`. `digits`: eight hexadecimal ones, or more."""
+    """Return `TABLE/KIND/01796117400250-5c1d90ae`. `digits` has at least eight hex digits."""
     return f"{table}/{kind}/{round(started * 1000):014d}-{digits[:8]}"
 
 
 def parse_dated_arn(text: str, kind: str) -> DatedArn | None:
-    """`kind` is backup, export or import. None: it has another form."""
+    """Parse the ARN of a `kind`, which is backup, export or import.
+
+    Return None for another form.
+    """
     match = _DATED.fullmatch(text)
     if match is None or match[5] != kind:
         return None
@@ -82,7 +85,7 @@ def parse_dated_arn(text: str, kind: str) -> DatedArn | None:
 
 
 def table_arn(region: str, account: str, table_name: str) -> str:
-    """`arn:<partition>:dynamodb:<region>:<account>:table/<name>`; the account has twelve digits.
+    """Return a table's ARN. The account has twelve digits.
 
     `region` is a credential's, which may be any text where signatures are not verified.
     """

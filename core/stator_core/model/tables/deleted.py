@@ -89,13 +89,16 @@ def table_undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
 
 
 def may_be_renamed(kept: Table, now: float) -> bool:
-    """Whether its next undeletion could then do with forgetting only streams that have expired."""
+    """Return whether, after a new name now, the next undeletion forgets only expired streams."""
     forgotten = _former(kept, now)[: 1 - FORMER_TABLES_MAX]
     return all(now - each.undeleted >= 2 * STREAM_RETENTION_SECONDS for each in forgotten)
 
 
 def _former(kept: Table, now: float) -> tuple[FormerTable, ...]:
-    """The kept table replaces the last entry if that has its name, or had no stream of its own."""
+    """Return the former tables with the kept one added.
+
+    It replaces the last entry if that has its name, or had no stream of its own.
+    """
     earlier = former_tables(kept)
     labels = ["", *(each.latest_stream_label for each in earlier)]
     if earlier and (earlier[-1].name == kept.name or labels[-1] == labels[-2]):

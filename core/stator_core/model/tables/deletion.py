@@ -39,7 +39,10 @@ class FormerTable:
 
 @dataclass(frozen=True, slots=True)
 class Undeletion:
-    """`count` orders a table's descriptions. Partitions know the table by `first_table_id`."""
+    """A table's undeletions.
+
+    `count` orders its descriptions. Partitions know the table by `first_table_id`.
+    """
 
     count: int
     first_table_id: str

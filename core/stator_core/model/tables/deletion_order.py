@@ -37,7 +37,7 @@ def furthest(descriptions: Iterable[Table]) -> Table:
 
 
 def name_order(table: Table) -> int:
-    """Of two tables with one name, the one with the greater number took the name later."""
+    """Return a number that is greater for the table that took a name later."""
     return max(table.identifier, table.undeletion.name_order if table.undeletion else 0)
 
 

@@ -164,7 +164,7 @@ def next_stream_label(table: Table, now: float) -> str:
 
 
 def moment_of(label: str) -> float:
-    """When the stream of this label was enabled (epoch seconds): the label says so."""
+    """Return when the stream with this label was enabled, in epoch seconds."""
     moment = dt.datetime.fromisoformat(label).replace(tzinfo=dt.UTC)
     return round(moment.timestamp(), 3)
 

@@ -47,7 +47,7 @@ def wanted_name(table: Table) -> str:
 
 
 def name_of_key(table_arn: str, key: str | None) -> str:
-    """Of a KMSMasterKeyId in a table's Region. An alias' slashes become dots."""
+    """Return the name of a KMSMasterKeyId in a table's Region. An alias' slashes become dots."""
     if key is None or kms_key_arn(table_arn, key) == kms_key_arn(table_arn, None):
         return ""
     resource = key.split(":", 5)[-1] if key.startswith("arn:") else key
@@ -71,7 +71,7 @@ def disabled(table: Table, request_id: str) -> ValidationException:
 
 
 def not_found(table: Table, request_id: str) -> ValidationException:
-    """For the key as the SSESpecification names it."""
+    """Return the error for a missing key, named as in the SSESpecification."""
     text = missing_text(table.arn, named_key(table) or MANAGED_ALIAS)
     return _refusal("validation", "NotFoundException", text, request_id)
 

@@ -63,7 +63,9 @@ class Strong:
 
 @dataclass(frozen=True, slots=True)
 class Replication:
-    """`region` is this replica's own. Tombstones with timestamps below `forgets_before` may go.
+    """A replica's view of its global table.
+
+    `region` is this replica's own. Tombstones with timestamps below `forgets_before` may go.
 
     `agreed` is JSON: what the Regions send each other about members and settings. The rest follows
     from it: DescribeTable shows `status` in place of the table's own, and the members of `shown`.

@@ -175,7 +175,7 @@ def table_in(name: str) -> str:
 
 
 def awaits_table_active(table: Table) -> bool:
-    """True while `table_active` has something to finish."""
+    """Return whether `table_active` has something to finish."""
     return (
         table.status == "CREATING"
         or table.change_under_way is not None
@@ -212,7 +212,7 @@ def bulk_operation_not_found(arn: str) -> ResourceNotFoundException:
 
 
 def check_absent(existing: Table | None) -> None:
-    """CreateTable: refuse a name that is taken, in whatever state its table is."""
+    """Refuse a CreateTable whose name is taken, in whatever state that table is."""
     if existing is None:
         return
     if existing.is_witness:
@@ -223,7 +223,7 @@ def check_absent(existing: Table | None) -> None:
 
 
 def check_changeable(table: Table) -> None:
-    """UpdateTable and the tag operations: nothing changes in CREATING or DELETING."""
+    """Refuse an UpdateTable or a tag operation while the table is CREATING or DELETING."""
     if table.shown_status == "CREATING":
         raise _in_use(f"Table is being created: {table.name}")
     if table.shown_status == "DELETING":
@@ -231,7 +231,7 @@ def check_changeable(table: Table) -> None:
 
 
 def check_settable(table: Table) -> None:
-    """Time to live and Kinesis destinations refuse CREATING and DELETING in other words.
+    """Refuse a time to live or Kinesis destination in CREATING or DELETING, in their own words.
 
     DynamoDB takes a time to live for a moment after the deletion began, then no longer.
     """
@@ -241,7 +241,7 @@ def check_settable(table: Table) -> None:
 
 
 def check_replicas_rest(table: Table) -> None:
-    """UpdateTable: nothing changes while a replica is being made or removed."""
+    """Refuse an UpdateTable while a replica is being made or removed."""
     if table.replication is not None:
         states = {each["ReplicaStatus"] for each in table.replication.shown.get("Replicas", ())}
         if table.replication.status or states & {"CREATING", "DELETING"}:
@@ -253,7 +253,7 @@ def replicas_in_use() -> DynamoDBError:
 
 
 def check_change_allowed(table: Table, change: Change) -> None:
-    """UpdateTable: refuse what cannot start while another change is under way."""
+    """Refuse an UpdateTable that cannot start while another change is under way."""
     created = [index.name for index in table.global_indexes if _is_being_allocated(index)]
     deleted = [index.name for index in table.global_indexes if index.status == "DELETING"]
     under_way: list[tuple[str, list[str]]] = []
@@ -278,7 +278,7 @@ def check_change_allowed(table: Table, change: Change) -> None:
 
 
 def check_index_free(table: Table, index: Index, *, delete: bool) -> None:
-    """UpdateTable: refuse to update or delete an index that is itself between two states."""
+    """Refuse to update or delete an index that is itself between two states."""
     tail = f"Table: {table.name} Index: {index.name}"
     if index.status == "DELETING":
         raise _in_use(f"Index is being deleted. {tail}")
@@ -302,7 +302,7 @@ def check_unprotected(table: Table) -> None:
 
 
 def check_deletable(table: Table) -> None:
-    """DeleteTable: the state, the protection, then the indexes (their order is UNCONFIRMED)."""
+    """Check a DeleteTable: the state, the protection, then the indexes (order UNCONFIRMED)."""
     check_changeable(table)
     check_unprotected(table)
     if any(index.status != "ACTIVE" for index in table.global_indexes):

@@ -142,7 +142,7 @@ class Index:
 
     @property
     def defined_attributes(self) -> tuple[KeyAttribute, ...]:
-        """Those that it needs in AttributeDefinitions."""
+        """The attributes that it needs in AttributeDefinitions."""
         return self.key_schema.attributes if self.vector is None else self.vector.schema
 
     @property
@@ -180,7 +180,7 @@ class Fill:
 
 @dataclass(frozen=True, slots=True)
 class Insight:
-    """Contributor insights are on for the table or global index of this identifier."""
+    """The contributor insights that are on for the table or global index of this identifier."""
 
     identifier: int
     mode: str
@@ -341,13 +341,13 @@ class Table:
 
     @property
     def is_witness(self) -> bool:
-        """It holds a strong table's log and the name. To clients it does not exist."""
+        """Whether it holds only a strong table's log and name. To clients it does not exist."""
         own = self.replication
         return own is not None and own.strong is not None and own.strong.witness == own.region
 
     @property
     def shown_status(self) -> str:
-        """As clients know it."""
+        """The status that clients see."""
         if self.replication is None or self.status == "DELETING":
             return self.status
         return self.replication.status or self.status
@@ -396,7 +396,7 @@ class Table:
         return next((each for each in self.insights if each.identifier == identifier), None)
 
     def policy_of(self, stream_label: str | None) -> ResourcePolicy | None:
-        """That of a stream, or with None the table's own."""
+        """Return the policy of a stream, or with None the table's own."""
         for each in self.policies:
             if each.stream_label == stream_label:
                 return each
@@ -411,7 +411,7 @@ class Table:
         return replace(self, **changes)
 
     def succeeding(self, before: Table) -> Table:
-        """This as the next description, with a new `access_revision` if it changes access."""
+        """Return this as the next description, with a new `access_revision` if access changes."""
         if (self.policies, self.tags) == (before.policies, before.tags):
             return self
         return replace(self, access_revision=before.access_revision + 1)

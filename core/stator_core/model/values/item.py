@@ -44,7 +44,7 @@ _STUMBLES: Final = (ValueError, AttributeError, TypeError, KeyError, NumberRefus
 
 
 def utf8_length(text: str) -> int:
-    """Bytes of `text` in UTF-8."""
+    """Return the length of `text` in UTF-8."""
     return len(text) if text.isascii() else len(text.encode())
 
 
@@ -92,7 +92,7 @@ def _explain(value: Any, depth: int) -> None:
 
 
 def _accept_members(members: dict[str, AttributeValue], depth: int) -> int:
-    """Names and values of an item or a map, the values at nesting level `depth`: their bytes."""
+    """Validate an item's or map's members at nesting level `depth`, and return their bytes."""
     size = utf8_length("".join(members))
     if "" in members or (size > ATTRIBUTE_NAME_BYTES_MAX and _has_long_name(members)):
         raise _Odd
@@ -130,7 +130,7 @@ def _accept_binary(_value: AttributeValue, content: Any, _depth: int) -> int:
 
 
 def _base64_bytes(content: str) -> int:
-    """Bytes that a base64 text stands for. Raises ValueError unless it is the only such text."""
+    """Return the decoded size of a base64 text. Raises ValueError unless the text is canonical."""
     size = len(a2b_base64(content, strict_mode=True))
     if content.endswith("="):
         if len(content) % 4:  # Some Pythons take one padding too many for strict.
@@ -213,7 +213,7 @@ def type_of(value: AttributeValue) -> str:
 
 
 def item_size(item: Item) -> int:
-    """Bytes of a canonical item: names and values (AWS: Item sizes and formats)."""
+    """Return the bytes of a canonical item's names and values (AWS: Item sizes and formats)."""
     size = 0
     for name, value in item.items():
         size += len(name) if name.isascii() else len(name.encode())
@@ -226,13 +226,13 @@ def item_size(item: Item) -> int:
 
 
 def value_size(value: AttributeValue) -> int:
-    """Bytes of a canonical value."""
+    """Return the bytes of a canonical value."""
     ((kind, content),) = value.items()
     return _MEASURE[kind](content)
 
 
 def binary_length(content: str) -> int:
-    """Bytes that a strict base64 text stands for."""
+    """Return the decoded size of a strict base64 text."""
     return len(content) // 4 * 3 - content.count("=", -2)
 
 
@@ -263,7 +263,7 @@ _MEASURE: Final[dict[str, Callable[[Any], int]]] = {
 
 
 def compare(a: AttributeValue, b: AttributeValue) -> int | None:
-    """-1, 0 or 1 for two canonical S, N or B of one type; None for what has no order.
+    """Return -1, 0 or 1 for two canonical S, N or B of one type, or None if they have no order.
 
     Strings and binaries order by their unsigned bytes, numbers by value (AWS: Query, sort order).
     """

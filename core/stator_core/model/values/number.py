@@ -154,7 +154,7 @@ def _old_range_message(text: str, written_exponent: int, exponent: int, leading:
 
 
 def _plain(digits: str, leading: int) -> str:
-    """Significant digits and the exponent of the first of them, as plain decimal text."""
+    """Return plain decimal text, from significant digits and the exponent of the first one."""
     if leading < 0:
         return "0." + "0" * (-leading - 1) + digits
     whole = leading + 1
@@ -164,7 +164,7 @@ def _plain(digits: str, leading: int) -> str:
 
 
 def compare(a: str, b: str) -> int:
-    """-1, 0 or 1 as canonical `a` is less than, equal to or greater than canonical `b`."""
+    """Return -1, 0 or 1 as canonical `a` is less than, equal to or greater than canonical `b`."""
     if a == b:
         return 0
     if a.isdecimal() and b.isdecimal():
@@ -176,7 +176,7 @@ def compare(a: str, b: str) -> int:
 
 
 def sort_key(number: str) -> Decimal:
-    """Orders canonical numbers by value, for `sorted`."""
+    """Return the key by which `sorted` orders canonical numbers by value."""
     return Decimal(number) if len(number) <= NUMBER_DIGITS_MAX else _recent_decimal(number)
 
 
@@ -216,7 +216,7 @@ def _exact_sum(a: Decimal, b: Decimal) -> str:
 
 
 def size_bytes(number: str) -> int:
-    """Bytes of a canonical number in the item size.
+    """Return the bytes that a canonical number counts in an item's size.
 
     1 + one byte per two significant digits, the digits before and after the point rounded up apart,
     + 1 if negative (AWS: Item sizes and formats; rounding bisected at the 400 KB gate, 2026-10).

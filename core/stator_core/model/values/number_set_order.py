@@ -45,7 +45,7 @@ def reorder(item: dict[str, Any]) -> None:
 
 
 def _doubled(buckets: list[list[int]], codes: list[int]) -> list[list[int]]:
-    """Java: HashMap.resize, which keeps the order within a chain."""
+    """Double the buckets as Java's HashMap.resize does, keeping the order within a chain."""
     count = 2 * len(buckets)
     doubled: list[list[int]] = [[] for _ in range(count)]
     for chain in buckets:
@@ -55,7 +55,7 @@ def _doubled(buckets: list[list[int]], codes: list[int]) -> list[list[int]]:
 
 
 def _hash_code(number: str) -> int:
-    """Java: BigDecimal.hashCode, of a number without zeros at its end."""
+    """Return Java's BigDecimal.hashCode of a number without its trailing zeros."""
     sign, digits, exponent = Decimal(number).as_tuple()
     assert isinstance(exponent, int)
     text = "".join(map(str, digits))
@@ -71,5 +71,5 @@ def _hash_code(number: str) -> int:
 
 
 def spread(code: int) -> int:
-    """Java: HashMap.hash."""
+    """Spread a hash code as Java's HashMap.hash does."""
     return code ^ (code >> 16)

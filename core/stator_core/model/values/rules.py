@@ -65,7 +65,7 @@ _BEFORE_ONE_PAD: Final = frozenset("AEIMQUYcgkosw048")
 
 
 def _unread(value: Any, depth: int) -> Iterator[tuple[dict[str, Any], int]]:
-    """Each AttributeValue inside `value`, itself first, in the order of the document, with depth.
+    """Yield `value` and each AttributeValue inside it, in the document's order, with its depth.
 
     Keeps a stack of its own, of the lists and maps it is inside: the input may be nested deeper
     than Python's. A null counts as an empty AttributeValue. Raises SerializationException for what
@@ -236,7 +236,7 @@ def check_value(value: Any, depth: int) -> None:
 
 
 def _check_members(value: dict[str, Any]) -> None:
-    """One value alone. With several members set each is looked at before their number is."""
+    """Check one value alone. If it has several members, each is checked before their number is."""
     present = [kind for kind in value if kind in TYPES and value[kind] is not None]
     beside_another = len(present) > 1
     for kind in present:
@@ -265,7 +265,7 @@ def _canonical(text: str) -> str:
 
 
 def _check_set(kind: str, elements: list[Any]) -> None:
-    """A set that is not empty: numbers legal, no member twice (numbers by value)."""
+    """Check a set that is not empty: its numbers are legal, and no element occurs twice."""
     if kind == "NS":
         numbers = [_canonical(element or "") for element in elements]
         if len(set(numbers)) != len(numbers):

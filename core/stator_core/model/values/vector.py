@@ -20,12 +20,12 @@ _TOO_LARGE: Final = 2.0**128 - 2.0**103  # from here on, the nearest 32-bit floa
 
 
 def fits_32_bits(number: str) -> bool:
-    """Of a canonical number. What is too small counts as zero."""
+    """Return whether a canonical number fits a 32-bit float. One too small counts as zero."""
     return len(number) <= _SURELY_FITS or abs(float(number)) < _TOO_LARGE
 
 
 def digits_of(value: AttributeValue | None, dimensions: int) -> str | None:
-    """None: the canonical value is no vector of so many dimensions."""
+    """Return a vector's numbers joined by commas, or None unless it has these dimensions."""
     elements = None if value is None else value.get("L")
     if elements is None or len(elements) != dimensions:
         return None
@@ -43,7 +43,10 @@ def value_of(digits: str) -> AttributeValue:
 
 
 def packed(digits: str) -> bytes:
-    """Raises ValueError or struct.error for other text, and OverflowError beyond 32 bits."""
+    """Pack the result of `digits_of` as 32-bit floats.
+
+    Raises ValueError or struct.error for other text, and OverflowError beyond 32 bits.
+    """
     numbers = orjson.loads(f"[{digits}]")
     return struct.pack(f"<{len(numbers)}f", *numbers)
 

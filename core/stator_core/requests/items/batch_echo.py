@@ -32,7 +32,7 @@ _FIELDS: Final[dict[str, dict[str, str]]] = {
 
 
 def echo_reads(tables: dict[str, Any]) -> str:
-    """`{"T":{"Keys":[...]}}`."""
+    """Print a BatchGetItem's RequestItems, as in `{"T":{"Keys":[...]}}`."""
     try:
         return _cut(orjson.dumps(tables).decode())
     except orjson.JSONEncodeError:
@@ -40,7 +40,10 @@ def echo_reads(tables: dict[str, Any]) -> str:
 
 
 def echo_writes(tables: dict[str, Any]) -> str:
-    """`{T=[WriteRequest(putRequest=PutRequest(item={...}, ...), deleteRequest=null)]}`."""
+    """Print a BatchWriteItem's RequestItems as Java does.
+
+    For example: `{T=[WriteRequest(putRequest=PutRequest(item={...}, ...), deleteRequest=null)]}`.
+    """
     pieces: list[str] = []
     characters = 0
     outer = [_pieces(tables, "**WriteRequest")]  # The input may be deeper than Python's stack.
@@ -57,7 +60,7 @@ def echo_writes(tables: dict[str, Any]) -> str:
 
 
 def _pieces(value: Any, java_class: str) -> Iterator[str | tuple[Any, str]]:
-    """One level of the print: texts, and between them what lies inside, with its class."""
+    """Yield one level of the print: its texts, and between them inner values with their class."""
     inner = java_class.removeprefix("*")
     if isinstance(value, list):
         opening, closing = "[", "]"

@@ -100,13 +100,13 @@ class TableKeys:
     written: list[bytes]
 
     def check(self, table: Table) -> None:
-        """Every key against the schema, and the projection against nested use of keys."""
+        """Check every key against the schema, and that the projection does not reach into a key."""
         for key in self.keys:
             check_key(table, key)
         check_nested_keys(table, self.projection)
 
     def project(self, payload: bytes) -> bytes:
-        """The JSON of a found item as the caller asked for it."""
+        """Return the JSON of a found item as the caller asked for it."""
         if self.projection is None:
             return payload
         return self.projection.project_json(payload)
@@ -168,7 +168,7 @@ class BatchGetAnswer:
         self._unprocessed[table].append(self._request.tables[table].keys[key])
 
     def consumed_capacity(self) -> list[dict[str, Any]] | None:
-        """One entry per table; None if the caller did not ask. Each item is rounded by itself."""
+        """Return one entry per table, or None if not asked for. Each item is rounded by itself."""
         mode = self._request.return_consumed_capacity
         if mode == NONE:
             return None
@@ -179,7 +179,6 @@ class BatchGetAnswer:
         return [entry for entry in entries if entry is not None] or None
 
     def response(self) -> bytes:
-        """The JSON answer."""
         parts = [b'{"Responses":{']  # One join, because each copy of 16 MB takes milliseconds.
         for wanted, found in zip(self._request.tables, self._found, strict=True):
             separated = [b","] * (2 * len(found) - 1)
@@ -194,7 +193,7 @@ class BatchGetAnswer:
         return b"".join(parts)
 
     def _unprocessed_keys(self) -> dict[str, Any]:
-        """What the caller can send again as it is: the keys with their table's settings."""
+        """Return the unprocessed keys with their table's settings, ready to be sent again."""
         return {
             wanted.sent_name: {"Keys": unprocessed, **wanted.settings}
             for wanted, unprocessed in zip(self._request.tables, self._unprocessed, strict=True)
@@ -217,7 +216,7 @@ def parse(body: dict[str, Any]) -> BatchGetItem:
 
 
 def _parse_usual(body: dict[str, Any]) -> BatchGetItem | None:
-    """The fast path: the request if all is usual and right, or None."""
+    """Parse on the fast path. Return None unless the request is usual and valid."""
     tables = body.get("RequestItems")
     mode = body.get("ReturnConsumedCapacity", NONE)
     if type(tables) is not dict or not tables or mode not in RETURN_CONSUMED_CAPACITY:
@@ -233,7 +232,7 @@ def _parse_usual(body: dict[str, Any]) -> BatchGetItem | None:
 
 
 def _is_usual(wanted: Any) -> bool:
-    """Whether one table's request has the members and the JSON types that the fast path takes."""
+    """Return whether one table's request has only members and types that the fast path takes."""
     if type(wanted) is not dict or not wanted.keys() <= _TABLE_MEMBERS:
         return False
     wanted_keys = wanted.get("Keys")
@@ -248,7 +247,7 @@ def _is_usual(wanted: Any) -> bool:
 
 
 def _parse_in_order(body: dict[str, Any]) -> BatchGetItem:
-    """The slow path: every check in DynamoDB's order."""
+    """Parse on the slow path, with every check in DynamoDB's order."""
     oddities = check(body, SHAPE)
     layer = Layer.OLD if oddities.old_layer else Layer.NEW
     _check_members(body)
@@ -266,7 +265,7 @@ def _parse_in_order(body: dict[str, Any]) -> BatchGetItem:
 
 
 def _check_members(body: dict[str, Any]) -> None:
-    """Every member by itself, in three rounds. Raises ValidationException."""
+    """Check every member by itself, in three rounds. Raises ValidationException."""
     violations = Violations()
     tables: dict[str, dict[str, Any]] | None = body.get("RequestItems")
     if tables is None:
@@ -291,7 +290,7 @@ def _check_members(body: dict[str, Any]) -> None:
 
 
 def _refuse_empty_names(wanted: dict[str, Any], layer: Layer) -> None:
-    """DynamoDB looks for empty attribute names before all else that spans members."""
+    """Refuse empty attribute names, which DynamoDB does before all checks across members."""
     if "" in wanted.get("AttributesToGet", ()):
         raise ValidationException(EMPTY_NAME)
     for key in wanted["Keys"]:
@@ -300,7 +299,7 @@ def _refuse_empty_names(wanted: dict[str, Any], layer: Layer) -> None:
 
 
 def _refuse_mixing(tables: dict[str, dict[str, Any]]) -> None:
-    """The older parameter beside an expression, even on another table."""
+    """Refuse the legacy parameter beside an expression, even if that is on another table."""
     older = any("AttributesToGet" in wanted for wanted in tables.values())
     newer = any("ProjectionExpression" in wanted for wanted in tables.values())
     if older and newer:
@@ -311,7 +310,7 @@ def _refuse_mixing(tables: dict[str, dict[str, Any]]) -> None:
 
 
 def _table(name: str, wanted: dict[str, Any], layer: Layer) -> TableKeys:
-    """One table's share: the values of its keys, then its projection, as GetItem checks them.
+    """Parse one table's part: its keys' values and then its projection, as GetItem does.
 
     Raises ValidationException.
     """
@@ -345,7 +344,7 @@ def _table(name: str, wanted: dict[str, Any], layer: Layer) -> TableKeys:
 
 
 def _written(key: Item) -> bytes:
-    """A key as the caller wrote it, whatever the order of its attributes."""
+    """Return a key as the caller wrote it, but with its attributes sorted."""
     try:
         return orjson.dumps(key, option=orjson.OPT_SORT_KEYS)
     except orjson.JSONEncodeError:

@@ -20,18 +20,18 @@ TABLE_NAMES: Final = (
 def check_table_names(
     violations: Violations, tables: dict[str, Any], echo: Callable[[dict[str, Any]], str]
 ) -> None:
-    """One violation if any name is misspelt. `echo` shows the map as the operation does."""
+    """Add one violation if any name is misspelt. `echo` prints the map as the operation does."""
     if not all(is_table_name(name) for name in tables):
         add_map_violation(violations, echo(tables), TABLE_NAMES)
 
 
 def is_table_name(name: str) -> bool:
-    """A plain table name or a table ARN."""
+    """Return whether it is a plain table name or a table's ARN."""
     return TABLE_NAME.fullmatch(name) is not None or TABLE_ARN.fullmatch(name) is not None
 
 
 def add_map_violation(violations: Violations, shown: str, rule: str) -> None:
-    """A violation of RequestItems as a map: of its keys or of its values."""
+    """Add a violation of the keys or the values of the map RequestItems."""
     violations.add_sentence(
         f"Value '{shown}' at 'requestItems' failed to satisfy constraint: {rule}"
     )

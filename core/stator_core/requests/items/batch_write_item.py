@@ -83,7 +83,7 @@ class TableWrites:
     sent: list[dict[str, Any]]
 
     def check(self, table: Table) -> None:
-        """Keys and index keys, that no item is written twice, sizes with local index entries.
+        """Check keys and index keys, that no item is written twice, and sizes with local entries.
 
         A batch has one sentence for every misfit of a put's key. Numbers are compared by value.
         """
@@ -132,7 +132,7 @@ class BatchWriteAnswer:
         consumed: list[dict[str, Any]] | None = None,
         item_collection_metrics: dict[str, list[dict[str, Any]]] | None = None,
     ) -> bytes:
-        """The JSON answer. `consumed`: an entry per table; the metrics: by table, a list each.
+        """Return the JSON answer. `consumed` has an entry for each table, and the metrics a list.
 
         Where no table has a local index there are no metrics, and the member is left out.
         """
@@ -163,7 +163,7 @@ def parse(body: dict[str, Any]) -> BatchWriteItem:
 
 
 def _parse_usual(body: dict[str, Any]) -> BatchWriteItem | None:
-    """The fast path: the request if all is usual and right, or None."""
+    """Parse on the fast path. Return None unless the request is usual and valid."""
     tables = body.get("RequestItems")
     mode = body.get("ReturnConsumedCapacity", NONE)
     metrics = body.get("ReturnItemCollectionMetrics", NONE)
@@ -184,7 +184,7 @@ def _parse_usual(body: dict[str, Any]) -> BatchWriteItem | None:
 
 
 def _is_usual(sent: Any) -> bool:
-    """Whether one write is a put or a delete with nothing else."""
+    """Return whether one write is a put or a delete with nothing else."""
     if type(sent) is not dict or len(sent) != 1:
         return False
     put = sent.get("PutRequest")
@@ -195,7 +195,7 @@ def _is_usual(sent: Any) -> bool:
 
 
 def _parse_in_order(body: dict[str, Any]) -> BatchWriteItem:
-    """The slow path: every check in DynamoDB's order."""
+    """Parse on the slow path, with every check in DynamoDB's order."""
     check(body, SHAPE)
     _check_members(body)
     tables: dict[str, list[dict[str, Any]]] = body["RequestItems"]
@@ -212,7 +212,7 @@ def _parse_in_order(body: dict[str, Any]) -> BatchWriteItem:
 
 
 def _check_members(body: dict[str, Any]) -> None:
-    """Every member by itself: lists and enum members, then table names alone."""
+    """Check every member by itself: first lists and enums, then the table names alone."""
     tables = body.get("RequestItems")
     if not tables:
         raise ValidationException(REQUIRED)
@@ -239,7 +239,7 @@ def _require_contents(violations: Violations, path: str, sent: dict[str, Any] | 
 
 
 def _check_put(table: Table, item: Item) -> None:
-    """The keys of a put: where PutItem has a sentence for each misfit, a batch has one for all."""
+    """Check a put's keys. PutItem has a message for each misfit, but a batch has one for all."""
     try:
         check_item_key(table, item)
     except ValidationException:
@@ -248,7 +248,7 @@ def _check_put(table: Table, item: Item) -> None:
 
 
 def _request(body: dict[str, Any], tables: dict[str, list[dict[str, Any]]]) -> BatchWriteItem:
-    """The request of checked members. Raises ValidationException for values and item sizes."""
+    """Build the request from checked members. Raises ValidationException for values and sizes."""
     mode = body.get("ReturnConsumedCapacity", NONE)
     metrics = body.get("ReturnItemCollectionMetrics", NONE)
     read = []
@@ -266,7 +266,7 @@ def _request(body: dict[str, Any], tables: dict[str, list[dict[str, Any]]]) -> B
 
 
 def _write(table_name: str, sent_name: str, sent: dict[str, Any], mode: str, metrics: str) -> Write:
-    """One put or delete as the request of the single operation, its values canonical."""
+    """Return one put or delete as a request of the single operation, with canonical values."""
     put = sent.get("PutRequest")
     attributes: Item = sent["DeleteRequest"]["Key"] if put is None else put["Item"]
     try:

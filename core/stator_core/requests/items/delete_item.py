@@ -48,13 +48,13 @@ class DeleteItem:
     sent_name: str = field(default="", compare=False)  # TableName, where that may have been an ARN
 
     def check(self, table: Table) -> None:
-        """The key against the table's schema. Raises ValidationException."""
+        """Check the key against the table's schema. Raises ValidationException."""
         check_key(table, self.key)
         if self.condition is not None and self.condition.nested_names:
             check_nested_keys(table, self.condition)
 
     def key_item(self) -> Item:
-        """An item that holds the key attributes."""
+        """Return an item that holds the key attributes."""
         return self.key
 
     @property
@@ -63,7 +63,7 @@ class DeleteItem:
         return self.condition is not None or self.return_values == ALL_OLD
 
     def evaluate(self, _table: Table, before: Item | None, _before_size: int) -> Evaluated:
-        """What the write makes of `before`: nothing. Raises ConditionalCheckFailedException."""
+        """Evaluate the delete against `before`. Raises ConditionalCheckFailedException."""
         if self.condition is not None:
             require(self.condition, before, self.return_values_on_condition_check_failure)
         return Evaluated(None, 0, before if self.return_values == ALL_OLD else None)
@@ -82,7 +82,7 @@ def parse(body: dict[str, Any]) -> DeleteItem:
 
 
 def _parse_usual(body: dict[str, Any]) -> DeleteItem | None:
-    """The fast path: the request if all is usual and right, or None."""
+    """Parse on the fast path. Return None unless the request is usual and valid."""
     table_name = body.get("TableName")
     key = body.get("Key")
     if not is_table_name(table_name):
@@ -112,7 +112,7 @@ def _parse_usual(body: dict[str, Any]) -> DeleteItem | None:
 
 
 def _parse_in_order(body: dict[str, Any]) -> DeleteItem:
-    """The slow path: every check in DynamoDB's order, as captured 2026-10."""
+    """Parse on the slow path, with every check in DynamoDB's order, as captured 2026-10."""
     reading = Reading("DeleteItem", body, SHAPE)
     _, condition = checked_put_or_delete(reading, "Key")
     return DeleteItem(

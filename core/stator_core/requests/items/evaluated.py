@@ -33,7 +33,7 @@ class Evaluated:
 
 
 def is_too_large(table: Table, item: Item, size: int) -> bool:
-    """Whether an item of `size` bytes, with its entries in local indexes, is over 400 KB.
+    """Return whether an item of `size` bytes, with its entries in local indexes, is over 400 KB.
 
     Source: AWS: Quotas, "Item size for tables with local secondary indexes".
     """

@@ -72,17 +72,17 @@ class GetItem:
         self.sent_name = sent_name
 
     def check(self, table: Table) -> None:
-        """The key against the table's schema. Raises ValidationException."""
+        """Check the key against the table's schema. Raises ValidationException."""
         check_key(table, self.key)
         if self.projection is not None and self.projection.nested_names:
             check_nested_keys(table, self.projection)
 
     def key_item(self) -> Item:
-        """An item that holds the key attributes."""
+        """Return an item that holds the key attributes."""
         return self.key
 
     def project(self, item: Item) -> Item:
-        """What of the item is asked for; may be empty."""
+        """Return the part of the item that is asked for, which may be empty."""
         return item if self.projection is None else self.projection.project(item)
 
 
@@ -99,7 +99,7 @@ def parse(body: dict[str, Any]) -> GetItem:
 
 
 def _parse_usual(body: dict[str, Any]) -> GetItem | None:
-    """The fast path: the request if all is usual and right, or None."""
+    """Parse on the fast path. Return None unless the request is usual and valid."""
     table_name = body.get("TableName")
     key = body.get("Key")
     if not is_table_name(table_name):
@@ -135,7 +135,7 @@ def _parse_usual(body: dict[str, Any]) -> GetItem | None:
 
 
 def _parse_in_order(body: dict[str, Any]) -> GetItem:
-    """The slow path: every check in DynamoDB's order, as captured 2026-10."""
+    """Parse on the slow path, with every check in DynamoDB's order, as captured 2026-10."""
     reading = Reading("GetItem", body, SHAPE)
     body = reading.body
     reading.check_across_members()

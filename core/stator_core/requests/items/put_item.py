@@ -76,7 +76,10 @@ class PutItem:
         self.sent_name = sent_name
 
     def check(self, table: Table) -> None:
-        """The item against the keys of the table, then its size. Raises ValidationException."""
+        """Check the item against the table's keys, and then its size.
+
+        Raises ValidationException.
+        """
         check_item_key(table, self.item)
         size = self.item_size
         if size > ITEM_SIZE_BYTES_MAX or (
@@ -87,7 +90,7 @@ class PutItem:
             check_nested_keys(table, self.condition)
 
     def key_item(self) -> Item:
-        """An item that holds the key attributes."""
+        """Return an item that holds the key attributes."""
         return self.item
 
     @property
@@ -106,7 +109,7 @@ class PutItem:
         )
 
     def evaluate(self, _table: Table, before: Item | None, _before_size: int) -> Evaluated:
-        """What the write makes of `before`. Raises ConditionalCheckFailedException."""
+        """Evaluate the put against `before`. Raises ConditionalCheckFailedException."""
         if self.condition is not None:
             require(self.condition, before, self.return_values_on_condition_check_failure)
         return Evaluated(
@@ -127,7 +130,7 @@ def parse(body: dict[str, Any]) -> PutItem:
 
 
 def _parse_usual(body: dict[str, Any]) -> PutItem | None:
-    """The fast path: the request if all is usual and right, or None."""
+    """Parse on the fast path. Return None unless the request is usual and valid."""
     table_name = body.get("TableName")
     item = body.get("Item")
     if not is_table_name(table_name):
@@ -158,7 +161,7 @@ def _parse_usual(body: dict[str, Any]) -> PutItem | None:
 
 
 def _parse_in_order(body: dict[str, Any]) -> PutItem:
-    """The slow path: every check in DynamoDB's order, as captured 2026-10."""
+    """Parse on the slow path, with every check in DynamoDB's order, as captured 2026-10."""
     reading = Reading("PutItem", body, SHAPE)
     size, condition = checked_put_or_delete(reading, "Item")
     return PutItem(

@@ -110,7 +110,7 @@ class UpdateItem:
         self.sent_name = sent_name
 
     def check(self, table: Table) -> None:
-        """Keys and paths against the table, and the size that the request alone comes to.
+        """Check keys and paths against the table, and the size that the request alone comes to.
 
         Raises ValidationException.
         """
@@ -128,7 +128,7 @@ class UpdateItem:
             raise ValidationException(UPDATE_TOO_LARGE)
 
     def key_item(self) -> Item:
-        """An item that holds the key attributes."""
+        """Return an item that holds the key attributes."""
         return self.key
 
     @property
@@ -137,7 +137,7 @@ class UpdateItem:
         return True
 
     def evaluate(self, table: Table, before: Item | None, before_size: int) -> Evaluated:
-        """What the write makes of `before`.
+        """Evaluate the update against `before`.
 
         Raises ConditionalCheckFailedException, and ValidationException for an update that does not
         fit what is stored.
@@ -165,7 +165,7 @@ class UpdateItem:
         return Evaluated(after, size, self._attributes(before, after))
 
     def _attributes(self, before: Item | None, after: Item) -> Item | None:
-        """The answer's Attributes; left out where there are none."""
+        """Return the answer's Attributes, or None if it has none."""
         match self.return_values:
             case "NONE":
                 return None
@@ -179,7 +179,7 @@ class UpdateItem:
 
 
 def _size_after(before: Item, before_size: int, after: Item, names: Iterable[str]) -> int:
-    """Bytes of `after`, measuring only the attributes `names`: all others are as before."""
+    """Return the size of `after`, measuring only the attributes `names`, which have changed."""
     for value in before.values():
         if "L" in value and may_be_vector(value):
             return item_size(after)  # `before_size` may count four bytes for each element.
@@ -215,7 +215,7 @@ def parse(body: dict[str, Any]) -> UpdateItem:
 
 
 def _parse_known(body: dict[str, Any]) -> UpdateItem | None:
-    """The fastest path: a table, a key, and values for a text that the fast path took before."""
+    """Parse on the fastest path: a table, a key, and values for an expression seen before."""
     try:
         table_name, key = body["TableName"], body["Key"]
         text, values = body["UpdateExpression"], body["ExpressionAttributeValues"]
@@ -238,7 +238,7 @@ def _parse_known(body: dict[str, Any]) -> UpdateItem | None:
 
 
 def _parse_usual(body: dict[str, Any]) -> UpdateItem | None:
-    """The fast path: the request if all is usual and right, or None."""
+    """Parse on the fast path. Return None unless the request is usual and valid."""
     table_name = body.get("TableName")
     key = body.get("Key")
     text = body.get("UpdateExpression")
@@ -265,7 +265,7 @@ def _parse_usual(body: dict[str, Any]) -> UpdateItem | None:
 
 
 def _parse_in_order(body: dict[str, Any]) -> UpdateItem:
-    """The slow path: every check in DynamoDB's order, as captured 2026-10."""
+    """Parse on the slow path, with every check in DynamoDB's order, as captured 2026-10."""
     reading = Reading("UpdateItem", body, SHAPE)
     body = reading.body
     reading.check_across_members()
@@ -293,7 +293,7 @@ def _parse_in_order(body: dict[str, Any]) -> UpdateItem:
 
 
 def _attribute_updates(reading: Reading) -> Update | None:
-    """The older form of an update. An empty AttributeUpdates is none.
+    """Compile the legacy AttributeUpdates. An empty one counts as none.
 
     Values come first, then actions, both in the envelope; what does not fit together is bare.
     """

@@ -29,7 +29,10 @@ WRITE_MEMBERS: Final[dict[str, Shape]] = {
 
 
 def checked_put_or_delete(reading: Reading, member: str) -> tuple[int, Condition | None]:
-    """The size of `member`, Item or Key, and the condition. The order is as captured 2026-10."""
+    """Check a put or delete in the order captured 2026-10.
+
+    Return the size of `member`, which is Item or Key, and the condition.
+    """
     reading.check_across_members()
     substitutions = reading.substitutions()
     size = reading.values_of(member)

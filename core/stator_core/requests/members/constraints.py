@@ -73,14 +73,14 @@ def value_at_most(number: int) -> str:
 
 
 def length_rule(length: int, minimum: int, maximum: int | None) -> str | None:
-    """The rule that this length breaks, or None."""
+    """Return the rule that this length breaks, or None."""
     if length < minimum:
         return length_at_least(minimum)
     return length_at_most(maximum) if maximum is not None and length > maximum else None
 
 
 def range_rule(number: int, minimum: int, maximum: int | None) -> str | None:
-    """The rule that this number breaks, or None."""
+    """Return the rule that this number breaks, or None."""
     if number < minimum:
         return value_at_least(minimum)
     return value_at_most(maximum) if maximum is not None and number > maximum else None
@@ -95,7 +95,7 @@ def match_pattern(pattern: str) -> str:
 
 
 def path_name(member: str) -> str:
-    """A member as the old wording prints it in a path: `keySchema`."""
+    """Return a member's name as the old wording prints it in a path, such as `keySchema`."""
     return member[0].lower() + member[1:]
 
 
@@ -119,51 +119,52 @@ class Violations:
         return len(self.sentences) >= CONSTRAINT_VIOLATIONS_SHOWN_MAX
 
     def add(self, path: str, value: Any, rule: str) -> None:
-        """Old wording. `path` as DynamoDB prints it: `keySchema.1.member.keyType`."""
+        """Add a violation in the old wording, with a `path` like `keySchema.1.member.keyType`."""
         shown = "null" if value is None else f"'{echo(value)}'"
         self.add_sentence(
             f"Value {shown} at '{path}' failed to satisfy constraint: Member must {rule}"
         )
 
     def add_without_value(self, member: str, rule: str) -> None:
-        """New wording of lengths and ranges. `member` in its own spelling: `Limit`."""
+        """Add a violation of a length or range in the new wording. `member` is like `Limit`."""
         self.add_sentence(f"Value at '{member}' failed to satisfy constraint: Member must {rule}")
 
     def add_sentence(self, sentence: str) -> None:
-        """A violation in words of its own."""
+        """Add a violation in words of its own."""
         self.sentences.append(sentence)
 
     def require(self, path: str, value: Any) -> None:
-        """A member that must not be null."""
+        """Check that a member is not null."""
         if value is None:
             self.add(path, None, NOT_NULL)
 
     def enum(self, path: str, value: str | None, members: Collection[str]) -> None:
-        """An optional member out of `members` (given in printing order)."""
+        """Check that an optional member is one of `members`, which are in printing order."""
         if value is not None and value not in members:
             self.add(path, value, in_enum(members))
 
     def length(self, path: str, value: Any, minimum: int, maximum: int | None = None) -> None:
-        """An optional string, list or map of `minimum` to `maximum` characters or members."""
+        """Check that an optional string, list or map has a length from `minimum` to `maximum`."""
         if value is not None and (rule := length_rule(len(value), minimum, maximum)):
             self.add(path, value, rule)
 
     def length_without_value(
         self, member: str, value: Any, minimum: int, maximum: int | None = None
     ) -> None:
-        """As `length`, in the new wording."""
+        """Check a length as `length` does, but in the new wording."""
         if value is not None and (rule := length_rule(len(value), minimum, maximum)):
             self.add_without_value(member, rule)
 
     def range(self, path: str, value: int | None, minimum: int, maximum: int | None = None) -> None:
-        """An optional number of `minimum` to `maximum`."""
+        """Check that an optional number is from `minimum` to `maximum`."""
         if value is not None and (rule := range_rule(value, minimum, maximum)):
             self.add(path, value, rule)
 
     def name(self, path: str, value: str, *, both: bool = False) -> None:
-        """A table or index name of 3 to 255 of `[a-zA-Z0-9_.-]`: one violation, length first.
+        """Check that a table or index name has 3 to 255 of `[a-zA-Z0-9_.-]`.
 
-        `both`: also the second violation, pattern first, as UpdateItem and the old layer list them.
+        It adds one violation, that of the length first. With `both` it adds both, that of the
+        pattern first, as UpdateItem and the old layer list them.
         """
         length = length_rule(len(value), TABLE_NAME_CHARACTERS_MIN, TABLE_NAME_CHARACTERS_MAX)
         misspelt = _NAME_CHARACTERS.fullmatch(value) is None
@@ -184,7 +185,7 @@ class Violations:
 
 
 def echo(value: Any) -> str:
-    """A value as the old layer prints it, which is as Java does: `[a, b]`, `{T=[x]}`."""
+    """Print a value as the old layer does, which is as in Java: `[a, b]`, `{T=[x]}`."""
     if value is None:
         return "null"
     if isinstance(value, bool):
@@ -198,7 +199,7 @@ def echo(value: Any) -> str:
 
 
 def is_table_name(text: object) -> TypeGuard[str]:
-    """Fast path: a plain table name, right in length and characters."""
+    """Return quickly whether it is a plain table name of valid length and characters."""
     if type(text) is not str:
         return False
     if text in _table_names:
@@ -212,13 +213,13 @@ def is_table_name(text: object) -> TypeGuard[str]:
 
 
 def table_name_of(text: str) -> str:
-    """The table's name, from a name or a table ARN. Callers may pass either (AWS: TableArn)."""
+    """Return the table's name from a name or an ARN. Callers may pass either (AWS: TableArn)."""
     match = TABLE_ARN.fullmatch(text)
     return text if match is None else match[1]
 
 
 def collect_table_arn(violations: Violations, name: str, path: str = "tableName") -> bool:
-    """What is wrong with a TableName that is an ARN. False: it is none, so it must be a name."""
+    """Add the violations of a TableName that is an ARN. Return False if it is not an ARN."""
     match = _ANY_ARN.match(name)
     if name.startswith("arn:") and len(name) > TABLE_ARN_CHARACTERS_MAX:
         violations.add(path, name, length_at_most(TABLE_ARN_CHARACTERS_MAX))
@@ -231,7 +232,7 @@ def collect_table_arn(violations: Violations, name: str, path: str = "tableName"
 
 
 def check_table_name(violations: Violations, name: str | None, *, both: bool = False) -> None:
-    """TableName of an item operation, missing, or misspelt; '' has new words (captured 2026-10).
+    """Check an item operation's TableName, if missing or misspelt (captured 2026-10).
 
     An empty name is the caller's first question, and an ARN passes.
     """

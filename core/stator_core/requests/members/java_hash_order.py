@@ -15,12 +15,12 @@ LOAD_FACTOR = 0.75
 
 
 def of_growing_set(names: Iterable[str]) -> list[str]:
-    """A HashSet that began empty: sixteen buckets, doubled as it fills."""
+    """Order names as a HashSet that began empty, with sixteen buckets that double as it fills."""
     return _ordered(names, BUCKETS_FIRST)
 
 
 def of_sized_map(names: Iterable[str]) -> list[str]:
-    """A HashMap made for the number of entries that it gets."""
+    """Order names as a HashMap that was made for the number of entries that it gets."""
     return _ordered(names, 1)
 
 
@@ -33,7 +33,7 @@ def _ordered(names: Iterable[str], buckets: int) -> list[str]:
 
 
 def _hash_code(name: str) -> int:
-    """Java: String.hashCode, over UTF-16 code units, as an unsigned 32-bit number."""
+    """Return Java's String.hashCode, over UTF-16 code units, as an unsigned 32-bit number."""
     units = name.encode("utf-16-be", "surrogatepass")
     code = 0
     for position in range(0, len(units), 2):

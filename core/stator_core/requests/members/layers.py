@@ -113,13 +113,13 @@ class Reading:
             raise self.layer.refused(error.message or "") from None
 
     def check_across_members(self) -> None:
-        """The checks that every operation makes next after those of each member by itself."""
+        """Make the checks across members, which follow those of each member by itself."""
         self.refuse_empty_names()
         self.refuse_mixing()
         self.check_conditional_operator()
 
     def refuse_empty_names(self) -> None:
-        """DynamoDB looks for empty attribute names before all else that spans members."""
+        """Refuse empty attribute names, which DynamoDB does before other checks across members."""
         gets_empty_name = "" in self.body.get("AttributesToGet", ())
         if not (gets_empty_name and self.operation in RANGES):  # These two report that first.
             for value in self._named_values():
@@ -129,7 +129,7 @@ class Reading:
         refuse_empty_names(self.body, self.layer)
 
     def _named_values(self) -> Iterator[dict[str, Any]]:
-        """Every AttributeValue of the request; maps of attributes as the map values they are."""
+        """Yield every AttributeValue of the request, with maps of attributes as map values."""
         body = self.body
         for member in ("Item", "Key", "ExclusiveStartKey"):
             if member in body:
@@ -144,7 +144,7 @@ class Reading:
                 yield from condition.get("AttributeValueList", ())
 
     def refuse_mixing(self) -> None:
-        """Expressions beside the older parameters, or placeholders without an expression."""
+        """Refuse expressions beside legacy parameters, and placeholders without an expression."""
         body, possible = self.body, EXPRESSIONS[self.operation]
         expressions = [name for name in possible if name in body]
         legacy = [name for name in LEGACY[self.operation] if name in body]
@@ -162,7 +162,7 @@ class Reading:
             raise self.layer.refused(text)
 
     def check_conditional_operator(self) -> None:
-        """ConditionalOperator against the number of conditions that it could join."""
+        """Check ConditionalOperator against the number of conditions that it could join."""
         operator = self.body.get("ConditionalOperator")
         if operator is None:
             return
@@ -175,7 +175,7 @@ class Reading:
             raise self.layer.refused(UNKNOWN_OPERATOR)
 
     def substitutions(self) -> Substitutions:
-        """ExpressionAttributeNames and ExpressionAttributeValues. Raises ValidationException."""
+        """Parse the request's placeholders for names and values. Raises ValidationException."""
         return Substitutions.parse(self.body, self.layer)
 
     def values_of(self, member: str) -> int:
@@ -183,7 +183,7 @@ class Reading:
         return self.step(validate_item, self.body[member])
 
     def legacy_condition(self) -> Condition | None:
-        """The condition of Expected, QueryFilter or ScanFilter, or None without one."""
+        """Return the condition of Expected, QueryFilter or ScanFilter, or None without one."""
         conditions = self.body.get(self._joined)
         if not conditions:
             return None
@@ -193,30 +193,30 @@ class Reading:
         return self.step(compile_filter, conditions, operator, self._joined)
 
     def condition(self, substitutions: Substitutions) -> Condition | None:
-        """The condition of ConditionExpression or FilterExpression, or None without one."""
+        """Return the condition of ConditionExpression or FilterExpression, or None without one."""
         member = "FilterExpression" if self.operation in RANGES else "ConditionExpression"
         text = self.body.get(member)
         return None if text is None else self.step(compile_condition, text, member, substitutions)
 
     def attributes_to_get(self) -> Projection | None:
-        """The projection of AttributesToGet, or None without it."""
+        """Return the projection of AttributesToGet, or None without it."""
         names = self.body.get("AttributesToGet")
         return None if names is None else compile_attributes_to_get(names)
 
     def projection(self, substitutions: Substitutions) -> Projection | None:
-        """The projection of ProjectionExpression, or None without it."""
+        """Return the projection of ProjectionExpression, or None without it."""
         text = self.body.get("ProjectionExpression")
         return None if text is None else compile_projection(text, substitutions)
 
     def options(self) -> Options:
-        """The four options of a write, which the member rules have passed."""
+        """Return the four options of a write, which have passed the members' rules."""
         read = options(self.body, ANY_RETURN_VALUES)
         assert read is not None
         return read
 
 
 def mixing_text(legacy: list[str], expressions: list[str]) -> str:
-    """The refusal of a request that has parameters of both kinds."""
+    """Return the refusal of a request that has parameters of both kinds."""
     return (
         "Can not use both expression and non-expression parameters in the same request: "
         f"Non-expression parameters: {{{', '.join(legacy)}}} "
@@ -225,7 +225,7 @@ def mixing_text(legacy: list[str], expressions: list[str]) -> str:
 
 
 def plain_values(values: Any) -> bool:
-    """Fast path: whether no layer reads these ExpressionAttributeValues in a way of its own.
+    """Return whether the fast path may take these values, because all layers read them alike.
 
     Otherwise the slow path must see them before anything is normalised.
     """

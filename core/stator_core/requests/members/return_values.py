@@ -36,7 +36,7 @@ NO_OPTIONS: Options = (NONE, NONE, NONE, NONE)
 
 
 def options(body: dict[str, Any], return_values: frozenset[str]) -> Options | None:
-    """The four members with their defaults, or None if one is not as it should be.
+    """Return the four members with their defaults, or None if one is not as it should be.
 
     `return_values` are the legal ones of the operation. A member of a wrong JSON type may not be
     hashable; it is not as it should be either.

@@ -67,7 +67,7 @@ def _no_table_name_in_old_layer(body: Body, violations: Violations) -> None:
 
 
 def empty_table_name(body: Body, violations: Violations) -> None:
-    """TableName '' in the new layer's words: reported before the other members."""
+    """Report an empty TableName in the new layer's words. It comes before the other members."""
     violations.length_without_value("TableName", body.get("TableName"), 1)
 
 
@@ -86,13 +86,13 @@ def _key(body: Body, violations: Violations) -> None:
 
 
 def enum_rule(member: str, values: tuple[str, ...]) -> Rule:
-    """The rule that an optional member is one of these values."""
+    """Return the rule that an optional member is one of these values."""
     path = path_name(member)
     return lambda body, violations: violations.enum(path, body.get(member), values)
 
 
 def _ranges(member: str, minimum: int, maximum: int | None = None) -> Rule:
-    """A number's range in the new layer's words."""
+    """Return the rule for a number's range, in the new layer's words."""
 
     def rule(body: Body, violations: Violations) -> None:
         if member in body and (broken := range_rule(body[member], minimum, maximum)):
@@ -102,7 +102,7 @@ def _ranges(member: str, minimum: int, maximum: int | None = None) -> Rule:
 
 
 def _ranges_with_value(member: str, minimum: int, maximum: int | None = None) -> Rule:
-    """The same in the old layer's words."""
+    """Return the rule for a number's range, in the old layer's words."""
     path = path_name(member)
     return lambda body, violations: violations.range(path, body.get(member), minimum, maximum)
 
@@ -142,7 +142,7 @@ def _operators(body: Body, violations: Violations) -> None:
 
 
 def _missing_operators(body: Body) -> list[str]:
-    """The paths of legacy conditions that lack ComparisonOperator."""
+    """Return the paths of legacy conditions that lack ComparisonOperator."""
     return [
         f"{path_name(member)}.{name}.member.comparisonOperator"
         for member in CONDITION_MEMBERS
@@ -152,7 +152,7 @@ def _missing_operators(body: Body) -> list[str]:
 
 
 def _old_or_nothing(body: Body, violations: Violations) -> None:
-    """DeleteItem counts ReturnValues that suit only UpdateItem among its member errors."""
+    """Report ReturnValues that suit only UpdateItem, which DeleteItem counts as a member error."""
     value = body.get("ReturnValues", "NONE")
     if value in RETURN_VALUES and value not in OLD_OR_NOTHING:
         violations.add_sentence(OLD_OR_NOTHING_ONLY)
@@ -224,7 +224,10 @@ UPDATE_ITEM_ENUMS: Final[tuple[tuple[Rule, bool], ...]] = (
 
 
 def is_read_by_old_layer(operation: Operation, body: Body, oddities: Oddities) -> bool:
-    """Oddly written values send any request there; what else does, depends on the operation."""
+    """Return whether DynamoDB's old layer reads the request.
+
+    Oddly written values send any request there, and the other causes depend on the operation.
+    """
     if operation == "GetItem" or oddities.old_layer:
         return oddities.old_layer
     if operation in RANGES:
@@ -234,7 +237,7 @@ def is_read_by_old_layer(operation: Operation, body: Body, oddities: Oddities) -
 
 
 def check_members(operation: Operation, body: Body, old_layer: bool) -> None:
-    """Every member by itself. Raises ValidationException for what DynamoDB would list."""
+    """Check every member by itself. Raises ValidationException for what DynamoDB would list."""
     for rules in (OLD_LAYER[operation],) if old_layer else NEW_LAYER[operation]:
         stop_at(body, *rules)
     if operation == "UpdateItem":
@@ -242,7 +245,7 @@ def check_members(operation: Operation, body: Body, old_layer: bool) -> None:
 
 
 def stop_at(body: Body, *rules: Rule) -> None:
-    """Raises one ValidationException for all of these rules that the body breaks."""
+    """Raise one ValidationException for all of these rules that the body breaks."""
     violations = Violations()
     for rule in rules:
         rule(body, violations)

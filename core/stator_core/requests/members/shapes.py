@@ -50,7 +50,7 @@ class Oddities:
 
     @property
     def old_layer(self) -> bool:
-        """True where the whole request is refused in the old wording (captured 2026-10)."""
+        """Whether the whole request is refused in the old wording (captured 2026-10)."""
         return self.string_boolean or self.second_member
 
 
@@ -58,7 +58,7 @@ class Shape(Protocol):
     """The declared type of one member."""
 
     def read(self, value: Any, oddities: Oddities, element: bool, /) -> Any:
-        """The value in its declared type. `element`: it is in a list or a map, not a member.
+        """Return the value in its declared type. `element` means that it is in a list or a map.
 
         `value` is not null. Raises SerializationException.
         """
@@ -185,7 +185,7 @@ class Map:
 
 @dataclass(frozen=True, slots=True)
 class Structure:
-    """Known members by name. `name` is the model's, printed when a list stands in its place."""
+    """A structure with known members. `name` is the model's, printed if a list is sent instead."""
 
     name: str
     members: dict[str, Shape] = field(hash=False)

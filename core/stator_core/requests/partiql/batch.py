@@ -45,7 +45,7 @@ class Request:
 
 
 class Batch:
-    """Raises DynamoDBError for what refuses the whole call; nothing is begun then."""
+    """One batch of statements. Making it raises DynamoDBError if the whole call is refused."""
 
     def __init__(self, body: Body, plans: Plans) -> None:
         self.requests: list[Request] = []
@@ -64,7 +64,7 @@ class Batch:
         self._consumed: list[Body] = []
 
     def take(self, request: Request, answer: bytes) -> None:
-        """A request has succeeded."""
+        """Take the answer of a request that has succeeded."""
         plan = request.plan
         if answer == b"{}":
             return
@@ -80,7 +80,7 @@ class Batch:
             self._consumed.append(told["ConsumedCapacity"])
 
     def fail(self, request: Request, error: DynamoDBError) -> None:
-        """A request has failed."""
+        """Take the error of a request that has failed."""
         reason = request.response["Error"] = reason_of(as_reported(request.operation, error))
         if request.asked.on_failure == NONE:
             reason.pop("Item", None)
@@ -95,7 +95,10 @@ class Batch:
                 self._consumed.append(consumed)
 
     def answer(self) -> bytes:
-        """Once every request has ended. A table whose statements have all failed costs nothing."""
+        """Return the answer, once all requests have ended.
+
+        A table with only failures costs nothing.
+        """
         answer = {"Responses": self._responses}
         if self._mode != NONE:
             served = {each["TableName"]: None for each in self._responses if "Error" not in each}

@@ -108,10 +108,10 @@ class Splitting:
 
 
 def _kept(branches: list[Branch]) -> list[Branch]:
-    """Too many are never read. It only matters whether one of them makes the statement a Scan."""
+    """Bound the branches. Too many are never read, so it only matters whether one needs a Scan."""
     return branches[:_KEPT_MAX] + _kinds(branches[_KEPT_MAX:])
 
 
 def _kinds(branches: list[Branch]) -> list[Branch]:
-    """The last branch with, and the last without, a condition on each key."""
+    """Return the last branch with, and the last without, a condition on each key."""
     return list({(not each.partition, not each.sort): each for each in branches}.values())

@@ -23,7 +23,7 @@ _SETS: Final = frozenset(("SS", "NS", "BS"))
 
 
 def actions_of(changes: Sequence[tuple[Term, Term | None]], gathering: Gathering) -> list[Action]:
-    """Raises ValidationException."""
+    """Return the checked actions of a statement's changes. Raises ValidationException."""
     actions = [_action(target, new, gathering) for target, new in changes]
     with bare_refusals() as parameter:
         check_distinct_paths(parameter, [target.elements for target, _ in changes])
@@ -59,12 +59,12 @@ def _operand(term: Term, gathering: Gathering) -> Operand:
 
 
 def _fits_an_item(placeholder: str) -> Check:
-    """A parameter may be nested deeper than what is stored."""
+    """Return a check of a value's depth. A parameter may be nested deeper than an item may."""
     return lambda values: check_depth(values[placeholder], 0)
 
 
 def _members(target: Term, call: Term, gathering: Gathering) -> Value:
-    """The set that is added or taken away."""
+    """Return the set that is added or taken away."""
     name = call.text.upper()
     if len(call.parts) != 2:
         raise ValidationException(f"{name} must have exactly two arguments{call.token.place()}")

@@ -34,7 +34,7 @@ _COUNTED: Final = (Kind.OPERATOR, Kind.CALL, Kind.IS)
 
 
 def condition_of(where: Term, gathering: Gathering) -> ConditionTree:
-    """Raises ValidationException."""
+    """Return the checked condition of a WHERE clause. Raises ValidationException."""
     operators = sum(term.kind in _COUNTED for term in where.walk())
     with bare_refusals() as parameter:
         check_operator_count(parameter, min(operators, EXPRESSION_OPERATORS_MAX + 1))

@@ -35,7 +35,7 @@ Step: TypeAlias = tuple[str, Body, Callable[[bytes], "bytes | Step"]]
 
 
 class Form:
-    """`members` are those that every request of this form has."""
+    """A template for requests. `members` are those that every request of this form has."""
 
     def __init__(self, operands: Operands, table_name: str) -> None:
         self.members: Body = {"TableName": table_name}
@@ -43,7 +43,7 @@ class Form:
         self._values: dict[str, None] = {}
 
     def filled(self, values: Values) -> Body:
-        """A body of the caller's own, to add further members to."""
+        """Return a new body with these values, to which the caller may add members."""
         body = Translated(self.members)
         if self._values:
             used = body[VALUES] = {}

@@ -39,7 +39,7 @@ class KeyTest(NamedTuple):
 
 
 def key_test(tree: ConditionTree) -> KeyTest | None:
-    """None if no Query could go by this condition, whatever its attribute."""
+    """Return a condition as a test of a key, or None if no Query could use it on any attribute."""
     match tree:
         case Comparison(operator, Path((str(name),)), Value(value)) if operator in MIRRORED:
             return KeyTest(name, operator, (value,), tree)
@@ -53,14 +53,14 @@ def key_test(tree: ConditionTree) -> KeyTest | None:
 
 
 def conjuncts_of(tree: ConditionTree | None) -> tuple[ConditionTree, ...]:
-    """The conditions that AND joins at the top."""
+    """Return the conditions that AND joins at the top."""
     if tree is None:
         return ()
     return tree.conditions if isinstance(tree, And) else (tree,)
 
 
 def paths_in(*trees: ConditionTree | None) -> Iterator[Path]:
-    """Every path in these conditions."""
+    """Yield every path in these conditions."""
     unread = list(filter(None, trees))
     while unread:
         tree = unread.pop()
@@ -87,7 +87,7 @@ class WrongKey(ValidationException):
 
 
 def wrong_key(attribute: KeyAttribute, value: AttributeValue | None) -> WrongKey:
-    """The refusal of a value that is missing or has not the attribute's type."""
+    """Return the error for a value that is missing or does not have the attribute's type."""
     name = attribute.name
     if value is None:
         return WrongKey(f"Key attribute should be present in the item: Key {name}")

@@ -29,7 +29,10 @@ MIXED_SET: Final = (
 
 
 def constant_of(term: Term, under: str = "root", depth: int = 0) -> Constant:
-    """`under` is the term's path in errors. Raises ValidationException, as a Maker may."""
+    """Convert a term to a constant. Raises ValidationException, as the Maker it returns may.
+
+    `under` is the term's path in errors.
+    """
     if depth >= NESTING_LEVELS_MAX:
         raise ValidationException(f"{TOO_DEEP} under {under}")
     match term.kind:
@@ -58,7 +61,7 @@ def constant_of(term: Term, under: str = "root", depth: int = 0) -> Constant:
 
 
 def item_of(term: Term) -> Constant:
-    """The item of an INSERT, as a map. Raises ValidationException."""
+    """Return the item of an INSERT, as a map. Raises ValidationException."""
     if term.kind is not Kind.MAP:
         raise ValidationException(
             "Unsupported format in item expression. Please use struct format {...} to express "

@@ -71,7 +71,7 @@ class StatementRequest:
     numbers: Sequence[str] = ()
 
     def checked_parameters(self) -> Sequence[AttributeValue]:
-        """All of them, used or not, made canonical in place. Raises DynamoDBError."""
+        """Return all parameters, used or not, made canonical in place. Raises DynamoDBError."""
         numbers: list[str] = []
         self.numbers = numbers
         try:
@@ -88,7 +88,10 @@ class StatementRequest:
 
 
 def of_single(body: dict[str, Any]) -> StatementRequest:
-    """Raises SerializationException and ValidationException, as the two below do."""
+    """Read an ExecuteStatement.
+
+    Raises SerializationException and ValidationException, as the two functions below do.
+    """
     if asked := _usual(body):
         return asked
     shapes.check(body, _SINGLE)
@@ -106,7 +109,7 @@ def of_single(body: dict[str, Any]) -> StatementRequest:
 
 
 def of_batch(body: dict[str, Any]) -> list[StatementRequest]:
-    """The statements of a BatchExecuteStatement."""
+    """Return the statements of a BatchExecuteStatement."""
     if usual := _all_usual(body, "Statements", BATCH_STATEMENTS_MAX):
         return usual
     shapes.check(body, _BATCH)
@@ -118,7 +121,7 @@ def of_batch(body: dict[str, Any]) -> list[StatementRequest]:
 
 
 def of_transaction(body: dict[str, Any]) -> list[StatementRequest]:
-    """The statements of an ExecuteTransaction."""
+    """Return the statements of an ExecuteTransaction."""
     token, most = body.get("ClientRequestToken"), TRANSACTION_ACTIONS_MAX
     fits = token is None or _is_text(token, CLIENT_REQUEST_TOKEN_CHARACTERS_MAX)
     if fits and (usual := _all_usual(body, "TransactStatements", most)):
@@ -137,7 +140,7 @@ def _is_text(text: Any, characters_max: int) -> bool:
 
 
 def _usual(body: dict[str, Any]) -> StatementRequest | None:
-    """The fast path: what is asked, if every member is as it should be."""
+    """Read the request on the fast path, or return None unless every member is valid."""
     text, parameters = body.get("Statement"), body.get("Parameters")
     if type(text) is not str or not 0 < len(text) <= STATEMENT_CHARACTERS_MAX:
         return None

@@ -33,13 +33,16 @@ class Position(NamedTuple):
 
 
 def encode(asked: StatementRequest, table: Table, position: Position) -> bytes:
-    """The token, which needs no escaping in JSON."""
+    """Return the token, which needs no escaping in JSON."""
     content = orjson.dumps([_owner(asked, table), *position])
     return b64encode(_digest(content) + content)
 
 
 def decode(token: str, asked: StatementRequest, table: Table) -> Position:
-    """Raises ValidationException for what is no token, or one of another request or table."""
+    """Return a token's position.
+
+    Raises ValidationException if it is invalid, or belongs to another request or table.
+    """
     try:
         raw = b64decode(token, validate=True)
         owner, read, key = orjson.loads(raw[_DIGEST_BYTES:])
@@ -55,7 +58,10 @@ def decode(token: str, asked: StatementRequest, table: Table) -> Position:
 
 
 def _owner(asked: StatementRequest, table: Table) -> str:
-    """Numbers count with their scale, as in DynamoDB: 1E2 is 1e+2, but 0 is not 0.0."""
+    """Return a digest of the request and table that a token belongs to.
+
+    Numbers count with their scale, as in DynamoDB: 1E2 is 1e+2, but 0 is not 0.0.
+    """
     numbers = [*map(str, map(Decimal, asked.numbers))]
     owner: list[Any] = [table.table_id, asked.text, asked.parameters, numbers]
     return _digest(orjson.dumps(owner)).hex()

@@ -35,13 +35,13 @@ class Operands:
         self._parameters = parameters
 
     def name(self, name: str) -> str:
-        """The placeholder of an attribute's name."""
+        """Return the placeholder of an attribute's name."""
         placeholder = self._placeholders.setdefault(name, f"{NAME_PREFIX}{len(self.names)}")
         self.names[placeholder] = name
         return placeholder
 
     def bind(self, parameters: Parameters) -> dict[str, AttributeValue]:
-        """The values by placeholder. Raises ValidationException for parameters that do not fit."""
+        """Return the values by placeholder. Raises ValidationException for unfit parameters."""
         if len(parameters) < self._parameters:
             raise ValidationException(TOO_FEW)
         values = self.literals.copy()
@@ -78,13 +78,13 @@ class Gathering:
         return Value(placeholder)
 
     def plain(self, term: Term) -> Path | Value | None:
-        """The operand of a path or a constant; None for any other term."""
+        """Return the operand of a path or a constant, or None for any other term."""
         if term.kind is Kind.PATH:
             return self.path(term)
         return self.value(self._constants[term]) if term in self._constants else None
 
     def require(self, checks: Iterable[Check]) -> None:
-        """Rules for the values of this request and all later ones. Raises ValidationException."""
+        """Apply checks to this request's values and all later ones. Raises ValidationException."""
         for check in checks:
             if reason := check(self.values):
                 raise ValidationException(reason)
@@ -93,7 +93,7 @@ class Gathering:
 
 @contextmanager
 def bare_refusals() -> Iterator[str]:
-    """A parameter's name for the rules of `expressions`, whose refusals then go without it."""
+    """Yield a parameter's name for the rules of `expressions`, and strip it from their errors."""
     try:
         yield "Statement"
     except ValidationException as error:

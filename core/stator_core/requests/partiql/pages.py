@@ -33,7 +33,7 @@ _ITEM: Final = len(b'{"Item":')
 
 
 def first_step(select: Select, values: Values, asked: StatementRequest) -> Step:
-    """Raises ValidationException."""
+    """Return the first step of a SELECT's page. Raises ValidationException."""
     if asked.consistent and select.index is not None and select.index.is_global:
         raise ValidationException(
             "Strongly consistent read is not supported on Global Secondary Indexes"
@@ -91,7 +91,7 @@ class _Page:
         return self._goes_on_behind(self._start)
 
     def _goes_on_behind(self, key: Item) -> bool:
-        """Whether the key lies in the current read, and is not the last that can."""
+        """Return whether the key lies in the current read, and is not the last that can."""
         select, read = self._select, self._reads[self._next]
         if read.operation != "Query":
             return read.operation == "Scan"

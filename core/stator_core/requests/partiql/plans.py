@@ -46,14 +46,14 @@ class Known:
 
 
 class Plans:
-    """`serving` finds the table of a name, or raises ResourceNotFoundException."""
+    """Caches statements and plans. `serving` finds a table or raises ResourceNotFoundException."""
 
     def __init__(self, serving: Callable[[str], Table]) -> None:
         self._serving = serving
         self.known: ExpressionCache[Known] = ExpressionCache()
 
     def read(self, asked: StatementRequest) -> tuple[Known, Values]:
-        """The statement and its values in this call. Raises ValidationException."""
+        """Return the statement and its values in this call. Raises ValidationException."""
         text, parameters = asked.text, asked.checked_parameters()
         known = self.known.entries.get((text,))
         if known is not None:
@@ -80,7 +80,7 @@ class Plans:
         return known, known.statement.operands.bind(parameters)
 
     def plan(self, known: Known, *, in_transaction: bool = False) -> Select | Write:
-        """The plan for the table as it is now. Raises DynamoDBError."""
+        """Return the plan for the table as it is now. Raises DynamoDBError."""
         statement, plan = known.statement, known.plan
         if statement.verb == "EXISTS" and not in_transaction:
             raise ValidationException(ONLY_IN_TRANSACTIONS)
@@ -92,7 +92,10 @@ class Plans:
 
 
 def without_literals(text: str) -> tuple[str, list[AttributeValue]]:
-    """The text with `?` for its strings and numbers, and those. Raises ValidationException."""
+    """Return the text with `?` for strings and numbers, and their values.
+
+    Raises ValidationException.
+    """
     pieces = []
     values: list[AttributeValue] = []
     for kept, string, number, rest in _LITERAL.findall(text):

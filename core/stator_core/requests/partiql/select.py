@@ -62,7 +62,7 @@ def _index_of(table: Table, name: str | None) -> Index | None:
 
 
 class Select:
-    """Raises ValidationException for a statement that does not fit the table."""
+    """A SELECT's plan. Making it raises ValidationException if it does not fit the table."""
 
     def __init__(self, statement: Statement, table: Table) -> None:
         self.statement = statement
@@ -87,7 +87,7 @@ class Select:
         self._only_read: list[Read] | None = None  # Fifty would be too heavy to keep.
 
     def reads(self, values: Values) -> list[Read]:
-        """What to read, in order. Raises ValidationException."""
+        """Return what to read, in order. Raises ValidationException."""
         reads = self._only_read
         if reads is None:
             reads = [*map(partial(Read, self), self._branches or self._split(values))]
@@ -100,14 +100,14 @@ class Select:
         return reads if len(reads) == 1 else self._ordered(reads, values)
 
     def row(self, item: Item) -> Item:
-        """What the select list makes of an item."""
+        """Return what the select list makes of an item."""
         selected = self.statement.selected
         if not selected:
             return item
         return {name: found for name, path in selected.items() if (found := lookup(item, path))}
 
     def row_json(self, item: bytes) -> bytes:
-        """The same from JSON to JSON."""
+        """Return what the select list makes of an item, from JSON to JSON."""
         if not self._selected_names:
             return item
         return orjson.dumps(self.row(parse_for(item, self._selected_names)))
@@ -173,7 +173,7 @@ class Read:
         self.is_key_alone = self.operation == "GetItem" and not branch.filters
 
     def body(self, values: Values) -> Body:
-        """The request. A GetItem is for the whole item: see `keeps` and `Select.row`."""
+        """Return the request. A GetItem is for the whole item: see `keeps` and `Select.row`."""
         if self.operation != "GetItem":
             return self._form.filled(values)
         key = {}
@@ -182,7 +182,7 @@ class Read:
         return {"TableName": self._select.table.name, "Key": key}
 
     def keeps(self, item: Item, values: Values) -> bool:
-        """Whether the item that a GetItem has found meets the other conditions."""
+        """Return whether the item that a GetItem has found meets the other conditions."""
         if self.is_key_alone:
             return True
         body = self._form.filled(values)
@@ -190,7 +190,7 @@ class Read:
         return compile_condition(body[_FILTER], _FILTER, substitutions).matches(item)
 
     def bounds(self, values: Values) -> keys.Range:
-        """The stored keys that a GetItem or Query may find."""
+        """Return the stored keys that a GetItem or Query may find."""
         partition, *others = [values[placeholder] for _, placeholder in self.key_values]
         operator = self._tests[1].operator if others else None
         condition = keys.KeyCondition((partition,), (), operator, tuple(others))

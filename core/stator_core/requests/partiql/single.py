@@ -17,7 +17,7 @@ from stator_core.requests.partiql.writes import ON_FAILURE
 
 
 def first_step(body: Body, plans: Plans) -> Step:
-    """Raises DynamoDBError."""
+    """Return the first step of an ExecuteStatement. Raises DynamoDBError."""
     asked = members.of_single(body)
     known, values = plans.read(asked)
     plan = plans.plan(known)

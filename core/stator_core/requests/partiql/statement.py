@@ -36,7 +36,10 @@ class Statement:
 
 
 def read_statement(text: str, parameters: Parameters) -> Statement:
-    """Raises ValidationException for the first fault, in DynamoDB's order."""
+    """Parse and check a statement.
+
+    Raises ValidationException for its first fault, in DynamoDB's order.
+    """
     parsed = parse(text)
     constants = supported_constants(parsed)
     gathering = Gathering(Operands(parsed.parameters), constants, parameters)
@@ -58,7 +61,7 @@ def read_statement(text: str, parameters: Parameters) -> Statement:
 
 
 def _selected(paths: list[Term]) -> dict[str, Elements]:
-    """A path answers under its last name, with the indexes behind that."""
+    """Return the selected paths by their names in the answer: the last name and its indexes."""
     selected: dict[str, Elements] = {}
     for path in paths:
         name = ""

@@ -28,7 +28,7 @@ class NoPathSelected(ValidationException):
 
 
 def supported_constants(parsed: Parsed) -> dict[Term, Constant]:
-    """Raises ValidationException."""
+    """Return a statement's constants. Raises ValidationException for what is not supported."""
     selected, ordered = set(parsed.selected), dict(parsed.order)
     changes = [term for change in parsed.changes for term in change]
     roots = [*parsed.unsupported, *selected, *ordered, *changes, parsed.item, parsed.where]

@@ -54,7 +54,7 @@ _ON_INDEX: Final = {
 
 
 class Transaction:
-    """Either `actions` or `items` are for an engine. Raises DynamoDBError."""
+    """One ExecuteTransaction, as `actions` or `items` for an engine. Raises DynamoDBError."""
 
     def __init__(self, body: Body, plans: Plans) -> None:
         self._asked = members.of_transaction(body)
@@ -142,14 +142,14 @@ class Transaction:
         return token_of(account, "ExecuteTransaction", self._client_token, (asked, self._mode))
 
     def written(self, written: Written) -> bytes:
-        """The answer of a committed transaction."""
+        """Return the answer of a committed transaction."""
         answer: Body = {"Responses": []}
         if self._mode != NONE:
             answer["ConsumedCapacity"] = units.consumed_by_writes(self._mode, written)
         return orjson.dumps(answer)
 
     def read(self, found: Sequence[tuple[bytes, int] | None]) -> bytes:
-        """The answer from each item's JSON and size."""
+        """Return the answer of a read, from each item's JSON and size."""
         pairs = list(zip(self._selects, found, strict=True))
         rows = [b'{"Item":%b}' % plan.row_json(item[0]) if item else b"{}" for plan, item in pairs]
         answer: Body = {"Responses": orjson.Fragment(b"[%b]" % b",".join(rows))}
@@ -159,7 +159,7 @@ class Transaction:
         return orjson.dumps(answer)
 
     def as_told(self, error: DynamoDBError) -> DynamoDBError:
-        """The engine's error. The only condition of an INSERT is that its key is new."""
+        """Translate the engine's error. An INSERT whose condition fails has a duplicate key."""
         reasons = error.members.get("CancellationReasons")
         if reasons is None:
             return error

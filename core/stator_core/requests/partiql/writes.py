@@ -50,7 +50,7 @@ class _FailedWithItem(ConditionalCheckFailedException):
 
 
 class Write:
-    """Raises ValidationException for a statement that does not fit the table."""
+    """A write's plan. Making it raises ValidationException if it does not fit the table."""
 
     def __init__(self, statement: Statement, table: Table) -> None:
         if statement.index is not None:
@@ -91,7 +91,7 @@ class Write:
         return conditions
 
     def action_body(self, values: Values) -> Body:
-        """The request, with whatever key the statement gives. Raises ValidationException."""
+        """Return the request, with whatever key the statement gives. Raises ValidationException."""
         body = self._form.filled(values)
         if self.statement.item:
             body["Item"] = values[self.statement.item]["M"]
@@ -105,7 +105,7 @@ class Write:
         return body
 
     def body(self, values: Values) -> Body:
-        """The same outside a transaction, where PartiQL has its own words for a wrong key."""
+        """Return the request outside a transaction, where a wrong key has PartiQL's own errors."""
         body = self.action_body(values)
         if not self.has_key:
             raise ValidationException(NO_KEY)
@@ -117,7 +117,7 @@ class Write:
 
 
 def as_reported(operation: str, error: DynamoDBError) -> DynamoDBError:
-    """The error of a statement whose request has failed with this one."""
+    """Return the error of a statement whose request has failed with this one."""
     name, message = error.name(), error.message or ""
     if name == "ConditionalCheckFailedException":
         if operation == "PutItem":

@@ -65,7 +65,7 @@ class RangeRequest:
 
 
 def usual_options(body: Body, substitutions: Substitutions) -> Options | None:
-    """The end of the fast path: the options, or None if one is not as it should be.
+    """End the fast path: return the options, or None if one is not as it should be.
 
     A key condition must have been compiled before. Raises DynamoDBError.
     """
@@ -102,14 +102,14 @@ def usual_options(body: Body, substitutions: Substitutions) -> Options | None:
 
 
 def is_index_name(text: Any) -> bool:
-    """Fast path: an index name, right in length and characters; the rule is that of tables."""
+    """Return quickly whether it is a valid index name. The rule is that of tables."""
     return type(text) is str and TABLE_NAME.fullmatch(text) is not None
 
 
 def checked_options(
     body: Body, condition: Condition | None, projection: Projection | None
 ) -> Options:
-    """The end of the slow path: the options, once Select fits what asks for attributes."""
+    """End the slow path: check Select against what asks for attributes, and return the options."""
     get = body.get
     asking = next((it for it in ("AttributesToGet", "ProjectionExpression") if it in body), None)
     check_select(get("Select"), asking, get("IndexName"))

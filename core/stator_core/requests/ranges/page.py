@@ -40,7 +40,7 @@ _ITEMS: Final = b'"Items":['
 
 
 def whole_page(stored: Sequence[tuple[bytes, bytes]], bytes_max: int) -> bytes | None:
-    """The answer of a `whole` read that found these entries and no more; None if they are too many.
+    """Return the answer of a `whole` read that found only these entries, or None if too many.
 
     What a `PageReader` would answer, without one: most pages are of this kind. The JSON of an item
     is longer than its size as DynamoDB counts it, so a short answer is surely within 1 MB. Raises
@@ -55,7 +55,7 @@ def whole_page(stored: Sequence[tuple[bytes, bytes]], bytes_max: int) -> bytes |
 
 
 def taken_apart(answer: bytes) -> tuple[dict[str, Any], memoryview | None]:
-    """A page's members, and the JSON between the brackets of its Items, if it has that member.
+    """Return a page's members, and the JSON between the brackets of its Items if it has any.
 
     The items stay unparsed, because parsing 1 MB takes several milliseconds. Within items, a `]`
     that is in no string is followed by `}`. And a quote that ends a string is followed by no
@@ -114,7 +114,10 @@ class PageReader:
         self.full = False
 
     def feed(self, key: bytes, payload: bytes, size: int) -> bool:
-        """Evaluate one entry of `size` bytes. True: the page is full, feed no more."""
+        """Evaluate one entry of `size` bytes.
+
+        Return True if the page is full: then feed no more.
+        """
         assert not self.full
         self.last_key = key
         self.bytes_read += size
@@ -132,7 +135,7 @@ class PageReader:
         return self.full
 
     def feed_stored(self, stored: Sequence[tuple[bytes, bytes]]) -> bool:
-        """Evaluate stored keys and values until they or the page end. True: the page is full.
+        """Evaluate stored entries until they or the page end, and return whether it is full.
 
         This is cheaper than `feed` for each. Raises `item_format.Damaged`.
         """
@@ -151,7 +154,7 @@ class PageReader:
         return self._bytes_max - self.bytes_read - self._fetched_bytes
 
     def _room(self) -> int:
-        """How many entries Limit still allows on the page."""
+        """Return how many entries Limit still allows on the page."""
         assert not self.full
         return self._scanned_count_max - self.scanned_count
 
@@ -184,25 +187,25 @@ class PageReader:
         return self.feed(key, base_payload, entry_size)
 
     def last_evaluated_key(self) -> Item | None:
-        """Where the next page starts, or None at the true end of the range."""
+        """Return where the next page starts, or None at the true end of the range."""
         if not self.full:
             return None
         read = self._range_read
         return keys.stored_key_attributes(read.table, read.index, self.last_key)
 
     def consumed_capacity(self) -> dict[str, Any] | None:
-        """The answer's ConsumedCapacity; None if the caller did not ask for it.
+        """Return the answer's ConsumedCapacity; None if the caller did not ask for it.
 
         Counted are the entries read, whatever the filter left of them.
         """
         return self._range_read.consumed_capacity(self.bytes_read, self._fetched_units)
 
     def units(self) -> float:
-        """What the page costs its table or global index."""
+        """Return what the page costs its table or global index."""
         return self._range_read.units(self.bytes_read) + self._fetched_units
 
     def response(self, consumed: dict[str, Any] | None = None) -> bytes:
-        """The JSON answer."""
+        """Return the JSON answer."""
         parts = [b'{"Count":%d,"ScannedCount":%d' % (self.count, self.scanned_count)]
         if self._range_read.bytes_before is not None and not self.full:
             parts[0] = b"%b%d,%b" % (UNFINISHED, self.bytes_read, parts[0][1:])

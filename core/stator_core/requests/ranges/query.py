@@ -77,7 +77,7 @@ class Query(RangeRequest):
     scan_index_forward: bool = True
 
     def bind(self, table: Table) -> RangeRead:
-        """The read of this table. Raises ValidationException for what does not fit its schema."""
+        """Bind the Query to a table. Raises ValidationException if it does not fit the schema."""
         index = find_index(table, self.index_name, self.consistent_read, "Query")
         key_schema = table.key_schema if index is None else index.key_schema
         condition = self.key_condition.resolve(key_schema)
@@ -122,7 +122,7 @@ class Query(RangeRequest):
         ranges: list[keys.Range],
         start: Item,
     ) -> list[keys.Range]:
-        """What the page reads behind its start key, which must lie within the key condition."""
+        """Return the ranges behind the start key, which must lie within the key condition."""
         start_key.check_schema(start, table, index, "Query")
         if index is None and not table.key_schema.range:
             raise ValidationException("The provided exclusive start key is invalid")
@@ -140,7 +140,11 @@ class Query(RangeRequest):
         start: Item,
         position: bytes,
     ) -> ValidationException:
-        """Why a start key is outside: HASH attributes but the last, the sort key, then that one."""
+        """Return the error for a start key outside the condition.
+
+        It blames the HASH attributes but the last, then the sort key, and then the last HASH
+        attribute.
+        """
         key_schema = table.key_schema if index is None else index.key_schema
         has_sort_condition = bool(condition.range_equals) or condition.operator is not None
         hash_values = tuple(start[attribute.name] for attribute in key_schema.hash)
@@ -158,7 +162,7 @@ class Query(RangeRequest):
         )
 
     def _check_filter(self, key_names: tuple[str, ...], condition: Condition) -> None:
-        """A filter may not name the keys that the query goes by."""
+        """Refuse a filter that names the keys that the query goes by."""
         for name in key_names:
             if name in condition.top_level_names:
                 parameter = self.filter_parameter
@@ -187,7 +191,7 @@ class PartitionQuery:
         return False
 
     def bind(self, table: Table) -> RangeRead:
-        """As `Query.bind`."""
+        """Bind the query to a table, as `Query.bind` does."""
         value = self.value
         if self.attribute != table.hash_key.name or not surely_fits(table.hash_key, value):
             clauses = {self.attribute: Clause("=", (value,))}
@@ -215,7 +219,7 @@ def parse(body: dict[str, Any]) -> Query | PartitionQuery:
 
 
 def _parse_partition(body: dict[str, Any]) -> PartitionQuery | None:
-    """The fastest path: `attribute = :value` in a text that came before, and a text for a value."""
+    """Parse on the fastest path: a known `attribute = :value`, whose value is a string."""
     try:
         ((placeholder, value),) = body["ExpressionAttributeValues"].items()
         ((kind, content),) = value.items()
@@ -235,7 +239,7 @@ def _parse_partition(body: dict[str, Any]) -> PartitionQuery | None:
 
 
 def _parse_translated_partition(body: Translated) -> PartitionQuery | None:
-    """The same path for a statement, whose attribute is behind a placeholder too."""
+    """Parse on the fastest path for a statement, whose attribute is behind a placeholder too."""
     names, values = body.get("ExpressionAttributeNames"), body.get("ExpressionAttributeValues")
     if len(body) != 4 or not names or not values or not is_table_name(body["TableName"]):
         return None
@@ -246,7 +250,7 @@ def _parse_translated_partition(body: Translated) -> PartitionQuery | None:
 
 
 def _parse_usual(body: dict[str, Any]) -> Query | None:
-    """The fast path: the request if all is usual and right, or None."""
+    """Parse on the fast path. Return None unless the request is usual and valid."""
     table_name = body.get("TableName")
     text = body.get("KeyConditionExpression")
     if not is_table_name(table_name):
@@ -269,7 +273,7 @@ def _parse_usual(body: dict[str, Any]) -> Query | None:
 
 
 def _parse_in_order(body: dict[str, Any]) -> Query:
-    """The slow path: every check in DynamoDB's order."""
+    """Parse on the slow path, with every check in DynamoDB's order."""
     reading = Reading("Query", body, SHAPE)
     body = reading.body
     reading.check_across_members()

@@ -118,12 +118,12 @@ class RangeRead:
         return self.select == "COUNT"
 
     def partition_key(self) -> bytes:
-        """What a Query's stored keys begin with; for a local index, what its items' do."""
+        """Return the prefix of a Query's stored keys, or for a local index that of its items."""
         index = self.index if self.family == "items" else None
         return keys.layout(self.table, index).collection(self.hash_values)
 
     def is_whole(self) -> bool:
-        """Whether entries are answered as they are stored, and nothing beside."""
+        """Return whether entries are answered as they are stored, and nothing beside."""
         return (
             self.filter is None
             and self.projection is None
@@ -135,7 +135,7 @@ class RangeRead:
         )
 
     def seek(self, key: bytes) -> bytes | None:
-        """None if this entry belongs to the scanned local index, else the key to seek to.
+        """Return None if this entry belongs to the scanned local index, or else the key to seek.
 
         Only for an `interleaved` read. The answer always lies past `key`, so the walk moves on; it
         may lie past the end of the range. There is at most one seek per place in the hash space
@@ -155,11 +155,11 @@ class RangeRead:
         return prefix + wanted.to_bytes(IDENTIFIER_BYTES, "big")
 
     def base_key(self, payload: bytes) -> bytes:
-        """The stored key of the item that an index entry, given by its JSON, stands for."""
+        """Return the stored key of the item that an index entry, given by its JSON, stands for."""
         return keys.item_key(self.table, orjson.loads(payload))
 
     def units(self, bytes_read: int) -> float:
-        """The read units of these bytes. A global index's page is rounded once, not by part."""
+        """Return the read units of these bytes. A global index's page is rounded only once."""
         is_strong, before = self.consistent_read, self.bytes_before
         if before is None or not self.goes_on:
             return capacity.read_units(bytes_read, is_strong)
@@ -169,7 +169,7 @@ class RangeRead:
     def consumed_capacity(
         self, bytes_read: int, fetched_units: float = 0.0
     ) -> dict[str, Any] | None:
-        """ConsumedCapacity of a page of `bytes_read`, or None if the caller did not ask for it.
+        """Return the ConsumedCapacity of a page of `bytes_read`, or None if not asked for.
 
         The bytes of a page are summed, then rounded once. An index pays for its own entries; the
         table pays `fetched_units` for the items fetched (AWS: "Query", "Local secondary indexes").
@@ -189,7 +189,7 @@ class RangeRead:
 def find_index(
     table: Table, name: str | None, consistent_read: bool, operation: str
 ) -> Index | None:
-    """The index that a Query or Scan names, or None for the table itself.
+    """Return the index that a Query or Scan names, or None for the table itself.
 
     Raises ValidationException for an index that is not there, does not hold all its entries yet, or
     cannot be read consistently.
@@ -209,7 +209,7 @@ def find_index(
 
 
 def after(ranges: list[keys.Range], position: bytes, reverse: bool) -> list[keys.Range] | None:
-    """What is left of `ranges`, given in walking order, behind the stored key `position`.
+    """Return what is left of `ranges`, given in walking order, behind the stored key `position`.
 
     The position itself is excluded and need not exist. None if it lies in none of the ranges.
     """

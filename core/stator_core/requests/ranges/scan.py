@@ -49,7 +49,7 @@ class Scan(RangeRequest):
     total_segments: int = 1
 
     def bind(self, table: Table) -> RangeRead:
-        """The read of this table. Raises ValidationException for what does not fit its schema."""
+        """Bind the Scan to a table. Raises ValidationException if it does not fit the schema."""
         index = find_index(table, self.index_name, self.consistent_read, "Scan")
         selection.check_all_attributes(self.select, index)
         ranges = keys.scan_bounds(table, index, self.segment, self.total_segments)
@@ -76,7 +76,7 @@ class Scan(RangeRequest):
     def _rest(
         self, table: Table, index: Index | None, ranges: list[keys.Range], start: Item
     ) -> list[keys.Range]:
-        """What the page reads behind its start key, which must lie within the segment."""
+        """Return the ranges behind the start key, which must lie within the segment."""
         start_key.check_schema(start, table, index, "Scan")
         rest = after(ranges, keys.position_after(table, index, start), reverse=False)
         if rest is None:
@@ -101,7 +101,7 @@ def parse(body: dict[str, Any]) -> Scan:
 
 
 def _parse_usual(body: dict[str, Any]) -> Scan | None:
-    """The fast path: the request if all is usual and right, or None."""
+    """Parse on the fast path. Return None unless the request is usual and valid."""
     table_name = body.get("TableName")
     if not is_table_name(table_name) or not body.keys() <= _USUAL:
         return None
@@ -112,7 +112,7 @@ def _parse_usual(body: dict[str, Any]) -> Scan | None:
 
 
 def _parse_in_order(body: dict[str, Any]) -> Scan:
-    """The slow path: every check in DynamoDB's order."""
+    """Parse on the slow path, with every check in DynamoDB's order."""
     reading = Reading("Scan", body, SHAPE)
     body = reading.body
     reading.check_across_members()
@@ -129,7 +129,7 @@ def _parse_in_order(body: dict[str, Any]) -> Scan:
 
 
 def _segments(body: dict[str, Any]) -> tuple[int, int]:
-    """Segment and TotalSegments, which come together or not at all."""
+    """Return Segment and TotalSegments, which must come together or not at all."""
     segment = body.get("Segment")
     total_segments = body.get("TotalSegments")
     if segment is None and total_segments is None:

@@ -54,7 +54,7 @@ def check_all_attributes(select: str | None, index: Index | None) -> None:
 def check_projection(
     table: Table, index: Index | None, select: str | None, projection: Projection | None
 ) -> bool:
-    """Whether entries must be completed from the table (`fetch_base`).
+    """Return whether entries must be completed from the table (`fetch_base`).
 
     A local index fetches what it does not hold; a global index refuses.
     """
@@ -86,7 +86,7 @@ def check_filtered_names(table: Table, index: Index | None, names: frozenset[str
 
 
 def projected_names(table: Table, index: Index) -> frozenset[str]:
-    """The attributes that an entry of an index without projection ALL may hold."""
+    """Return the attributes that an entry of an index without projection ALL may hold."""
     assert index.projection.type != "ALL"
     return frozenset(
         (*table.key_names, *index.key_schema.names, *index.projection.non_key_attributes)

@@ -36,21 +36,21 @@ PARTS_MAX: Final = 100  # No batch or transaction that is carried out has more.
 
 
 class Reference(NamedTuple):
-    """`text` is a table's name, an ARN, or the ResourceId of auto scaling."""
+    """A member that names a resource by a table's name, an ARN or auto scaling's ResourceId."""
 
     member: str
     text: str
 
 
 def references(operation: str, body: Body) -> Iterator[Reference]:
-    """In the order of the request."""
+    """Yield a request's references, in the order of the request."""
     for member, text in _members(operation, body):
         if isinstance(text, str):
             yield Reference(member, text)
 
 
 def may_have_arn(operation: str, body: Body) -> bool:
-    """A quick look for a table that is named by an ARN. It parses no statement or iterator."""
+    """Return quickly whether a table may be named by an ARN. It parses no statement or iterator."""
     if operation in OF_ONE_TABLE:
         name = body.get("TableName")
         return type(name) is str and ":" in name
@@ -64,19 +64,19 @@ def may_have_arn(operation: str, body: Body) -> bool:
 
 
 def statements(operation: str, body: Body) -> list[Body]:
-    """The structures that have a member Statement."""
+    """Return the structures that have a member Statement."""
     member = STATEMENTS[operation]
     return [body] if member is None else structures(body.get(member))
 
 
 def structures(members: Any) -> list[Body]:
-    """Those in what should be a list of them."""
+    """Return the structures in what should be a list of them."""
     listed = members[:PARTS_MAX] if isinstance(members, list) else ()
     return [each for each in listed if isinstance(each, dict)]
 
 
 def stream_of(body: Body) -> str | None:
-    """The ARN that a request of Streams is about."""
+    """Return the ARN that a request of Streams is about."""
     arn, iterator = body.get("StreamArn"), body.get("ShardIterator")
     if isinstance(iterator, str):
         with suppress(ValidationException):
@@ -85,7 +85,7 @@ def stream_of(body: Body) -> str | None:
 
 
 def verb_and_table(statement: Any) -> tuple[str, str] | None:
-    """None: it cannot be parsed."""
+    """Return a statement's verb and table, or None if it cannot be parsed."""
     if not isinstance(statement, str) or len(statement) > STATEMENT_CHARACTERS_MAX:
         return None
     return _verb_and_table(statement)

@@ -46,7 +46,7 @@ WRITES_NOTHING: Final = 'DELETE FROM "aws:elsewhere" WHERE k = 1'
 
 
 def is_foreign(find: Find, region: str, arn: str) -> bool:
-    """Whether the ARN of a table, or of its stream, is another Region's.
+    """Return whether the ARN of a table, or of its stream, is another Region's.
 
     The ARN that a table here has never is: it keeps that which it was created with.
     """
@@ -54,7 +54,7 @@ def is_foreign(find: Find, region: str, arn: str) -> bool:
 
 
 def check_account(find: Find, account: str, operation: str, body: Body) -> None:
-    """Raises AccessDeniedException if the request names a table by another account's ARN."""
+    """Raise AccessDeniedException if the request names a table by another account's ARN."""
     for member, text in members.references(operation, body):
         if member not in _EXACT:
             _check_owner(find, account, text)
@@ -62,14 +62,14 @@ def check_account(find: Find, account: str, operation: str, body: Body) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Resolver:
-    """`has_regions`: the server runs with `--regions`."""
+    """Checks references against a caller's Region. `has_regions` is set by `--regions`."""
 
     find: Find
     account: str
     has_regions: bool
 
     def resolved(self, operation: str, body: Body, region: str) -> Body:
-        """The body to execute for a caller in `region`. Raises DynamoDBError."""
+        """Return the body to execute for a caller in `region`. Raises DynamoDBError."""
         if operation in members.STATEMENTS:
             return self._without_foreign_statements(operation, body, region)
         for reference in members.references(operation, body):
@@ -78,7 +78,7 @@ class Resolver:
         return body
 
     def is_elsewhere(self, text: str, region: str) -> bool:
-        """Whether this name, ARN or ResourceId is of something that `region` does not have."""
+        """Return whether this name, ARN or ResourceId is of something that `region` lacks."""
         if _is_arn(text) and self.has_regions:
             return is_foreign(self.find, region, text)
         if _is_arn(text) and region_of(text) != region:
@@ -114,7 +114,10 @@ class Resolver:
         _check_owner(self.find, self.account, text)
 
     def _not_creatable(self, text: str, region: str) -> ValidationException:
-        """Not ResourceInUseException, which programs take for a table that they can use."""
+        """Return the error for a table that cannot be created in this Region.
+
+        It is no ResourceInUseException, which programs take for a table that they can use.
+        """
         table = self.find(_table_in(text))
         if table is None or self.has_regions or (owner := region_of(table.arn)) == region:
             return ValidationException(
@@ -127,7 +130,10 @@ class Resolver:
         )
 
     def _without_foreign_statements(self, operation: str, body: Body, region: str) -> Body:
-        """So each of the three operations says in its own way that there is no such table."""
+        """Replace statements on other Regions' tables by ones that find no table.
+
+        Each of the three operations then says so in its own way.
+        """
         own, member = partial(self._own_statement, region), members.STATEMENTS[operation]
         if member is None:
             return own(body)
@@ -149,7 +155,7 @@ class Resolver:
 
 
 def _check_owner(find: Find, account: str, text: str) -> None:
-    """A table keeps its ARN where the server is started with another account."""
+    """Refuse another account's ARN, unless a table has kept it from a start with that account."""
     owner = text.split(":")[4] if _is_arn(text) else ""
     if owner.isdecimal() and owner != account and not _is_of(find(_table_in(text)), text):
         raise errors.AccessDeniedException("Access is denied")
@@ -164,13 +170,13 @@ def _is_of(table: Table | None, arn: str) -> bool:
 
 
 def _table_in(text: str) -> str:
-    """The table's name in a name, an ARN or a ResourceId."""
+    """Return the table's name in a name, an ARN or a ResourceId."""
     resource = text.split(":", 5)[5] if _is_arn(text) else text
     return resource.split("/")[1] if resource.startswith("table/") else resource
 
 
 def _of_another_region(operation: str, reference: Reference) -> DynamoDBError:
-    """What the operation says of an ARN that names another Region."""
+    """Return the operation's error for an ARN that names another Region."""
     member, text = reference
     if operation in _OF_POLICIES:
         return ValidationException(f"{INVALID}Invalid resource Arn: {text}")
@@ -180,7 +186,7 @@ def _of_another_region(operation: str, reference: Reference) -> DynamoDBError:
 
 
 def _not_found(operation: str, reference: Reference) -> DynamoDBError:
-    """What the operation says of something that does not exist."""
+    """Return the operation's error for something that does not exist."""
     member, text = reference
     match member:
         case "StreamArn" if operation == "GetShardIterator":

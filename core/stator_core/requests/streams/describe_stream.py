@@ -35,7 +35,7 @@ SHARD_FILTER_TYPE: Final = ("CHILD_SHARDS",)
 
 @dataclass(frozen=True, slots=True)
 class DescribeStream:
-    """`children_of`: only the shards that follow this one (ShardFilter)."""
+    """A DescribeStream request. `children_of` keeps only that shard's children (ShardFilter)."""
 
     stream_arn: str
     limit: int
@@ -43,7 +43,7 @@ class DescribeStream:
     children_of: str | None
 
     def answer(self, stream: Stream) -> dict[str, Any]:
-        """One page of the shards in the order of their ids, which is that of their beginnings.
+        """Return one page of the shards, ordered by their ids and so by their beginnings.
 
         The start need not exist.
         """

@@ -69,7 +69,7 @@ class GetShardIterator:
     timestamp: float | None
 
     def check_members(self, now: float) -> None:
-        """The members against each other, once the stream is found; `now` in epoch seconds."""
+        """Check the members against each other once the stream is found. `now` is epoch seconds."""
         if self.type in BY_NUMBER:
             if self.sequence_number is None:
                 raise ValidationException(NUMBER_MISSING)
@@ -84,7 +84,7 @@ class GetShardIterator:
             raise ValidationException(TIMESTAMP_UNWANTED)
 
     def position(self, stream: Stream, shard: Shard, horizon: int) -> Position:
-        """Where to begin. Records before `horizon` (a timestamp) are gone. Not for LATEST.
+        """Return where to begin, for any type but LATEST. Records before `horizon` are gone.
 
         Raises ValidationException or TrimmedDataAccessException.
         """
@@ -112,7 +112,7 @@ class GetShardIterator:
 
 
 def latest_position(shard: Shard, last: int) -> Position:
-    """Where LATEST begins: behind `last`, a timestamp that no answered write exceeds."""
+    """Return where LATEST begins: behind `last`, a timestamp that no answered write exceeds."""
     return Position(last + 1 if shard.end is None else shard.end, skips=True)
 
 

@@ -49,7 +49,7 @@ class ListStreams:
         return found[: self.limit + 1]
 
     def answer(self, streams: Iterable[Stream]) -> dict[str, Any]:
-        """One page of the streams, in the order of their ARNs; the start need not exist."""
+        """Return one page of the streams, ordered by their ARNs. The start need not exist."""
         found = self.candidates(streams)
         page: dict[str, Any] = {
             "Streams": [

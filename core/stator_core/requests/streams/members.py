@@ -32,18 +32,18 @@ def collect_shard_id(violations: Violations, member: str, shard_id: str | None) 
 
 
 def collect_stream_arn(violations: Violations, member: str, arn: str | None) -> None:
-    """Too long an ARN; any other that is none is `check_stream_arn`'s."""
+    """Add a violation for an ARN that is too long. `check_stream_arn` finds other mistakes."""
     violations.length(member, arn, 0, STREAM_ARN_CHARACTERS_MAX)
 
 
 def check_stream_arn(arn: str) -> None:
-    """Raises ValidationException for what cannot be a stream's ARN."""
+    """Raise ValidationException for what cannot be a stream's ARN."""
     if _STREAM_ARN.fullmatch(arn) is None:
         raise ValidationException(INVALID_ARN)
 
 
 def required_arn(body: dict[str, Any]) -> str:
-    """StreamArn, once its violations have been raised."""
+    """Check and return StreamArn, once its violations have been raised."""
     arn: str = body["StreamArn"]
     check_stream_arn(arn)
     return arn

@@ -46,7 +46,7 @@ NOTHING_IF_EMPTY = (
 
 
 def wanted_changes(body: dict[str, Any]) -> set[str]:
-    """The members that ask for something. An empty list or throughput asks for nothing.
+    """Return the members that ask for something. An empty list or throughput asks for nothing.
 
     (DynamoDB answers an empty throughput that is alone with an HTTP 500; here it is no change.)
     """
@@ -57,7 +57,7 @@ def wanted_changes(body: dict[str, Any]) -> set[str]:
 
 
 def check_combination(wanted: set[str], billing_mode: str | None, index_change: bool) -> None:
-    """Which changes may share a call: those around the billing mode, and few else."""
+    """Refuse changes that may not share a call. Mostly those around the billing mode may."""
     for member, words in ALONE:
         if member not in wanted or len(wanted) == 1:
             continue

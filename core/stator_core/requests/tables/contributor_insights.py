@@ -48,7 +48,10 @@ class Target:
     index_name: str | None
 
     def index_of(self, table: Table) -> Index | None:
-        """Raises ResourceNotFoundException. A local index is counted with its table."""
+        """Return the named global index, or None for the table. Raises ResourceNotFoundException.
+
+        A local index is counted with its table.
+        """
         if self.index_name is None:
             return None
         index = table.index(self.index_name)
@@ -60,7 +63,7 @@ class Target:
         return index
 
     def summary(self, table: Table, is_in_force: IsInForce) -> Members:
-        """The answer of Update."""
+        """Return the answer of UpdateContributorInsights."""
         return _summary(table, self.index_of(table), is_in_force)
 
     def description(self, table: Table, is_in_force: IsInForce) -> Members:
@@ -77,7 +80,7 @@ class UpdateInsights:
     mode: str | None  # None: off
 
     def apply(self, table: Table, now: float, is_in_force: IsInForce) -> Table:
-        """The same table where nothing changes. Raises DynamoDBError."""
+        """Return the changed table, or the same one if nothing changes. Raises DynamoDBError."""
         index = self.target.index_of(table)
         present = table.insight(index)
         if self.mode == (present and present.mode):
@@ -110,7 +113,7 @@ class ListInsights:
     limit: int
 
     def answer(self, tables: Iterable[Table], is_in_force: IsInForce) -> Members:
-        """One page of what is not DISABLED. The token is the last entry's `TABLE/INDEX`."""
+        """Return one page of what is not DISABLED. The token is the last entry's `TABLE/INDEX`."""
         found = {
             f"{table.name}/{index.name if index else ''}": (table, index)
             for table in tables
@@ -159,7 +162,10 @@ def parse_list(body: Members) -> ListInsights:
 
 
 def rule_names(table: Table, index: Index | None) -> dict[str, str]:
-    """By kind: PK is the partition key, SK that with the sort key; C accessed, T throttled."""
+    """Return the names of the rules by kind.
+
+    PK is the partition key and SK the whole key; C counts accesses and T throttles.
+    """
     insight = table.insight(index)
     if insight is None:
         return {}

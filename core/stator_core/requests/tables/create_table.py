@@ -119,7 +119,7 @@ class CreateTable:
     def table(
         self, identifiers: Iterator[int], table_id: str, now: float, region: str, account: str
     ) -> Table:
-        """The table in CREATING.
+        """Return the new table in CREATING.
 
         `identifiers` gives numbers that no table or index ever had: one for the table, one for each
         index. `table_id` is a new UUID, `now` epoch seconds, `account` twelve digits.
@@ -157,7 +157,10 @@ class CreateTable:
 
 
 def parse(body: dict[str, Any]) -> CreateTable:
-    """Raises SerializationException, then ValidationException, before any table is looked up."""
+    """Parse the request before any table is looked up.
+
+    Raises SerializationException, and then ValidationException.
+    """
     check(body, SHAPE)
     table_name = read_table_name(body)
     _check_members(body)
@@ -229,7 +232,7 @@ def _check_keys(
     definitions: Definitions,
     vectors: list[IndexDefinition],
 ) -> None:
-    """The table's key, that index lists are not empty, then every key against the definitions."""
+    """Check the table's key, that index lists are not empty, then all keys' definitions."""
     check_defined(elements, definitions)
     check_simple_key(elements)
     schemas: list[Elements] = []
@@ -254,7 +257,7 @@ def _check_keys(
 def _indexes(
     body: dict[str, Any], elements: Elements, definitions: Definitions, billing_mode: str
 ) -> tuple[tuple[IndexDefinition, ...], tuple[IndexDefinition, ...]]:
-    """The local and the global secondary indexes."""
+    """Return the local and the global secondary indexes."""
     local: list[IndexDefinition] = []
     for members in body.get("LocalSecondaryIndexes") or ():
         check_local_key(members["IndexName"], elements_of(members["KeySchema"]), elements)
@@ -286,7 +289,7 @@ def _check_caps_and_warm(
     units: Units | None,
     indexes: tuple[IndexDefinition, ...],
 ) -> tuple[OnDemandThroughput | None, WarmUnits | None]:
-    """OnDemandThroughput and WarmThroughput of the table. Those of the indexes are checked too."""
+    """Check and return the table's on-demand and warm throughput. Check its indexes' too."""
     caps = parse_on_demand(body.get("OnDemandThroughput"))
     ending = "table BillingMode is PROVISIONED."
     check_on_demand_mode(caps, billing_mode, "", ending)

@@ -32,7 +32,7 @@ class DeleteTable:
     table_name: str
 
     def apply(self, table: Table) -> Table:
-        """The table in DELETING.
+        """Return the table in DELETING.
 
         Raises ResourceInUseException by the state of the table or an index, ValidationException for
         a protected table.

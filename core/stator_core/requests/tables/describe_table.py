@@ -23,7 +23,7 @@ class DescribeTable:
         statistics: TableStatistics = NOTHING_COUNTED,
         now: float | None = None,
     ) -> dict[str, Any]:
-        """`now`: epoch seconds, for the decreases of the day."""
+        """Return the answer. `now`, in epoch seconds, is needed for the decreases of the day."""
         return {"Table": description(table, statistics, now)}
 
 

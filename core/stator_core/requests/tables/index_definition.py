@@ -72,7 +72,7 @@ class IndexDefinition:
         billing_mode: str,
         backfilling: bool | None = None,
     ) -> Index:
-        """The index in CREATING."""
+        """Return the new index in CREATING."""
         units = self.throughput or Units(0, 0)
         return Index(
             name=self.name,
@@ -90,7 +90,7 @@ class IndexDefinition:
 
 
 def definitions_of(members: Iterable[dict[str, Any]]) -> Definitions:
-    """The type of each defined attribute. Refuses one that is defined twice."""
+    """Return the type of each defined attribute, and refuse one that is defined twice."""
     definitions: Definitions = {}
     for member in members:
         name = member["AttributeName"]
@@ -105,7 +105,7 @@ def elements_of(schema: Iterable[dict[str, str]]) -> Elements:
 
 
 def check_defined(elements: Elements, definitions: Definitions) -> None:
-    """Every key attribute has a definition. Fewer definitions than attributes has its own words."""
+    """Check that every key attribute is defined. Too few definitions have an error of their own."""
     names = [name for name, _ in elements]
     if len(names) > len(definitions):
         raise ValidationException("Invalid KeySchema: Some index key attribute have no definition")
@@ -118,7 +118,7 @@ def check_defined(elements: Elements, definitions: Definitions) -> None:
 
 
 def check_used(definitions: Definitions, elements: Elements, indexes: Sequence[Elements]) -> None:
-    """CreateTable: every definition is used by a key."""
+    """Check that every definition of a CreateTable is used by a key."""
     used = {name: None for schema in (elements, *indexes) for name, _ in schema}
     if len(used) == len(definitions):
         return
@@ -135,7 +135,7 @@ def check_used(definitions: Definitions, elements: Elements, indexes: Sequence[E
 
 
 def check_simple_key(elements: Elements) -> None:
-    """The key of a table or of a local index: HASH, or HASH and RANGE of another name."""
+    """Check the key of a table or local index: HASH, or HASH and a RANGE of another name."""
     names = [name for name, _ in elements]
     if len(set(names)) != len(names):
         raise ValidationException(
@@ -149,7 +149,7 @@ def check_simple_key(elements: Elements) -> None:
 
 
 def check_global_key(elements: Elements) -> None:
-    """The key of a global index: one to four HASH, then up to four RANGE attributes."""
+    """Check the key of a global index: one to four HASH, then up to four RANGE attributes."""
     _check_first_is_hash(elements)
     types = [key_type for _, key_type in elements]
     hashes = types.count("HASH")
@@ -173,7 +173,7 @@ def check_global_key(elements: Elements) -> None:
 
 
 def check_local_key(name: str, elements: Elements, table: Elements) -> None:
-    """The key of the local index `name`, against the key of its table."""
+    """Check the key of the local index `name` against the key of its table."""
     check_simple_key(elements)
     if len(elements) < 2:
         raise ValidationException(
@@ -187,7 +187,7 @@ def check_local_key(name: str, elements: Elements, table: Elements) -> None:
 
 
 def typed_schema(elements: Elements, definitions: Definitions) -> KeySchema:
-    """The key schema with its types; the elements were checked."""
+    """Return the key schema with its types. The elements must have been checked."""
     attributes = {"HASH": [], "RANGE": []}  # type: dict[str, list[KeyAttribute]]
     for name, key_type in elements:
         attributes[key_type].append(KeyAttribute(name, definitions[name]))
@@ -195,7 +195,7 @@ def typed_schema(elements: Elements, definitions: Definitions) -> KeySchema:
 
 
 def projection_of(members: dict[str, Any]) -> IndexProjection:
-    """The projection. Its attributes come back sorted, as DescribeTable shows them."""
+    """Return the checked projection, with its attributes sorted as DescribeTable shows them."""
     kind = members.get("ProjectionType")
     names = members.get("NonKeyAttributes")
     if kind is None:
@@ -219,7 +219,10 @@ def projection_of(members: dict[str, Any]) -> IndexProjection:
 def definition_of(
     members: dict[str, Any], kind: Literal["LOCAL", "GLOBAL"], definitions: Definitions
 ) -> IndexDefinition:
-    """The index that `members` ask for; its keys were checked. Refuses a wrong projection."""
+    """Return the index that `members` ask for.
+
+    Its keys are checked already; its projection is checked here.
+    """
     name = members["IndexName"]
     # A local index has no such members. They were not checked, and DynamoDB ignores them.
     throughputs = members if kind == "GLOBAL" else {}
@@ -235,7 +238,7 @@ def definition_of(
 
 
 def check_counts(local: Sequence[IndexDefinition], others: Sequence[IndexDefinition]) -> None:
-    """CreateTable: names of indexes are unique over all kinds, and there are not too many."""
+    """Check that a CreateTable's index names are unique over all kinds, and not too many."""
     seen: set[str] = set()
     for definition in (*local, *others):
         if definition.name in seen:
@@ -260,13 +263,13 @@ def check_counts(local: Sequence[IndexDefinition], others: Sequence[IndexDefinit
 
 
 def projected_count(index: Index | IndexDefinition) -> int:
-    """A vector and each inline filter count as projected attributes."""
+    """Count an index's projected attributes, including a vector and each inline filter."""
     own = 0 if index.vector is None else 1 + len(index.vector.filters)
     return own + len(index.projection.non_key_attributes)
 
 
 def check_projected_count(indexes: Iterable[Index | IndexDefinition]) -> None:
-    """At most a hundred projected attributes over all indexes."""
+    """Refuse more than a hundred projected attributes over all indexes."""
     projected = sum(map(projected_count, indexes))
     if projected > PROJECTED_ATTRIBUTES_PER_TABLE_MAX:
         raise ValidationException(

@@ -110,7 +110,7 @@ IndexUpdate = IndexDefinition | UpdateIndex | DeleteIndex  # A definition is an 
 
 
 def collect_index_updates(violations: Violations, entries: list[Any] | None) -> None:
-    """The constraints of every action, entry by entry."""
+    """Collect the violations of every action, entry by entry."""
     for number, entry in enumerate(entries or (), 1):
         path = f"globalSecondaryIndexUpdates.{number}.member"
         members = entry or {}
@@ -136,7 +136,7 @@ def collect_vector_index_updates(violations: Violations, entries: list[Any] | No
 def parse_vector_index_updates(
     entries: list[Any], definitions: list[Any] | None
 ) -> Iterator[IndexUpdate]:
-    """`definitions`: the request's AttributeDefinitions, which a SearchSchema must be in."""
+    """Yield the changes. A SearchSchema must be in the request's own `definitions`."""
     for entry in entries:
         create, delete = (entry or {}).get("Create"), (entry or {}).get("Delete")
         if create is not None and delete is None:
@@ -153,7 +153,7 @@ def parse_vector_index_updates(
 def parse_index_updates(
     entries: list[Any], definitions: list[Any] | None
 ) -> tuple[IndexUpdate, ...]:
-    """The changes, checked as far as the request alone tells.
+    """Return the changes, checked as far as the request alone allows.
 
     `definitions`: the request's AttributeDefinitions, which a new index's keys must be in.
     """
@@ -184,12 +184,12 @@ def parse_index_updates(
 
 
 def creates_or_deletes(updates: Sequence[IndexUpdate]) -> int:
-    """How many of the changes make or remove an index."""
+    """Count the changes that make or remove an index."""
     return sum(not isinstance(update, UpdateIndex) for update in updates)
 
 
 def check_index_updates(table: Table, updates: Sequence[IndexUpdate]) -> None:
-    """Each change against the indexes that there are, and their states; one change at a time."""
+    """Check each change against the existing indexes and their states, one change at a time."""
     if creates_or_deletes(updates) > ONLINE_INDEX_CHANGES_MAX:  # Whichever indexes they name.
         _check_one_online(table, updates)
     for update in updates:
@@ -221,7 +221,7 @@ def updated_indexes(
     *,
     mode_before: str,
 ) -> Table:
-    """The table with its indexes changed; its billing mode is already the new one.
+    """Return the table with its indexes changed. Its billing mode is already the new one.
 
     Raises ValidationException where a throughput does not fit the mode or would not change.
     """
@@ -272,7 +272,7 @@ def _is_of_vector_index(update: IndexUpdate) -> bool:
 
 
 def _check_one_online(table: Table, updates: Sequence[IndexUpdate]) -> None:
-    """One index is created or deleted at a time, over all calls; and there are not too many."""
+    """Refuse a second creation or deletion of an index at a time, and too many indexes."""
     changes = creates_or_deletes(updates)
     if changes == 0:
         return
@@ -300,7 +300,7 @@ def _check_one_online(table: Table, updates: Sequence[IndexUpdate]) -> None:
 
 
 def _with_new_index(table: Table, definition: IndexDefinition, identifier: int) -> Table:
-    """The table with the index in CREATING and its attributes among the definitions."""
+    """Return the table with the index in CREATING and its attributes among the definitions."""
     name = definition.name
     defined = {each.name for each in table.attribute_definitions + definition.defined_attributes}
     check_vector_indexes((*table.vector_indexes, definition), table.billing_mode, defined)
@@ -364,7 +364,7 @@ def _changed_index(table: Table, update: UpdateIndex, now: float, mode_before: s
 
 
 def _check_update_fits(table: Table, update: UpdateIndex) -> None:
-    """What may change about an index depends on how the table is billed."""
+    """Check that an index's update fits how its table is billed."""
     others = update.on_demand_throughput, update.warm_throughput
     if table.billing_mode == "PAY_PER_REQUEST":
         if update.throughput is not None or others == (None, None):

@@ -48,7 +48,7 @@ DESCRIBE_SHAPE = Structure(f"{DESCRIBE}Input", {"TableName": STRING})
 
 @dataclass(frozen=True, slots=True)
 class Destination:
-    """It is stored. `uuid` is its trigger's, and new each time it is enabled."""
+    """A stored Kinesis destination. `uuid` is its trigger's, and new each time it is enabled."""
 
     stream_arn: str
     uuid: str
@@ -80,7 +80,10 @@ class Change:
     precision: str | None
 
     def apply(self, table: Table, known: Sequence[Destination], uuid: str) -> Destination:
-        """`uuid` is for a new one. Raises ValidationException, ResourceInUseException."""
+        """Return the changed destination, or a new one with `uuid`.
+
+        Raises ValidationException or ResourceInUseException.
+        """
         if not _STREAM_ARN.fullmatch(self.stream_arn):
             raise ValidationException(
                 "One or more parameter values were invalid: StreamArn must have the form "
@@ -151,13 +154,13 @@ def parse_change(operation: str, body: Members) -> Change:
 
 
 def parse_describe(body: Members) -> str:
-    """The table's name."""
+    """Check a DescribeKinesisStreamingDestination, and return the table's name."""
     check(body, DESCRIBE_SHAPE)
     return read_table_name(body)
 
 
 def with_changed(known: Sequence[Destination], changed: Destination) -> list[Destination]:
-    """The last that was enabled comes first."""
+    """Return the destinations to list, with the changed one first."""
     others = (each for each in known if each.stream_arn != changed.stream_arn)
     return [changed, *others][:LISTED_MAX]
 

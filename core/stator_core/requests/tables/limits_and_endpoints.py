@@ -19,7 +19,7 @@ ENDPOINT_CACHE_MINUTES = 1_440
 
 
 def describe_limits() -> dict[str, Any]:
-    """The default quotas of an account and of a table, in units per second."""
+    """Return the default quotas of an account and of a table, in units per second."""
     return {
         "AccountMaxReadCapacityUnits": ACCOUNT_READ_UNITS_MAX,
         "AccountMaxWriteCapacityUnits": ACCOUNT_WRITE_UNITS_MAX,
@@ -29,5 +29,5 @@ def describe_limits() -> dict[str, Any]:
 
 
 def describe_endpoints(address: str) -> dict[str, Any]:
-    """`address`: the host and port by which the client reached this server (its Host header)."""
+    """Answer with `address`, by which the client reached this server (its Host header)."""
     return {"Endpoints": [{"Address": address, "CachePeriodInMinutes": ENDPOINT_CACHE_MINUTES}]}

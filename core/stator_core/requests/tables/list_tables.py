@@ -22,7 +22,7 @@ class ListTables:
     limit: int
 
     def answer(self, table_names: Iterable[str]) -> dict[str, Any]:
-        """One page of the names that come after the start, which need not exist itself.
+        """Return one page of the names after the start, which need not exist itself.
 
         Names are ASCII, so their order as text is their order as bytes.
         """

@@ -100,7 +100,7 @@ TABLE_MEMBERS: dict[str, Shape] = {
 
 
 def read_table_name(body: dict[str, Any]) -> str:
-    """The table named by TableName, which is a name or a table's ARN.
+    """Return the name of the table in TableName, which is a name or a table's ARN.
 
     A wrong name is answered alone, before every other member: missing, too short or too long,
     misspelt.
@@ -119,7 +119,7 @@ def read_table_name(body: dict[str, Any]) -> str:
 
 
 def collect_name(violations: Violations, path: str, name: str) -> None:
-    """A table or index name: its length in UTF-16 units, then its characters."""
+    """Collect a table or index name's violations: its length in UTF-16 units, then its pattern."""
     units = len(name.encode("utf-16-le", "surrogatepass")) // 2
     if rule := length_rule(units, INDEX_NAME_CHARACTERS_MIN, INDEX_NAME_CHARACTERS_MAX):
         violations.add(path, name, rule)
@@ -128,7 +128,7 @@ def collect_name(violations: Violations, path: str, name: str) -> None:
 
 
 def collect_index_name(violations: Violations, path: str, members: dict[str, Any]) -> None:
-    """IndexName of an index or of a change to one; `path` is that of its owner."""
+    """Collect the violations of an IndexName. `path` is that of the index or change that has it."""
     name = members.get("IndexName")
     violations.require(f"{path}.indexName", name)
     if name is not None:
@@ -136,7 +136,7 @@ def collect_index_name(violations: Violations, path: str, members: dict[str, Any
 
 
 def collect_table_members(violations: Violations, body: dict[str, Any], *, is_new: bool) -> None:
-    """AttributeDefinitions, BillingMode and ProvisionedThroughput, which are reported first."""
+    """Collect the first violations: AttributeDefinitions, BillingMode, ProvisionedThroughput."""
     if is_new:
         violations.require("attributeDefinitions", body.get("AttributeDefinitions"))
     for number, definition in enumerate(body.get("AttributeDefinitions") or (), 1):
@@ -153,7 +153,10 @@ def collect_table_members(violations: Violations, body: dict[str, Any], *, is_ne
 def collect_key_schema(
     violations: Violations, path: str, schema: list[Any] | None, attributes_max: int
 ) -> None:
-    """KeySchema at `path`. Too long a schema is reported at plain `keySchema`, an index's too."""
+    """Collect the violations of the KeySchema at `path`.
+
+    One that is too long is reported at plain `keySchema`, even if it is an index's.
+    """
     violations.require(path, schema)
     if schema is None:
         return
@@ -192,7 +195,7 @@ def collect_global_index(violations: Violations, path: str, members: dict[str, A
 def collect_throughput(
     violations: Violations, path: str, throughput: dict[str, Any] | None
 ) -> None:
-    """ProvisionedThroughput: both units, one or more each; the write units come first."""
+    """Collect ProvisionedThroughput's violations: both units must be 1 or more. Writes go first."""
     if throughput is None:
         return
     for name, member in (
@@ -205,7 +208,7 @@ def collect_throughput(
 
 
 def collect_settings(violations: Violations, body: dict[str, Any]) -> None:
-    """StreamSpecification and SSESpecification."""
+    """Collect the violations of StreamSpecification and SSESpecification."""
     stream = body.get("StreamSpecification")
     if stream is not None:
         violations.require("streamSpecification.streamEnabled", stream.get("StreamEnabled"))
@@ -219,7 +222,7 @@ def collect_settings(violations: Violations, body: dict[str, Any]) -> None:
 
 
 def refuse_unsupported(body: dict[str, Any], members: tuple[str, ...]) -> None:
-    """Refuse a member of DynamoDB's that this release does not serve, rather than ignore it.
+    """Refuse a member of DynamoDB's that this version does not serve, rather than ignore it.
 
     A switch that is off asks for nothing and passes.
     """
@@ -245,7 +248,7 @@ def collect_attribute_name(violations: Violations, path: str, name: str | None) 
 
 
 def _shown_schema(schema: list[Any]) -> str:
-    """A key schema as DynamoDB prints its Java objects."""
+    """Print a key schema as DynamoDB prints its Java objects."""
     elements = (
         f"KeySchemaElement(attributeName={(element or {}).get('AttributeName', '')}, "
         f"keyType={(element or {}).get('KeyType', '')})"

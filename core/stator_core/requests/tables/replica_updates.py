@@ -66,7 +66,7 @@ NOT_FOUND = (
 
 @dataclass(frozen=True, slots=True)
 class ReplicaUpdate:
-    """`kind` is the action, or `GUARD`. `regions` has the overrides of each that is named."""
+    """A change of replicas. `kind` is the action or `GUARD`; `regions` has each one's overrides."""
 
     kind: str
     regions: dict[str, Settings] = field(default_factory=dict)
@@ -79,7 +79,7 @@ class ReplicaUpdate:
         return [*self.regions] if self.witness is None else [*self.regions, self.witness]
 
     def check(self, table: Table, own: str, known: Collection[str]) -> None:
-        """`known`: the Regions that there are. Raises DynamoDBError."""
+        """Check the change against the table and the `known` Regions. Raises DynamoDBError."""
         agreement = Agreement.of(table)
         if self.kind == "Delete" and len(self.regions) > 1 and not table.strong:
             raise ValidationException(SEVERAL)
@@ -108,7 +108,7 @@ class ReplicaUpdate:
             check_overrides(settings_of(table), overrides)
 
     def check_keys_named(self, table: Table) -> None:
-        """DynamoDB's rule for the new replicas of a table with a customer's key."""
+        """Require a key for each new replica of a table with a customer's key, as DynamoDB does."""
         is_named = all("key:" in overrides for overrides in self.regions.values())
         if self.kind == "Create" and encryption.wanted_name(table) and not is_named:
             raise ValidationException(
@@ -227,7 +227,7 @@ def exists_already(name: str) -> ValidationException:
 
 
 def parse_replica_update(body: Members) -> ReplicaUpdate | None:
-    """Of a body whose types are right; None: it asks nothing about replicas."""
+    """Parse a body whose types are checked. Return None if it asks nothing about replicas."""
     entries, violations = body.get("ReplicaUpdates"), Violations()
     consistency, witnesses = map(body.get, ("MultiRegionConsistency", "GlobalTableWitnessUpdates"))
     violations.length("replicaUpdates", entries, 1)

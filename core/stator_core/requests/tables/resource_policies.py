@@ -38,7 +38,7 @@ DELETE_SHAPE = Structure("DeleteResourcePolicyInput", _EXPECTING)
 
 @dataclass(frozen=True, slots=True)
 class PolicyRequest:
-    """Any of the three. `document` is a Put's."""
+    """A request of any of the three operations. Only a Put has a `document`."""
 
     resource: ResourceArn
     expected: str | None = None
@@ -51,7 +51,11 @@ class PolicyRequest:
         return {"Policy": present.document, "RevisionId": present.revision}
 
     def put(self, table: Table, now: float) -> tuple[Table, dict[str, Any]]:
-        """An equivalent policy keeps its revision. Others get the time in milliseconds, or more."""
+        """Return the changed table and the answer.
+
+        An equivalent policy keeps its revision, and any other gets the time in milliseconds or
+        more.
+        """
         present = self._expected(table)
         check_changeable(table)
         if present is not None and are_equivalent(present.document, self.document):
@@ -83,7 +87,7 @@ class PolicyRequest:
         return present
 
     def _expected(self, table: Table) -> ResourcePolicy | None:
-        """The present policy, if it is the one that the request expects."""
+        """Return the present policy, and refuse it unless it is the one that is expected."""
         present, expected, name = self._present(table), self.expected, table.name
         if expected in (None, NO_POLICY if present is None else present.revision):
             return present

@@ -23,7 +23,7 @@ STANDARD = "STANDARD"
 
 
 def stream_at_creation(members: dict[str, Any] | None) -> StreamSpecification | None:
-    """CreateTable: the stream, or None where it is not wanted."""
+    """Return the stream that a CreateTable wants, or None."""
     if members is None:
         return None
     view_type = members.get("StreamViewType")
@@ -42,7 +42,7 @@ def stream_at_creation(members: dict[str, Any] | None) -> StreamSpecification | 
 
 
 def stream_of_update(members: dict[str, Any] | None) -> StreamSpecification | None:
-    """UpdateTable: the wanted change; None: none."""
+    """Return the change of the stream that an UpdateTable wants, or None."""
     if members is None:
         return None
     view_type = members.get("StreamViewType")
@@ -58,7 +58,10 @@ def stream_of_update(members: dict[str, Any] | None) -> StreamSpecification | No
 
 
 def check_stream_changes(table: Table, wanted: StreamSpecification) -> None:
-    """A stream is only enabled where there is none; its view type cannot change while it lives."""
+    """Refuse to enable a stream where there is one, or to disable one that is needed or absent.
+
+    A view type therefore cannot change while its stream lives.
+    """
     if wanted.enabled and table.stream is not None:
         raise ValidationException(f"Table already has an enabled stream: TableName: {table.name}")
     if not wanted.enabled and table.replication is not None:
@@ -68,7 +71,7 @@ def check_stream_changes(table: Table, wanted: StreamSpecification) -> None:
 
 
 def encryption_of(members: dict[str, Any] | None) -> dict[str, Any] | None:
-    """SSESpecification as it is stored; None for the key that the service owns.
+    """Return SSESpecification as it is stored, or None for the key that the service owns.
 
     A type without `Enabled` means enabled.
     """
@@ -97,7 +100,7 @@ def encryption_of(members: dict[str, Any] | None) -> dict[str, Any] | None:
 
 
 def check_encryption_changes(table: Table, wanted: dict[str, Any] | None) -> None:
-    """UpdateTable: refuse what the table has already; naming its key again is taken for a no-op."""
+    """Refuse an encryption that the table has already. Other names of its key are a no-op."""
     if wanted is None:
         if table.sse is None:
             raise ValidationException(f"{INVALID}Table is already encrypted by default")
@@ -113,7 +116,7 @@ def check_encryption_changes(table: Table, wanted: dict[str, Any] | None) -> Non
 
 
 def check_table_class(table_class: str | None) -> str | None:
-    """The class as it is stored: once one is named it is shown, STANDARD too."""
+    """Check and return the class as it is stored. Once named it is shown, even STANDARD."""
     if table_class is not None and table_class not in TABLE_CLASS:
         raise ValidationException(
             "Invalid table-class parameter provided. Please try again with a valid table-class "
@@ -123,7 +126,7 @@ def check_table_class(table_class: str | None) -> str | None:
 
 
 def policy_of(text: str | None) -> str | None:
-    """A resource policy as it is stored. A refusal has the place and the reason."""
+    """Check a resource policy, and return it as it is stored. A refusal has place and reason."""
     if text is None:
         return None
     if len(text.encode("utf-8", "surrogatepass")) > RESOURCE_POLICY_BYTES_MAX:

@@ -45,7 +45,7 @@ class TagResource:
     tags: Tags
 
     def apply(self, table: Table) -> Table:
-        """The table with the tags added or their values replaced.
+        """Return the table with the tags added or their values replaced.
 
         Raises ResourceInUseException by the table's state, ValidationException over fifty tags.
         """
@@ -59,14 +59,14 @@ class UntagResource:
     tag_keys: tuple[str, ...]
 
     def apply(self, table: Table) -> Table:
-        """The table without those tags; a key that it does not have is no error."""
+        """Return the table without those tags. A key that it does not have is no error."""
         rest = [tag for tag in _tags(table, self.resource) if tag[0] not in self.tag_keys]
         return _with_tags(table, self.resource, rest)
 
 
 @dataclass(frozen=True, slots=True)
 class ListTagsOfResource:
-    """All tags in one page, as DynamoDB gives them: there are at most fifty."""
+    """A request for all tags. They fit one page, as in DynamoDB: there are at most fifty."""
 
     resource: ResourceArn
 
@@ -98,13 +98,13 @@ def parse_untag_resource(body: dict[str, Any]) -> UntagResource:
 
 
 def parse_list_tags_of_resource(body: dict[str, Any]) -> ListTagsOfResource:
-    """A NextToken is ignored, as DynamoDB ignores one that it did not give."""
+    """Parse the request. A NextToken is ignored, as DynamoDB ignores one that it did not give."""
     check(body, LIST_TAGS_SHAPE)
     return ListTagsOfResource(_resource(body))
 
 
 def tags_of(members: list[dict[str, Any] | None] | None) -> Tags:
-    """The tags of a request, all of them good (CreateTable takes an empty list too)."""
+    """Return a request's checked tags. CreateTable may also send an empty list."""
     tags: dict[str, str] = {}
     for member in members or ():
         key, value = (member or {}).get("Key"), (member or {}).get("Value")
@@ -135,7 +135,7 @@ def _resource(body: dict[str, Any]) -> ResourceArn:
 
 
 def _tags(table: Table, resource: ResourceArn) -> Tags:
-    """Those of the table, or of its latest stream: neither has the other's."""
+    """Return the tags of the table, or of its latest stream. Neither has the other's."""
     label = resource.stream_label
     is_own = label in (None, table.latest_stream_label) and not former_of_stream(table, label)
     if table.status == "CREATING" or not is_own:

@@ -38,7 +38,7 @@ class Units:
     write: int
 
     def over(self, present: Throughput) -> Throughput:
-        """The throughput with these units, and with no increase or decrease noted."""
+        """Return the throughput with these units, and with no increase or decrease noted."""
         return replace(present, read_capacity_units=self.read, write_capacity_units=self.write)
 
 
@@ -50,7 +50,7 @@ class WarmUnits:
     write: int | None
 
     def over(self, present: tuple[int, int]) -> tuple[int, int]:
-        """The (read, write) units after the request, from the present ones."""
+        """Return the (read, write) units after the request, from the present ones."""
         return (
             present[0] if self.read is None else self.read,
             present[1] if self.write is None else self.write,
@@ -58,7 +58,7 @@ class WarmUnits:
 
 
 def parse_units(members: dict[str, Any] | None, index: str | None = None) -> Units | None:
-    """ProvisionedThroughput; `index` names the index it is for. The read units are named first."""
+    """Parse ProvisionedThroughput, of `index` if one is named. Read units are checked first."""
     if members is None:
         return None
     units = Units(members["ReadCapacityUnits"], members["WriteCapacityUnits"])
@@ -72,7 +72,7 @@ def parse_units(members: dict[str, Any] | None, index: str | None = None) -> Uni
 
 
 def parse_on_demand(members: dict[str, Any] | None) -> OnDemandThroughput | None:
-    """OnDemandThroughput; without members it is as if it were not there."""
+    """Parse OnDemandThroughput. Without members it counts as absent."""
     if not members:
         return None
     caps = OnDemandThroughput(
@@ -82,7 +82,7 @@ def parse_on_demand(members: dict[str, Any] | None) -> OnDemandThroughput | None
 
 
 def parse_warm(members: dict[str, Any] | None) -> WarmUnits | None:
-    """WarmThroughput; without members it is as if it were not there."""
+    """Parse WarmThroughput. Without members it counts as absent."""
     if not members:
         return None
     units = WarmUnits(members.get("ReadUnitsPerSecond"), members.get("WriteUnitsPerSecond"))
@@ -90,7 +90,7 @@ def parse_warm(members: dict[str, Any] | None) -> WarmUnits | None:
 
 
 def initial_warm_throughput(billing_mode: str, units: Units | None) -> tuple[int, int]:
-    """What a new table or index is ready for without being told, in units per second."""
+    """Return the default warm throughput of a new table or index, in units per second."""
     units = units or Units(0, 0)
     return effective_warm_throughput(billing_mode, Throughput(units.read, units.write), None)
 
@@ -98,19 +98,19 @@ def initial_warm_throughput(billing_mode: str, units: Units | None) -> tuple[int
 def first_warm(
     warm: WarmUnits | None, billing_mode: str, units: Units | None
 ) -> tuple[int, int] | None:
-    """The warm units that a new table or index stores; None where the client set none."""
+    """Return the warm units that a new table or index stores, or None if the client set none."""
     return None if warm is None else warm.over(initial_warm_throughput(billing_mode, units))
 
 
 def raised_warm(ready_for: tuple[int, int], units: Units) -> tuple[int, int]:
-    """Warm units after a change: they only go up."""
+    """Return the warm units after a change, which only ever go up."""
     return max(ready_for[0], units.read), max(ready_for[1], units.write)
 
 
 def check_on_demand_mode(
     caps: OnDemandThroughput | None, billing_mode: str, between: str, ending: str
 ) -> None:
-    """Caps need PAY_PER_REQUEST. The first member is named, read before write.
+    """Refuse caps without PAY_PER_REQUEST. The error names the first member, read before write.
 
     `between` and `ending`: the words around `cannot be specified when`, which differ by operation.
     """
@@ -124,7 +124,7 @@ def check_on_demand_mode(
 
 
 def check_on_demand_range(caps: OnDemandThroughput | None, target: str, *, removable: bool) -> None:
-    """Caps are 1 or more; `removable`: or -1, which takes one away.
+    """Check that caps are 1 or more, or -1 if `removable`, which takes one away.
 
     `target`: `table` or `index : i`.
     """
@@ -145,7 +145,7 @@ def check_on_demand_range(caps: OnDemandThroughput | None, target: str, *, remov
 def merged_caps(
     present: OnDemandThroughput | None, requested: OnDemandThroughput
 ) -> OnDemandThroughput:
-    """The caps member by member, the requested over the present; a -1 is kept as given."""
+    """Return the requested caps over the present ones, member by member. A -1 is kept as given."""
     present = present or OnDemandThroughput()
     read, write = requested.max_read_request_units, requested.max_write_request_units
     return OnDemandThroughput(
@@ -155,7 +155,7 @@ def merged_caps(
 
 
 def caps_in_force(merged: OnDemandThroughput) -> OnDemandThroughput | None:
-    """The caps without those that -1 takes away; None if none is left."""
+    """Return the caps without those that -1 takes away, or None if none is left."""
     read, write = merged.max_read_request_units, merged.max_write_request_units
     caps = OnDemandThroughput(
         None if read == REMOVE_CAP else read, None if write == REMOVE_CAP else write
@@ -166,7 +166,7 @@ def caps_in_force(merged: OnDemandThroughput) -> OnDemandThroughput | None:
 def check_initial_warm(
     warm: WarmUnits | None, units: Units | None, billing_mode: str, target: str
 ) -> None:
-    """CreateTable, or a new index: warm units are no lower than what it begins with anyway."""
+    """Refuse warm units of a new table or index that are lower than it begins with anyway."""
     if warm is None:
         return
     floor = initial_warm_throughput(billing_mode, units)
@@ -184,7 +184,7 @@ def check_initial_warm(
 
 
 def check_warm_increase(warm: WarmUnits, present: tuple[int, int], target: str) -> None:
-    """UpdateTable: warm units never go down."""
+    """Refuse an UpdateTable that lowers the warm units."""
     for name, requested, current in (
         ("Read", warm.read, present[0]),
         ("Write", warm.write, present[1]),
@@ -211,7 +211,7 @@ def check_changes(present: Throughput, units: Units, target: str) -> None:
 
 
 def changed_throughput(present: Throughput, units: Units, now: float) -> Throughput:
-    """The throughput after a change at `now` (epoch seconds).
+    """Return the throughput after a change at `now` (epoch seconds).
 
     Raises LimitExceededException for a decrease beyond the fourth of the UTC day within an hour of
     the last one (AWS: Service, account, and table quotas, "Decreasing provisioned throughput").
@@ -248,6 +248,6 @@ def _check_decrease(present: Throughput, count: int, now: float) -> None:
 
 
 def _spoken(moment: datetime) -> str:
-    """`Wednesday, July 25, 2018 8:48:14 PM UTC`."""
+    """Format a time as in `Wednesday, July 25, 2018 8:48:14 PM UTC`."""
     hour = moment.hour % 12 or 12
     return f"{moment:%A}, {moment:%B} {moment.day}, {moment.year} {hour}:{moment:%M:%S %p} UTC"

@@ -38,7 +38,7 @@ class UpdateTimeToLive:
     enabled: bool
 
     def apply(self, table: Table, now: float, cooldown_seconds: float) -> Table:
-        """The table with the setting changed at `now` (epoch seconds).
+        """Return the table with the setting changed at `now` (epoch seconds).
 
         Raises ValidationException where nothing would change, another attribute is in force, or the
         last change is younger than the cooldown; ResourceInUseException in CREATING and DELETING.
@@ -65,7 +65,7 @@ class UpdateTimeToLive:
         return table.changed(time_to_live=status)
 
     def answer(self) -> dict[str, Any]:
-        """The setting as it was asked for."""
+        """Return the setting as it was asked for."""
         return {
             "TimeToLiveSpecification": {
                 "Enabled": self.enabled,
@@ -79,7 +79,7 @@ class DescribeTimeToLive:
     table_name: str
 
     def answer(self, table: Table) -> dict[str, Any]:
-        """The setting in force. One that was disabled is shown as one that never was."""
+        """Return the setting in force. One that was disabled is shown as if it never was set."""
         if table.status in ("CREATING", "DELETING"):
             raise ValidationException(
                 f"Cannot describe time to live while table is in {table.status} state: Current "

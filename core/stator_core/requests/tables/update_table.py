@@ -132,7 +132,7 @@ class UpdateTable:
     replicas: ReplicaUpdate | None = None  # it comes alone, and is not for `apply`
 
     def apply(self, table: Table, now: float, identifiers: Iterator[int]) -> Table:
-        """The table after the change began, at `now` (epoch seconds).
+        """Return the table after the change began, at `now` (epoch seconds).
 
         `identifiers` gives a number that no table or index ever had, for a new index. Raises
         ResourceInUseException by what is under way, ResourceNotFoundException for an index that
@@ -159,7 +159,7 @@ class UpdateTable:
     def answer(
         self, before: Table, after: Table, statistics: TableStatistics = NOTHING_COUNTED
     ) -> dict[str, Any]:
-        """The table as UpdateTable answers, which is not yet as DescribeTable will show it.
+        """Return the table as UpdateTable answers, which is not yet what DescribeTable will show.
 
         Provisioned units and the class are still the old ones, a cap that goes is shown as -1, and
         a mode or class that was the same already shows the table UPDATING for once.
@@ -189,7 +189,7 @@ class UpdateTable:
         return {"TableDescription": shown}
 
     def _check_fits(self, table: Table) -> None:
-        """The members against the billing mode, before any other change that is under way."""
+        """Check the members against the billing mode, before any change that is under way."""
         mode = self.billing_mode or table.billing_mode
         check_vector_indexes(table.vector_indexes, mode, ())
         if mode == "PAY_PER_REQUEST" and self.throughput is not None:
@@ -203,7 +203,7 @@ class UpdateTable:
         check_on_demand_range(self.on_demand_throughput, "table", removable=True)
 
     def _check_allowed(self, table: Table) -> None:
-        """Each kind of change against what is under way."""
+        """Check each kind of change against what is under way."""
         if self.throughput is not None or self._switches(table):
             check_change_allowed(table, "THROUGHPUT")
         if self.on_demand_throughput is not None:
@@ -219,11 +219,11 @@ class UpdateTable:
         return self.billing_mode is not None and self.billing_mode != table.billing_mode
 
     def _takes_time(self, after: Table) -> bool:
-        """Whether the table itself is UPDATING for a while; some changes are there at once."""
+        """Return whether the table is UPDATING for a while. Some changes take effect at once."""
         return holding_change(after) is not None or creates_or_deletes(self.index_updates) > 0
 
     def _with_throughput(self, table: Table, now: float) -> Table:
-        """Provisioned, on-demand and warm units of the table, and the switch between modes."""
+        """Return the table with its new provisioned, on-demand and warm units, or its new mode."""
         ready_for = effective_warm_throughput(
             table.billing_mode, table.throughput, table.warm_throughput
         )
@@ -245,7 +245,7 @@ class UpdateTable:
         return table
 
     def _switched(self, table: Table, ready_for: tuple[int, int], now: float) -> Table:
-        """The table in its new billing mode, its indexes with it."""
+        """Return the table in its new billing mode, its indexes with it."""
         if self.billing_mode == "PAY_PER_REQUEST":
             indexes = tuple(_on_demand_index(index) for index in table.global_indexes)
             return table.changed(
@@ -281,7 +281,7 @@ class UpdateTable:
         )
 
     def _with_settings(self, table: Table, now: float) -> Table:
-        """Stream, encryption, class and protection."""
+        """Return the table with its new stream, encryption, class and protection."""
         if self.stream is not None:
             check_stream_changes(table, self.stream)
             enabled = self.stream.enabled
@@ -312,7 +312,10 @@ class UpdateTable:
 
 
 def parse(body: dict[str, Any]) -> UpdateTable:
-    """Raises SerializationException, then ValidationException, before any table is looked up."""
+    """Parse the request before any table is looked up.
+
+    Raises SerializationException, and then ValidationException.
+    """
     check(body, SHAPE)
     table_name = read_table_name(body)
     _check_members(body)
@@ -374,7 +377,7 @@ def _billed_units(body: dict[str, Any], billing_mode: str | None) -> Units | Non
 
 
 def _on_demand_index(index: Index) -> Index:
-    """An index as its table becomes PAY_PER_REQUEST."""
+    """Return an index as it is once its table has become PAY_PER_REQUEST."""
     ready_for = effective_warm_throughput("PROVISIONED", index.throughput, index.warm_throughput)
     return replace(
         index,

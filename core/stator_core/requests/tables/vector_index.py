@@ -65,7 +65,7 @@ def collect_vector_index(violations: Violations, path: str, members: dict[str, A
 
 
 def vector_definition_of(members: dict[str, Any], definitions: Definitions) -> IndexDefinition:
-    """Of members that passed `collect_vector_index`. Raises ValidationException."""
+    """Read an index whose members passed `collect_vector_index`. Raises ValidationException."""
     if members["Dimensions"] > VECTOR_DIMENSIONS_MAX:
         raise ValidationException(
             f"{INVALID}Number of dimensions must be between 1 and {VECTOR_DIMENSIONS_MAX} "
@@ -107,7 +107,7 @@ def vector_definition_of(members: dict[str, Any], definitions: Definitions) -> I
 def check_vector_indexes(
     indexes: Iterable[Index | IndexDefinition], billing_mode: str, defined: Container[str]
 ) -> None:
-    """A table's indexes against each other, its billing, and the names of its definitions."""
+    """Check a table's vector indexes against each other, its billing and its definitions."""
     dimensions: dict[str, int] = {}
     for vector in (each.vector for each in indexes if each.vector is not None):
         name = vector.attribute

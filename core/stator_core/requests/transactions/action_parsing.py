@@ -37,7 +37,7 @@ _BARE = Layer.NEW
 
 
 def parse_action(sent: Sequence[Any], size: int = 0) -> Write:
-    """The request of an `Action.sent`, also after a JSON round trip. `size`: `Action.size`."""
+    """Rebuild the request of an `Action.sent`, also from JSON. `size` is `Action.size`."""
     kind, members, capacity, metrics = sent
     return read_write(kind, from_gateway(members), capacity, metrics, size)[0]
 
@@ -45,7 +45,7 @@ def parse_action(sent: Sequence[Any], size: int = 0) -> Write:
 def read_write(
     kind: str, members: Members, capacity: str, metrics: str, size: int = 0
 ) -> tuple[Write, int]:
-    """The request, and the bytes that it adds to the payload. Raises DynamoDBError.
+    """Return a write's request, and the bytes that it adds to the payload. Raises DynamoDBError.
 
     `capacity` and `metrics` are its ReturnConsumedCapacity and ReturnItemCollectionMetrics. An item
     whose `size` is given has been checked before.
@@ -88,7 +88,7 @@ def read_write(
 
 
 def read_get(members: Members) -> GetItem:
-    """Raises DynamoDBError."""
+    """Return a Get action as a GetItem. Raises DynamoDBError."""
     sent_name, key = members["TableName"], members["Key"]
     validate_item(key)
     projection = None
@@ -102,7 +102,7 @@ def read_get(members: Members) -> GetItem:
 
 
 def refuse_empty_names(members: Members) -> None:
-    """An empty attribute name anywhere in an action. Raises ValidationException."""
+    """Raise ValidationException for an empty attribute name anywhere in an action."""
     check_names({"M": members["Item" if "Item" in members else "Key"]})
     placeholders.refuse_empty_names(members, _BARE)
     for placeholder, value in members.get(VALUES, {}).items():

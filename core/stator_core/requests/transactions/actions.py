@@ -30,7 +30,7 @@ class ConditionCheck(DeleteItem):
     __slots__ = ()
 
     def evaluate(self, table: Table, before: Item | None, before_size: int) -> Evaluated:
-        """Raises ConditionalCheckFailedException."""
+        """Check the condition, and keep the item. Raises ConditionalCheckFailedException."""
         super().evaluate(table, before, before_size)
         return Evaluated(before, before_size)
 
@@ -49,7 +49,7 @@ class Action:
 
     @property
     def size(self) -> int:
-        """Of the item that it puts, else 0. It spares a storage node checking the item again."""
+        """The size of the item that it puts, or 0. It spares a storage node a second check."""
         return self.request.item_size if type(self.request) is PutItem else 0
 
 
@@ -71,7 +71,7 @@ class Written(NamedTuple):
 
 
 def reason_of(error: DynamoDBError) -> Reason:
-    """What the error of a single write is called in a transaction."""
+    """Return the error of a single write as a transaction's reason."""
     name, message = error.name(), error.message or ""
     if name == "ItemCollectionSizeLimitExceededException":
         message = message.removesuffix(".")
@@ -82,7 +82,7 @@ def reason_of(error: DynamoDBError) -> Reason:
 
 
 def cancelled(reasons: Sequence[Reason | None]) -> TransactionCanceledException:
-    """The answer to a transaction with these reasons in request order; None: no fault."""
+    """Return a transaction's error, with these reasons in request order. None means no fault."""
     told = [reason or {"Code": "None"} for reason in reasons]
     codes = ", ".join(reason["Code"] for reason in told)
     return TransactionCanceledException(f"{CANCELLED} [{codes}]", CancellationReasons=told)

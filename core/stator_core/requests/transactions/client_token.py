@@ -17,7 +17,10 @@ _DIGEST_BYTES: Final = 16
 
 
 def token_of(account: str, operation: str, client_token: str | None, asked: Any) -> Token | None:
-    """`asked` is checked JSON of all that a repeat must have alike; members may be in any order."""
+    """Return the digests of a client token, or None without one.
+
+    `asked` is checked JSON of all that a repeat must have alike, with members in any order.
+    """
     if client_token is None:
         return None
     return Token(_digest((account, operation, client_token)), _digest(asked))

@@ -97,7 +97,10 @@ GET_SHAPE: Final = shapes.Structure(
 
 
 def writes_in_order(body: Members, is_foreign: IsForeign) -> list[Asked]:
-    """Raises SerializationException and ValidationException."""
+    """Check a TransactWriteItems on the slow path, and return its actions.
+
+    Raises SerializationException and ValidationException.
+    """
     shapes.check(body, WRITE_SHAPE)
     elements = [element or {} for element in body.get("TransactItems", ())]
     violations = Violations()
@@ -128,7 +131,10 @@ def writes_in_order(body: Members, is_foreign: IsForeign) -> list[Asked]:
 
 
 def gets_in_order(body: Members, is_foreign: IsForeign) -> list[Asked]:
-    """Raises SerializationException and ValidationException."""
+    """Check a TransactGetItems on the slow path, and return its actions.
+
+    Raises SerializationException and ValidationException.
+    """
     shapes.check(body, GET_SHAPE)
     elements = [element or {} for element in body.get("TransactItems", ())]
     violations = Violations()
@@ -147,7 +153,10 @@ def gets_in_order(body: Members, is_foreign: IsForeign) -> list[Asked]:
 
 
 def check_on_failure(number: int, kind: str, members: Members) -> None:
-    """Where no member is missing, this one is checked with its action. `number` counts from 1."""
+    """Check an action's ReturnValuesOnConditionCheckFailure.
+
+    If no member is missing, DynamoDB checks it with its action. `number` counts from 1.
+    """
     if members[ON_FAILURE] in OLD_OR_NOTHING:
         return
     violations = Violations()

@@ -22,7 +22,7 @@ ITEM_TWICE: Final = "Transaction request cannot include multiple operations on o
 
 
 def check_payload(size: int) -> None:
-    """`size`: bytes of the items that are put, and of the other actions' keys and values."""
+    """Refuse a payload over 4 MB. `size` counts put items, and other actions' keys and values."""
     if size > TRANSACTION_BYTES_MAX:
         raise ValidationException(
             f"Transaction payload size cannot exceed 4MB. Payload Size: {size}"
@@ -41,7 +41,7 @@ def check_not_strong(table: Table) -> None:
 
 
 def checked_keys(requests: Sequence[Write | GetItem], tables: Sequence[Table]) -> list[bytes]:
-    """The stored key of each request, which fits its table.
+    """Check each request against its table, and return its stored key.
 
     Raises ValidationException for a write's empty key value, then for an item named twice; then
     TransactionCanceledException with any other fault: each of a read, the first of a write.

@@ -33,7 +33,7 @@ class TransactGetItems:
     return_consumed_capacity: str
 
     def items(self, serving: Callable[[str], Table]) -> list[tuple[Table, bytes]]:
-        """Each item's table and stored key. Raises what `serving` and `checked_keys` do."""
+        """Return each item's table and stored key. Raises what `serving` and `checked_keys` do."""
         tables = [serving(get.table_name) for get in self.gets]
         return list(zip(tables, checked_keys(self.gets, tables), strict=True))
 
@@ -44,7 +44,10 @@ class TransactGetItems:
     def answer(
         self, found: Sequence[tuple[bytes, int] | None], first: Sequence[bytes] = ()
     ) -> bytes:
-        """`found`: each item's JSON and size, or None. `first`: the `responses` made so far."""
+        """Return the answer.
+
+        `found` has each item's JSON and size, or None. `first` has the `responses` made so far.
+        """
         rest = self.responses(found, slice(len(first), None))
         answer = b'{"Responses":[' + b",".join([*first, *rest])
         if self.return_consumed_capacity == NONE:

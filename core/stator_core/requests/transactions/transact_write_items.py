@@ -41,7 +41,7 @@ class TransactWriteItems:
     return_item_collection_metrics: str
 
     def actions(self, serving: Callable[[str], Table]) -> list[Action]:
-        """The writes against their tables. Raises what `serving` and `checked_keys` do."""
+        """Bind the writes to their tables. Raises what `serving` and `checked_keys` do."""
         writes = self.writes
         tables = [serving(write.table_name) for write in writes]
         return list(map(Action, tables, checked_keys(writes, tables), writes, self.sent))
@@ -60,7 +60,7 @@ class TransactWriteItems:
         return orjson.dumps(answer)
 
     def _collection_metrics(self, written: Written) -> dict[str, list[Any]]:
-        """By table, the last word on each item collection that was written to."""
+        """Return the last metrics of each item collection that was written to, by table."""
         tables: dict[str, dict[str, Any]] = {}
         for write, answer in zip(self.writes, written.answers, strict=True):
             if metrics := answer.get("ItemCollectionMetrics"):

@@ -21,12 +21,15 @@ _ROUNDS: Final = 2  # one to prepare, one to commit
 
 
 def action_mode(mode: str) -> str:
-    """The ReturnConsumedCapacity that each action must have for `consumed_by_writes`."""
+    """Return the ReturnConsumedCapacity that each action must have for `consumed_by_writes`."""
     return NONE if mode == NONE else "INDEXES"
 
 
 def consumed_by_writes(mode: str, written: Written) -> list[Consumed]:
-    """A replay costs reads of the items, at the sizes that the first call was charged for."""
+    """Return a write transaction's units.
+
+    A replay costs reads of the items, at the sizes that the first call was charged for.
+    """
     bill = _Bill(mode, "ReadCapacityUnits" if written.replayed else "WriteCapacityUnits")
     for answer in written.answers:
         single = answer["ConsumedCapacity"]
@@ -46,7 +49,10 @@ def consumed_by_writes(mode: str, written: Written) -> list[Consumed]:
 
 
 def consumed_by_reads(mode: str, read: Iterable[tuple[str, int]]) -> list[Consumed]:
-    """`read`: for each item its table, as the caller named it, and its size; 0 if it is absent."""
+    """Return a read transaction's units.
+
+    `read` has each item's table as the caller named it, and its size, which is 0 if it is absent.
+    """
     bill = _Bill(mode, "ReadCapacityUnits")
     for name, size in read:
         bill.add(name, _ROUNDS * read_units(size, True), "Table")

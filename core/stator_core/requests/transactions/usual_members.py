@@ -19,7 +19,7 @@ from stator_core.requests.transactions.members import CAPACITY, METRICS, TOKEN, 
 
 
 def usual_actions(body: Members, kinds: Mapping[str, Kind]) -> list[Asked] | None:
-    """The actions if all members are usual and right, or None. It does not look into maps."""
+    """Return the actions if all members are usual and valid, or None. Maps are not looked into."""
     elements, token = body.get("TransactItems"), body.get(TOKEN, NONE)
     if (
         type(elements) is not list

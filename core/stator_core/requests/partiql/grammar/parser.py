@@ -18,7 +18,7 @@ _JOINS: Final = (",", "JOIN", "INNER", "LEFT", "RIGHT", "FULL", "OUTER", "CROSS"
 
 
 def parse(text: str) -> Parsed:
-    """Raises ValidationException."""
+    """Parse a statement. Raises ValidationException."""
     return _Parser(text).statement()
 
 

@@ -82,11 +82,11 @@ class Reader:
         return taken
 
     def ahead(self, steps: int = 1) -> str:
-        """The kind of a later token."""
+        """Return the kind of a later token."""
         return self._unread[-steps].kind if steps <= len(self._unread) else END
 
     def take(self, *kinds: str) -> Token | None:
-        """The current token, taken, if it is of one of these kinds."""
+        """Take and return the current token if it is of one of these kinds, or else None."""
         return self.advance() if self.token.kind in kinds else None
 
     def expect(self, kind: str, problem: str = "") -> None:
@@ -94,7 +94,7 @@ class Reader:
             raise malformed(problem or "Expected " + _CALLED.get(kind, f"{kind} keyword"))
 
     def term(self, strength: int = _ANY) -> Term:
-        """The next term, as far as its operators are stronger than `strength`."""
+        """Read the next term, as far as its operators are stronger than `strength`."""
         rules = [self._term(strength)]
         inner: Term | None = None
         while True:
@@ -113,11 +113,11 @@ class Reader:
                 inner = None
 
     def operand(self) -> Term:
-        """The next term, without any operator behind it."""
+        """Read the next term, without any operator behind it."""
         return self.term(_SIGN)
 
     def path(self) -> Term:
-        """A name with the steps behind it."""
+        """Read a name with the steps behind it."""
         first = self.take(*NAMES)
         if first is None:
             raise malformed("Expected identifier for simple path")
@@ -200,7 +200,7 @@ class Reader:
         return name
 
     def _first(self) -> Rule:
-        """What a term begins with."""
+        """Read what a term begins with."""
         token, kind = self.token, self.token.kind
         if kind in _FUNCTIONS and self.ahead() == "(":
             self.advance()
@@ -237,7 +237,7 @@ class Reader:
         raise self._unexpected()
 
     def _listed(self, closing: str) -> Generator[int, Term, list[Term]]:
-        """Terms with commas between them, and the closing bracket."""
+        """Read terms with commas between them, and the closing bracket."""
         parts: list[Term] = []
         while self.take(",") if parts else self.token.kind != closing:
             parts.append((closing == ")" and self._subquery()) or (yield _ANY))

@@ -71,7 +71,7 @@ class Token(NamedTuple):
     source: str
 
     def place(self) -> str:
-        """As errors end: ` at line:column:length`, the first two counted from 1."""
+        """Return the ending of an error: ` at line:column:length`, the first two from 1."""
         before = self.source[: self.start]
         line = 1 + before.count("\n") + before.count("\r") - before.count("\r\n")
         column = self.start - max(before.rfind("\n"), before.rfind("\r"))
@@ -79,12 +79,12 @@ class Token(NamedTuple):
 
 
 def malformed(reason: str = "") -> ValidationException:
-    """The refusal of what the grammar does not allow. DynamoDB names no place in these."""
+    """Return the error for what the grammar does not allow. DynamoDB names no place in these."""
     return ValidationException(MALFORMED + reason)
 
 
 def tokenize(source: str) -> list[Token]:
-    """The tokens of a statement. Raises ValidationException for what begins none."""
+    """Return a statement's tokens. Raises ValidationException for text that begins no token."""
     tokens: list[Token] = []
     kind, end = "", 0
     while kind != END:
@@ -107,7 +107,7 @@ def tokenize(source: str) -> list[Token]:
 
 
 def integer(text: str) -> int | None:
-    """Digits, perhaps with a sign, as a number of 32 bits; None if they need more."""
+    """Parse digits with an optional sign, or return None if they need more than 32 bits."""
     digits = text.lstrip("+-0")[:11] or "0"
     number = -int(digits) if text.startswith("-") else int(digits)
     return number if number in _INTEGERS else None

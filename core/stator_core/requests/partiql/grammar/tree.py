@@ -38,7 +38,7 @@ CONSTANTS: Final = (Kind.SCALAR, Kind.PARAMETER, Kind.LIST, Kind.MAP, Kind.SET)
 
 @dataclass(slots=True, eq=False)
 class Term:
-    """`token` is the first one of the term; `elements` are those of a path."""
+    """A node of a statement. `token` is its first token, and `elements` are those of a path."""
 
     kind: Kind
     token: Token
@@ -47,7 +47,7 @@ class Term:
     elements: Elements = ()
 
     def walk(self) -> Iterator[Term]:
-        """This term and those within it, outer ones first. A constant is one term."""
+        """Yield this term and those within it, outer ones first. A constant is one term."""
         unread = [self]
         while unread:
             term = unread.pop()
@@ -58,7 +58,7 @@ class Term:
 
 @dataclass(slots=True)
 class Parsed:
-    """`verb` is SELECT, INSERT, UPDATE, DELETE or EXISTS."""
+    """A statement's clauses. `verb` is SELECT, INSERT, UPDATE, DELETE or EXISTS."""
 
     verb: str = ""
     table: str = ""
@@ -74,5 +74,5 @@ class Parsed:
 
 
 def unsupported(token: Token, refusal: str) -> Term:
-    """What reads well and is refused, unless the rest of the statement is malformed."""
+    """Return a term that parses, but is refused unless the rest of the statement is malformed."""
     return Term(Kind.UNSUPPORTED, token, refusal)
