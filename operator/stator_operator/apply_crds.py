@@ -47,7 +47,7 @@ async def apply_crds(api: KubernetesApi) -> None:
 
 
 def why_not_served(found: Object | None) -> str | None:
-    """Why the API server does not serve a CRD; None: it does."""
+    """Return why the API server does not serve a CRD, or None if it does."""
     if found is None:
         return "somebody has deleted it"
     listed = found.get("status", {}).get("conditions") or ()  # null in one that was just made
@@ -68,7 +68,7 @@ async def _run() -> None:
 
 
 def main() -> int:
-    """Do it. The exit code."""
+    """Apply the CRDs, and return the exit code."""
     logging.basicConfig(level=logging.INFO, format="%(message)s")
     try:
         asyncio.run(_run())

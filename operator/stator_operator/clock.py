@@ -9,5 +9,5 @@ _CLOCK: int = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 
 
 def elapsed() -> float:
-    """Seconds that no one sets, sleep included."""
+    """Return the seconds of a clock that nobody can set, and that goes on during sleep."""
     return time.clock_gettime(_CLOCK)

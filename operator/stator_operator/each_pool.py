@@ -30,7 +30,10 @@ Doing = Callable[[str, str], Awaitable[float]]
 
 @dataclass(slots=True)
 class EachPool:
-    """`namespaces`: those that are served; None: all. `doings` may raise what asking raises."""
+    """Runs `doings` for each pool of the served `namespaces`, or of all if that is None.
+
+    They may raise the errors of the API and of supervisors.
+    """
 
     api: KubernetesApi
     namespaces: tuple[str, ...] | None
@@ -50,7 +53,7 @@ class EachPool:
             self._have(set())
 
     def _have(self, pools: set[PoolName]) -> None:
-        """Tasks for each of these, and for no others."""
+        """Keep tasks running for exactly these pools."""
         for gone in set(self._tasks) - pools:
             for task in self._tasks.pop(gone):
                 task.cancel()

@@ -12,7 +12,10 @@ from stator_operator.kubernetes.work_queue import Key, Reconcile
 
 @dataclass(frozen=True, slots=True)
 class Feature:
-    """`of_pool` and `of_child` give its objects that a change of a pool or a child concerns."""
+    """A further kind of object.
+
+    `of_pool` and `of_child` return its objects that a change of a pool or a child concerns.
+    """
 
     kind: str
     reconcile: Reconcile

@@ -21,7 +21,7 @@ CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"  # Prometheus' text fo
 
 
 class HealthServer:
-    """The port that is asked."""
+    """Serves the operator's health and metrics."""
 
     def __init__(self, freshness: WatchFreshness, metrics: Metrics) -> None:
         self._freshness = freshness
@@ -63,7 +63,7 @@ class HealthServer:
 
 
 def _listening(port: int) -> socket.socket:
-    """One socket for IPv4 and IPv6, where there is the latter. Raises OSError."""
+    """Open one socket for IPv4, and for IPv6 if the machine has that. Raises OSError."""
     if socket.has_dualstack_ipv6():
         return socket.create_server(("", port), family=socket.AF_INET6, dualstack_ipv6=True)
     return socket.create_server(("", port))

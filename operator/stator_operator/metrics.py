@@ -22,7 +22,10 @@ Type = Literal["counter", "gauge", "histogram"]
 
 @dataclass(frozen=True, slots=True)
 class PoolMetrics:
-    """`certificate_end` is in epoch seconds, and None if no certificate can be read."""
+    """The metrics of a pool.
+
+    `certificate_end` is in epoch seconds, and None if no certificate can be read.
+    """
 
     certificate_end: float | None
     certificate_lifetime: float
@@ -30,7 +33,7 @@ class PoolMetrics:
 
 
 class Metrics:
-    """Counts. Whoever has metrics of its own writes them here."""
+    """The operator's counters and gauges, into which all its parts write."""
 
     def __init__(self) -> None:
         self.lease_held = False
@@ -45,16 +48,16 @@ class Metrics:
         self.watches_behind: dict[str, bool] = {}
 
     def worked(self, kind: str, seconds: float, *, failed: bool) -> None:
-        """A reconcile has ended."""
+        """Count a reconcile that has ended."""
         self._durations.setdefault(kind, Histogram(BUCKETS)).add(seconds)
         self._failures[kind] += failed
 
     def wrote(self, kind: str) -> None:
-        """The API was asked to change an object."""
+        """Count a request to the API to change an object."""
         self._writes[kind] += 1
 
     def said(self, kind: str, namespace: str, name: str, conditions: list[dict[str, Any]]) -> None:
-        """An object has these conditions; without any, it is gone."""
+        """Record an object's conditions, or forget the object if there are none."""
         if conditions:
             self._conditions[kind, namespace, name] = {
                 each["type"]: (_CONDITION_VALUES[each["status"]], each.get("reason", ""))
@@ -64,15 +67,18 @@ class Metrics:
             self._conditions.pop((kind, namespace, name), None)
 
     def watched(self, kind: str) -> None:
-        """A watch has told of an object."""
+        """Count an event of a watch."""
         self._watch_events[kind] += 1
 
     def text(self) -> str:
-        """The page."""
+        """Return the page of `/metrics`."""
         return page(self.taken())
 
     def taken(self) -> list[Family]:
-        """The metrics of this moment, all of them: alerts go by every object's conditions."""
+        """Return all metrics of this moment.
+
+        None is left out, because alerts go by every object's conditions.
+        """
         return taken(self._families(), None)
 
     def _families(self) -> Iterator[Family]:
@@ -138,7 +144,10 @@ class Metrics:
 
 
 def page(families: list[Family]) -> str:
-    """An operator that nobody scrapes never loads the SDK."""
+    """Render a page.
+
+    The SDK is imported here, so an operator that nobody scrapes never loads it.
+    """
     from stator_core import sdk_metrics
 
     return sdk_metrics.page(families)
@@ -153,5 +162,5 @@ def _gauge(name: str, said: str, samples: Iterable[Reading]) -> Family:
 
 
 def _counter(name: str, said: str, counts: Counter[str]) -> Family:
-    """By the kind of object."""
+    """Return a counter that is labelled by the kind of object."""
     return _family("counter", name, said, by("kind", counts))

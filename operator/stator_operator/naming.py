@@ -68,15 +68,16 @@ def pool_reference(pool: tuple[str, str], namespace: str) -> str:
 
 
 def team_secret_name(pool: tuple[str, str]) -> str:
-    """The Secret in a team's namespace. Neither name has a dot, so no two pools share one."""
+    """Name the Secret in a team's namespace. Neither name has a dot, so no two pools share one."""
     return f"{pool[1]}.{pool[0]}"
 
 
 def stateful_set_name(pool: str, zone: str) -> str:
-    """The StatefulSet of a pool's pods in a zone.
+    """Name the StatefulSet of a pool's pods in a zone.
 
-    The zone as it is, where that makes a name; else what of it does, and a digest of all of it. A
-    plain zone that looks like the latter has a digest too, so no two zones meet.
+    The name has the zone as it is if that is valid. Otherwise it has the zone's valid characters
+    and a digest of the whole zone. A plain zone that looks like that gets a digest too, so no two
+    zones share a name.
     """
     room = STATEFUL_SET_NAME_CHARACTERS_MAX - len(pool) - 1
     looks_digested = re.fullmatch(rf"(.*-)?x[0-9a-f]{{{_DIGEST_CHARACTERS}}}", zone)
@@ -89,97 +90,100 @@ def stateful_set_name(pool: str, zone: str) -> str:
 
 
 def storage_service_name(pool: str) -> str:
-    """The headless Service that names every storage pod of a pool."""
+    """Name the headless Service that finds every storage pod of a pool."""
     return f"{pool}-{STORAGE}"
 
 
 def gateway_name(pool: str) -> str:
-    """The Deployment of the gateways, and the Service that clients speak to."""
+    """Name the Deployment of the gateways, and the Service that clients speak to."""
     return f"{pool}-{GATEWAY}"
 
 
 def region_service_name(pool: str) -> str:
-    """The Service at which other Regions reach the gateways."""
+    """Name the Service at which other Regions reach the gateways."""
     return f"{pool}-region"
 
 
 def supervisor_name(pool: str) -> str:
-    """The supervisors' Deployment or StatefulSet, and their Service."""
+    """Name the supervisors' Deployment or StatefulSet, and their Service."""
     return f"{pool}-{SUPERVISOR}"
 
 
 def tls_secret_name(pool: str) -> str:
-    """The Secret of the certificate that a pool's pods show each other."""
+    """Name the Secret of the certificate that a pool's pods show each other."""
     return f"{pool}-tls"
 
 
 def next_tls_secret_name(pool: str) -> str:
-    """The Secret in which a new issuer's certificate waits until the pods trust it."""
+    """Name the Secret in which a new issuer's certificate waits until the pods trust it."""
     return f"{pool}-tls-next"
 
 
 def authority_secret_name(pool: str) -> str:
-    """The Secret of the keys that sign that certificate."""
+    """Name the Secret of the keys that sign a pool's certificate."""
     return f"{pool}-authority"
 
 
 def access_keys_secret_name(pool: str) -> str:
-    """The Secret of the access keys that a pool's gateways take."""
+    """Name the Secret of the access keys that a pool's gateways take."""
     return f"{pool}-access-keys"
 
 
 def pool_key_secret_name(pool: str) -> str:
-    """The Secret of the key that seals a pool's account."""
+    """Name the Secret of the key that seals a pool's account."""
     return f"{pool}-pool-key"
 
 
 def service_names(service: str, namespace: str) -> list[str]:
-    """What a Service is called, the longest last."""
+    """Return the DNS names of a Service, the longest last."""
     endings = ("", f".{namespace}", f".{namespace}.svc", f".{namespace}.svc.cluster.local")
     return [f"{service}{ending}" for ending in endings]
 
 
 def certificate_names(pool: str, namespace: str, more: tuple[str, ...] = ()) -> tuple[str, ...]:
-    """The DNS names in a pool's certificate: those of its Services, and of `more`."""
+    """Return the DNS names in a pool's certificate: those of its Services, and of `more`."""
     services = (gateway_name(pool), storage_service_name(pool), supervisor_name(pool), *more)
     return *(name for each in services for name in service_names(each, namespace)), "localhost"
 
 
 def peer_name(pool: str, namespace: str) -> str:
-    """The one of those names that a pool's pods look for in each other's certificates."""
+    """Return the DNS name that a pool's pods look for in each other's certificates."""
     return f"{storage_service_name(pool)}.{namespace}.svc"
 
 
 def supervisor_pod_name(pool: str) -> str:
-    """The supervisor that has a volume, until its record has moved."""
+    """Name the pod of the supervisor that has a volume, until its record has moved."""
     return f"{supervisor_name(pool)}-0"
 
 
 def is_asked(annotations: Mapping[str, str], annotation: str) -> bool:
-    """Whether a person asks for something by this annotation."""
+    """Return whether a person asks for something by this annotation."""
     return annotations.get(annotation, "false") not in ("", "false")
 
 
 def selector_text(labels: dict[str, str]) -> str:
-    """As a request's labelSelector has them."""
+    """Format labels as a request's labelSelector."""
     return ",".join(map("=".join, labels.items()))
 
 
 def storage_selector_text(pool: str) -> str:
-    """The selector of a pool's storage pods, as statuses have it."""
+    """Return the selector of a pool's storage pods, as statuses have it."""
     return selector_text(dict(sorted(selector(pool, STORAGE).items())))
 
 
 def pool_selector(pool: str) -> dict[str, str]:
-    """The labels that all objects of a pool have."""
+    """Return the labels that all objects of a pool have."""
     return {NAME_LABEL: "stator", POOL_LABEL: pool}
 
 
 def selector(pool: str, component: str) -> dict[str, str]:
-    """The labels that pods are found by. They never change: selectors of workloads cannot."""
+    """Return the labels that pods are found by.
+
+    They never change, since a workload's selector cannot.
+    """
     return pool_selector(pool) | {COMPONENT_LABEL: component}
 
 
 def labels(pool: str, component: str) -> dict[str, str]:
-    """The labels of an object of a pool."""
+    """Return the labels of an object of a pool."""
     return selector(pool, component) | {INSTANCE_LABEL: pool} | MANAGED_BY_US

@@ -44,7 +44,10 @@ SWEEP_SECONDS: Final = 60.0
 
 @dataclass(frozen=True, slots=True)
 class ObjectRecord:
-    """`identity` and `created` are the UID and the creation time that the object first had."""
+    """A pool's record of an object.
+
+    `identity` and `created` are the UID and the creation time that the object first had.
+    """
 
     kind: str
     namespace: str
@@ -63,7 +66,11 @@ class ObjectRecord:
 
 
 class ObjectRecords:
-    """One for the process. `pool` is a StoragePool. All raise ApiError and SupervisorAway."""
+    """The pools' records of objects.
+
+    The process has one. `pool` is a StoragePool, and all coroutines raise ApiError and
+    SupervisorAway.
+    """
 
     def __init__(
         self,
@@ -155,7 +162,10 @@ class ObjectRecords:
         return SWEEP_SECONDS
 
     async def annotate(self, body: Object, annotation: str, value: str) -> None:
-        """A refusal stops no work, since it only makes a later restore less certain."""
+        """Annotate an object.
+
+        A refusal stops no work, since it only makes a later restore less certain.
+        """
         own = body["metadata"]
         if own.get("annotations", {}).get(annotation) == value or is_ending(body):
             return
@@ -167,7 +177,10 @@ class ObjectRecords:
     async def _identified(
         self, pool: Object, body: Object, sighting: Sighting, found: dict[str, ObjectRecord] | None
     ) -> ObjectRecord:
-        """`found` is None if the pool keeps no records."""
+        """Return an object's record, binding it if need be.
+
+        `found` is None if the pool keeps no records.
+        """
         key = _key(body)
         record = (found or {}).get(key)
         if found is not None and not _is_bound(record, sighting):
@@ -188,7 +201,10 @@ class ObjectRecords:
         return _records(answer)[0]
 
     def _lock(self, pool: Object) -> asyncio.Lock:
-        """A number that is not yet in the annotation looks like one that Kubernetes has lost."""
+        """Return the lock around a pool's numbering.
+
+        A number that is not yet in the annotation looks like one that Kubernetes has lost.
+        """
         return self._locks.setdefault(_name(pool), asyncio.Lock())
 
     async def _read_again(self, pool: Object) -> Object:

@@ -65,7 +65,7 @@ NEEDED_KINDS: Final = ("StoragePool", "Table")
 
 
 def run(settings: OperatorSettings) -> int:
-    """Run until it is told to end. The exit code."""
+    """Run until told to end, and return the exit code."""
     return asyncio.run(_run(settings))
 
 
@@ -186,7 +186,10 @@ class Parts:
         self.queue.wake(Key("StoragePool", namespace, name))
 
     async def _sample_load(self, namespace: str, name: str) -> float:
-        """The queue looks ever more seldom at what is quiet, and would miss a swinging load."""
+        """Queue a pool that sizes itself, so that its load is sampled regularly.
+
+        By itself the queue looks ever more seldom at what is quiet, and would miss a swinging load.
+        """
         key = Key("StoragePool", namespace, name)
         if self.pools.sizes_itself(key):
             self.queue.look(key)
@@ -200,7 +203,10 @@ class Parts:
 
 
 def _complain(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-    """One of kopf's watches that is ended in the middle of a step cannot be closed: no matter."""
+    """Handle the loop's errors.
+
+    It does no harm that a watch of kopf cannot be closed in the middle of a step.
+    """
     if "asyncgen" in context:
         logger.debug("%s: %r", context["message"], context.get("exception"))
     else:
@@ -262,7 +268,10 @@ async def _serve(parts: Parts) -> int:
 
 
 async def _say_what_is_gone(parts: Parts) -> None:
-    """Why the watches have ended, where that is why. By lists: discovery lags behind."""
+    """Log the CRDs that are gone, which may be why the watches have ended.
+
+    It asks by lists, because discovery lags behind.
+    """
     for kind in parts.resync.kinds:
         try:
             await parts.resync.once(kind)
@@ -295,9 +304,10 @@ async def _definitions(parts: Parts) -> None:
 
 
 async def _do_without_what_is_not_installed(parts: Parts) -> None:
-    """Whoever installs CRDs or roles by hand may have older ones: tables must not wait.
+    """Stop watching the kinds whose CRD or rule is missing, so that tables need not wait.
 
-    The resync finds such objects once it can. Raises ApiError.
+    Whoever installs CRDs or roles by hand may have older ones. The resync finds such objects once
+    it can. Raises ApiError.
     """
     of_features = (each.kind for each in parts.features)
     for kind in (*BACKUP_KINDS, "GlobalTable", "Trigger", *of_features, *ACCESS_KINDS):
@@ -326,7 +336,7 @@ def _end_at_signals(task: asyncio.Task[Any] | None) -> None:
 
 
 async def _take_signals_back(begun: asyncio.Event, task: asyncio.Task[Any] | None) -> None:
-    """From kopf, to which they would be no reason to tell apart from any other."""
+    """Take the signals back from kopf, whose end by one would look like any other."""
     await begun.wait()
     _end_at_signals(task)
 

@@ -73,7 +73,7 @@ class _Pool:
 
 
 class AccountSync:
-    """One for the process. `wall`: the time of day."""
+    """Syncs the accounts of all pools. The process has one. `wall` tells the time of day."""
 
     def __init__(
         self,
@@ -92,20 +92,23 @@ class AccountSync:
         self._pools: WeakKeyDictionary[asyncio.Task[object], _Pool] = WeakKeyDictionary()
 
     def concerned(self, body: Object) -> Iterable[Key]:
-        """For the watches. All pools of the namespace look: the object may have been another's."""
+        """Return the key of a changed object, and wake all pools of its namespace.
+
+        All are woken because the object may have belonged to another pool before.
+        """
         own = body["metadata"]
         self._wake(own["namespace"])
         return (Key(body["kind"], own["namespace"], own["name"]),)
 
     def note_pool(self, body: Object) -> None:
-        """For the watches: a new spec may have added or removed a team."""
+        """Wake a pool's sync if its spec is new, because that may have added or removed a team."""
         own = body["metadata"]
         for pool in self._named((own["namespace"], own["name"])):
             if (pool.teams.pool_uid, pool.teams.generation) != (own["uid"], own["generation"]):
                 pool.woken.set()
 
     def note_table(self, body: Object) -> None:
-        """For the watches: a team gets its Secret with its first Table."""
+        """Wake a pool's sync for a team's first Table, with which the team gets its Secret."""
         namespace = body["metadata"]["namespace"]
         for pool in self._named(naming.referenced_pool(body["spec"].get("pool", ""), namespace)):
             if pool.teams.note_table(namespace):
@@ -115,7 +118,10 @@ class AccountSync:
         return [each for each in self._pools.values() if (each.namespace, each.name) == name]
 
     async def reconcile(self, key: Key) -> float | None:
-        """What no pool does: for an object that is gone, or has no pool. Raises ApiError."""
+        """Reconcile an object that no pool handles, because it is gone or has none.
+
+        Raises ApiError.
+        """
         body = await self._api.get(key.kind, key.namespace, key.name)
         if body is None:
             self._status_writer.metrics.said(key.kind, key.namespace, key.name, [])
@@ -151,7 +157,7 @@ class AccountSync:
                 pool.woken.set()
 
     async def _look(self, pool: _Pool, name: str) -> float:
-        """The seconds until the next."""
+        """Sync one pool's account, and return the seconds until the next look."""
         try:
             bodies = await self._objects(pool.namespace, name)
         except (NotFound, RoleLacksRule) as error:
@@ -220,7 +226,10 @@ class AccountSync:
         return held
 
     async def _objects(self, namespace: str, pool: str) -> list[Object]:
-        """One that is being deleted counts as gone, whatever finalizer holds it."""
+        """List a pool's access objects.
+
+        One that is being deleted counts as gone, whatever finalizer holds it.
+        """
         found = []
         for kind in ACCESS_KINDS:
             for body in await self._api.items(kind, namespace):
@@ -242,7 +251,7 @@ class AccountSync:
         return Cluster(namespace, "", {})
 
     async def _hand_in(self, namespace: str, pool: str, declared: Declared) -> list[Members]:
-        """The supervisor's problems with it. Raises Blocked."""
+        """Send a declaration, and return the supervisor's problems with it. Raises Blocked."""
         text = f"{_NOT_YET} {pool}"
         address = await self._observer.supervisor(namespace, pool)
         if address is None:
@@ -268,7 +277,10 @@ class AccountSync:
     async def _administrators(
         self, namespace: str, pool: str, manifests: Iterable[Manifest]
     ) -> dict[Manifest, Flaw]:
-        """Keys that the pool's own Secret has too. Gateways find them there first."""
+        """Return a flaw for each key that the pool's own Secret has too.
+
+        Gateways find such a key there first.
+        """
         keys = [each for each in manifests if each.kind == KEY]
         name = naming.access_keys_secret_name(pool)
         secret = await self._api.get("Secret", namespace, name) if keys else None
@@ -279,7 +291,7 @@ class AccountSync:
         return {each: flaw for each in keys if each.declared_name in words}
 
     async def _say(self, body: Object, outcome: Outcome | None) -> bool:
-        """Whether that was a write."""
+        """Write an object's status, and return whether it has changed."""
         if outcome is None:
             return False
         wanted = status_of(body, outcome, self._wall(), ends=False)
@@ -294,7 +306,7 @@ def _pool_of(body: Object) -> str:
 async def _manifests(
     bodies: list[Object], secrets: KeySecrets, past: Past | None
 ) -> tuple[dict[Manifest, Object], dict[Manifest, Flaw]]:
-    """Each with its object, and the flaws of Secrets. Raises ApiError."""
+    """Return the manifests, each with its object, and the flaws of Secrets. Raises ApiError."""
     entries = await secrets.of([each for each in bodies if each["kind"] == KEY], past)
     manifests, flaws = {}, {}
     for body in bodies:
@@ -313,7 +325,7 @@ async def _manifests(
 
 
 def _refused(problems: list[Members], manifests: Iterable[Manifest]) -> dict[Manifest, Flaw]:
-    """What only the supervisor knows, such as names that IAM's API has taken."""
+    """Return the flaws that only the supervisor knows, such as names that IAM's API has taken."""
     by_name = {(each["kind"], each["name"]): each for each in problems}
     of_issuer = next((each for each in problems if each["kind"] == "providers"), None)
     reasons = {"NameTaken": "NameInUse", "Missing": "DependencyUnknown"}

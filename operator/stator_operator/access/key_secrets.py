@@ -57,7 +57,10 @@ class KeySecrets:
         return len(self._read)
 
     async def of(self, keys: list[Object], past: Past | None) -> dict[str, Entries]:
-        """By uid, for all of them. `past` is None without a supervisor. Raises ApiError."""
+        """Return the Secret's entries of each key, by uid.
+
+        `past` is None without a supervisor. Raises ApiError.
+        """
         if self._past is None and past is not None:
             self._read = {}
         self._past, bodies = past, {_uid(each): each for each in keys}
@@ -71,7 +74,10 @@ class KeySecrets:
         return {uid: read.entries for uid, read in self._read.items()}
 
     async def have_changed(self) -> bool:
-        """Read those again that were read longest ago. Raises ApiError."""
+        """Reread the Secrets that were read longest ago, and return whether one has changed.
+
+        Raises ApiError.
+        """
         before = self._clock() - FRESH_SECONDS
         stale = (read for read in self._read.values() if read.at <= before)
         due = heapq.nsmallest(RENEWED_MAX, stale, key=lambda read: read.at)
@@ -126,7 +132,7 @@ class KeySecrets:
 
 
 def _is_orphan(secret: Object) -> bool:
-    """Whether the operator has made it for an AccessKey, and it has lost its owner."""
+    """Return whether the operator made this Secret for an AccessKey, and it has lost its owner."""
     is_of_key = set(secret.get("data") or ()) == {KEY_ID, SECRET_KEY}
     is_generated = is_of_key and has_labels(secret, naming.MANAGED_BY_US)
     return is_generated and not secret["metadata"].get("ownerReferences")

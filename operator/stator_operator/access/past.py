@@ -41,7 +41,10 @@ _BUILT_IN: Final = frozenset(each.lower() for each in managed.NAMES)
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Past:
-    """`records` are those of the objects, by UID. `declaration` is the one that the pool has."""
+    """What a pool remembers of its access objects.
+
+    `records` are those of the objects, by UID. `declaration` is the one that the pool has.
+    """
 
     records: Mapping[str, ObjectRecord]
     forgotten: Sequence[ObjectRecord]
@@ -49,12 +52,16 @@ class Past:
 
     @property
     def keys(self) -> Members:
-        """By their ids."""
+        """The declared keys, by their ids."""
         keys: Members = self.declaration.get(KINDS[KEY], {})
         return keys
 
     def restricts(self, record: ObjectRecord) -> bool:
-        """A built-in policy would stand in for a missing namesake."""
+        """Return whether the lack of this policy could allow more than the policy does.
+
+        That is so if it bounds the account, or if a built-in policy would stand in for it by its
+        name.
+        """
         return record.kind == POLICY and (self._bounds(record) or record.name in _BUILT_IN)
 
     def stand_ins(self, present: Collection[Manifest]) -> Iterator[Manifest]:
@@ -75,7 +82,7 @@ class Past:
                     yield Manifest(KEY, record.name, spec, entries, record.identity)
 
     def is_restored(self, key: Object) -> bool:
-        """Whether an AccessKey was restored, and has not had its Secret since."""
+        """Return whether an AccessKey was restored, and has not had its Secret since."""
         record = self.records[key["metadata"]["uid"]]
         is_first = record.identity == record.uid and not record.is_copy
         return bool(record.facts.get(UID_WITH_SECRET, record.uid if is_first else "") != record.uid)
@@ -101,7 +108,10 @@ class Past:
         return record.name in in_force or BOUNDS_ACCOUNT in record.facts
 
     def _entries(self, record: ObjectRecord) -> dict[str, str] | None:
-        """Only a stored record can show that a key was lost, and not deleted on purpose."""
+        """Return the entries of a key's lost Secret from the declaration, or None.
+
+        Only a stored record can show that a key was lost, and not deleted on purpose.
+        """
         if record.state is None or REVOKED in record.facts:
             return None
         for key_id, key in self.keys.items():
@@ -120,7 +130,7 @@ def bounds_text(body: Object, account_policies: Collection[str]) -> str:
 
 
 def lacking_bounds(body: Object, policies: Collection[str]) -> Flaw | None:
-    """A copy of a user or role waits for the account policies that bounded the original."""
+    """Return a flaw for a copied user or role that lacks an account policy of its original."""
     own = body["metadata"]
     uid, _, names = own.get("annotations", {}).get(BOUNDS_ANNOTATION, "").partition("/")
     missing = [each for each in names.split(",") if each and each not in policies]

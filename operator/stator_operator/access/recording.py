@@ -25,7 +25,7 @@ from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRe
 
 @dataclass(frozen=True, slots=True)
 class AccessRecords:
-    """Its coroutines raise ApiError and SupervisorAway."""
+    """The pools' records of access objects. Its coroutines raise ApiError and SupervisorAway."""
 
     observer: Observer
     records: ObjectRecords
@@ -69,7 +69,7 @@ class AccessRecords:
         bodies: Mapping[Manifest, Object],
         sent: Collection[Manifest],
     ) -> None:
-        """The supervisor has taken the manifests that were `sent`."""
+        """Record the objects' facts, once the supervisor has taken the `sent` manifests."""
         bounding = [each.name for each in sent if bounds_account(each)]
         for manifest, body in ((each, bodies[each]) for each in sent if each in bodies):
             record = past.records[body["metadata"]["uid"]]

@@ -25,7 +25,10 @@ def flawed(flaw: Flaw) -> Outcome:
 
 
 def sound(body: Object, manifest: Manifest, held: Blocked | None, now: datetime) -> Outcome | None:
-    """`held`: why the supervisor has not taken it. None: what the object says is still true."""
+    """Return the outcome for an object without a flaw, or None if its status is still true.
+
+    `held` says why the supervisor has not taken it.
+    """
     if manifest.kind == KEY:
         fields = {"accessKeyId": manifest.declared_name}
     else:
@@ -57,5 +60,8 @@ def _ready(manifest: Manifest, now: datetime) -> Condition:
 
 
 def words_of(administrators: str) -> set[str]:
-    """The words outside comments in a pool's own Secret of keys. Its key ids are among them."""
+    """Return the words outside comments in a pool's own Secret of keys.
+
+    Its key ids are among them.
+    """
     return set(re.findall(r"[\w.@+-]+", re.sub(r"(?m)^\s*#.*", "", administrators)))

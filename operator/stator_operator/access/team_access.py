@@ -47,18 +47,24 @@ _ALLOWED: Final = f"""
 
 
 def user_name(team: Team) -> str:
-    """No object's name has an @, so no AccessUser can have this one."""
+    """Return a team's user name. It has an @, which no AccessUser's name can have."""
     name, most = f"team@{team.namespace}", rules.NAME_CHARACTERS_MAX["users"]
     return name if len(name) <= most else f"{name[: most - 17]}@{_digest(team)}"
 
 
 def key_id(team: Team) -> str:
-    """It is not read from the team's Secret, where the team could write another key's id."""
+    """Return a team's key id.
+
+    It is not read from the team's Secret, where the team could write another key's id.
+    """
     return f"TEAM{_digest(team)}"
 
 
 def manifests_of(team: Team, shares: Shares, secret_key: str, uid: str = "") -> list[Manifest]:
-    """`uid` is that of the StoragePool when the key was last seen in its Secret."""
+    """Return the policies, the user and the key of a team.
+
+    `uid` is that of the StoragePool when the key was last seen in its Secret.
+    """
     user, own = user_name(team), _arn(f"{team.prefix}*")
     statements: list[Object] = [
         {"Effect": "Allow", "Action": _actions(_ALLOWED), "Resource": own},
@@ -85,7 +91,10 @@ def manifests_of(team: Team, shares: Shares, secret_key: str, uid: str = "") -> 
 
 
 def secret_entries(team: Team, pool: Object, secret_key: str, authority: str) -> dict[str, str]:
-    """The endpoints are DynamoDB's alone, so that a pod's calls to S3 or SQS do not come here."""
+    """Return the entries of a team's Secret.
+
+    The endpoints are DynamoDB's alone, so that a pod's calls to S3 or SQS do not come here.
+    """
     host = f"{naming.gateway_name(team.pool[1])}.{team.pool[0]}.svc"
     scheme = "https" if "tlsSecretName" in pool["spec"]["gateway"] else "http"
     endpoint = team.spec.get("endpoint", f"{scheme}://{host}:{HTTP_PORT}")

@@ -54,7 +54,10 @@ class TeamKeys:
         self.generation = 0  # of the StoragePool that the Secrets were written for
 
     def note_table(self, namespace: str) -> bool:
-        """A Table of this namespace names the pool. Return whether it now needs a Secret."""
+        """Note that a Table of this namespace names the pool.
+
+        Return whether the team now needs a Secret.
+        """
         read = self._read.get(namespace)
         lacks_secret = (
             read is not None and not read.flaw and (read.former_uid or not read.secret_key)
@@ -76,7 +79,7 @@ class TeamKeys:
         return [each for of_team in self._manifests.values() for each in of_team]
 
     async def report(self, pool: Object, flaws: Mapping[Manifest, Flaw]) -> None:
-        """The supervisor has the declaration. Tell teams' Tables, and post flaws on the pool."""
+        """Tell teams' Tables of a declaration that was taken, and post its flaws on the pool."""
         name, said = shares_of(pool).pool, {}
         before = self._sharing.credentials.get(name, {})
         for namespace, read in list(self._read.items()):

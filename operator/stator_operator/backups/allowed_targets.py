@@ -24,7 +24,7 @@ def not_allowed(place: str, pool: Object, team: Team | None, other_remedy: str =
 
 
 def check_export(spec: Object, pool: Object, team: Team | None = None) -> None:
-    """`spec` is a ScheduledExport's. Raises Blocked and NotAllowed."""
+    """Raise Blocked or NotAllowed unless a ScheduledExport's place and key are allowed."""
     place = f"s3://{spec['s3Bucket']}/{spec.get('s3Prefix', '')}".rstrip("/")
     if not is_allowed(place, pool, team):
         raise not_allowed(place, pool, team)

@@ -50,7 +50,10 @@ def from_annotation(body: Object) -> Outcome:
 
 
 def name_reused(earlier: list[Object], arn: str) -> Outcome:
-    """A manifest may be meant as a new backup, or as one of the `earlier` statuses of its name."""
+    """Return a condition if one of the `earlier` statuses of this name had another backup.
+
+    A manifest may be meant as a new backup, or as one of those.
+    """
     if not (others := [each for each in earlier if each.get("backupArn", arn) != arn]):
         return Outcome()
     text = (
@@ -61,7 +64,7 @@ def name_reused(earlier: list[Object], arn: str) -> Outcome:
 
 
 def namesakes(body: Object, pool: str, summaries: list[Object]) -> list[Outcome]:
-    """Return the outcome for each complete backup of this name. `summaries`: of ListBackups."""
+    """Return the outcome for each complete backup of this name among ListBackups' `summaries`."""
     return [
         outcome(pool, {"BackupDetails": each})
         for each in summaries
@@ -74,7 +77,10 @@ def _full_name(body: Object) -> str:
 
 
 def is_gone(body: Object) -> bool:
-    """It may come back: a supervisor that has lost its record finds its backups again."""
+    """Return whether the pool no longer has the backup.
+
+    It may come back, because a supervisor that has lost its record finds its backups again.
+    """
     return condition_of(body, "Succeeded").get("reason") == GONE
 
 
@@ -83,7 +89,7 @@ def takes_backup_along(body: Object) -> bool:
 
 
 def request(body: Object) -> Object:
-    """The body of StatorCreateBackup. Asked twice, it makes one backup."""
+    """Return the body of StatorCreateBackup. If it is sent twice, it makes one backup."""
     return {
         "TableName": body["spec"]["tableName"],
         "BackupName": body["metadata"]["name"].ljust(NAME_CHARACTERS_MIN, "_"),
@@ -92,7 +98,10 @@ def request(body: Object) -> Object:
 
 
 def blocked(body: Object, held: Blocked) -> Outcome:
-    """What it means that the pool says nothing of the backup. One that has ended needs no pool."""
+    """Return the outcome if the pool says nothing of the backup.
+
+    One that has ended needs no pool.
+    """
     if held.error == "BackupNotFoundException":
         text = (
             "its pool does not have it. A Restore still finds it if `kubectl stator backups` lists"
@@ -107,7 +116,10 @@ def blocked(body: Object, held: Blocked) -> Outcome:
 
 
 def outcome(pool: str, answer: Object) -> Outcome:
-    """`answer` has DynamoDB's BackupDetails, and says what an unfinished backup waits for."""
+    """Return the outcome for a supervisor's answer.
+
+    `answer` has DynamoDB's BackupDetails, and says what an unfinished backup waits for.
+    """
     details = answer["BackupDetails"]
     fields = {
         "pool": pool,
@@ -117,7 +129,7 @@ def outcome(pool: str, answer: Object) -> Outcome:
     }
     if details["BackupStatus"] == "AVAILABLE":
         return Outcome((Condition("Succeeded", True, "Completed"),), fields)
-    # The supervisor of an earlier release gives no cause.
+    # The supervisor of an older version gives no cause.
     text = answer.get("Message", f"if this lasts, see the condition Archiving of pool {pool}")
     reason = answer["Trouble"]["Reason"] if "Trouble" in answer else "Copying"
     return Outcome((Condition("Succeeded", None, reason, text),), fields, UNDER_WAY_SECONDS)

@@ -28,7 +28,8 @@ from stator_operator.tables.plan import supervisor_away
 from stator_operator.teams.shares import NotAllowed, Team, shares_of
 
 ANSWER_SECONDS_MAX = 15.0  # some operations read the store
-# Beside errors of the server. NotFound: its pod has not got the archive, or the Region, yet.
+# These pass by themselves, as the server's errors do. NotFound means that its pod has not got the
+# archive, or the Region, yet.
 PASSING_ERRORS = frozenset(
     {
         "NotFound",
@@ -42,7 +43,7 @@ PASSING_ERRORS = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class ReconcileContext:
-    """`table_name` is the spec.tableName of the object that is reconciled."""
+    """The context of one reconcile. `table_name` is the spec.tableName of its object."""
 
     observer: TableObserver
     namespace: str
@@ -62,7 +63,7 @@ class ReconcileContext:
         return await self.observer.objects(self.namespace, table_name)
 
     async def pool_of(self, table_name: str) -> str:
-        """The name of the pool that a table lies in."""
+        """Return the name of the pool that holds a table."""
         found = await self.observer.sole.known("Table", self.namespace, table_name)
         if not found:
             text = f"no Table has the tableName {table_name}: see `kubectl get tables`"
@@ -76,7 +77,10 @@ class ReconcileContext:
         raise Blocked("Postponed", text, passes=True)
 
     async def last_pool_of(self, body: Object) -> str:
-        """The pool of an object's table. A retained table outlives its Table, and stays there."""
+        """Return the pool of an object's table.
+
+        A retained table outlives its Table, and stays there.
+        """
         try:
             return await self.pool_of(body["spec"]["tableName"])
         except Blocked:
@@ -85,14 +89,14 @@ class ReconcileContext:
             return str(body["status"]["pool"])
 
     def is_shared(self, pool: str) -> bool:
-        """Whether the pool is in another namespace."""
+        """Return whether the pool is in another namespace."""
         return naming.referenced_pool(pool, self.namespace)[0] != self.namespace
 
     async def find_pool(self, pool: str) -> Object | None:
         return await self.observer.sharing.pool(naming.referenced_pool(pool, self.namespace))
 
     async def any_pool(self, pool: str, *more_tables: str) -> Object:
-        """A pool in which this namespace may use the object's table, and these too."""
+        """Return a pool, if this namespace may use the object's table and `more_tables` in it."""
         body = await self.find_pool(pool)
         if body is None or is_ending(body):
             namespace, name = naming.referenced_pool(pool, self.namespace)
@@ -103,12 +107,12 @@ class ReconcileContext:
         return body
 
     def team(self, pool: Object) -> Team | None:
-        """Return None if the pool, which `any_pool` has given, is in this namespace."""
+        """Return this namespace's team in a pool from `any_pool`, or None in its own pool."""
         return shares_of(pool).team(self.namespace)
 
     @contextlib.asynccontextmanager
     async def admitting(self, pool: str, restore: Object) -> AsyncIterator[None]:
-        """`Sharing.admitting`, for the table of a restore's dry run."""
+        """Enter `Sharing.admitting` for the table of a restore's dry run."""
         body, sharing = await self.any_pool(pool), self.observer.sharing
         admitted = sharing.admitting(
             body, self.namespace, restore["TableDefinition"], source=restore["SourceTableName"]
@@ -122,20 +126,20 @@ class ReconcileContext:
             yield self.observer.records
 
     async def pools_with_archives(self) -> list[str]:
-        """Return those of this namespace, and all that are shared with it."""
+        """Return this namespace's pools with an archive, and all pools that are shared with it."""
         own = [it for it in await self.items("StoragePool") if "archive" in it["spec"]]
         shared = self.observer.shared_pools(self.namespace)
         return [*(it["metadata"]["name"] for it in own), *("/".join(it) for it in shared)]
 
     async def pool(self, name: str) -> Object:
-        """A pool that has an archive."""
+        """Return a pool. Raises Blocked unless it has an archive."""
         body = await self.any_pool(name)
         if "archive" not in body["spec"]:
             raise Blocked("NoArchive", f"StoragePool {name} has no archive: set its spec.archive")
         return body
 
     async def run(self, pool: str, operation: str, body: Object, query: str = "") -> Object:
-        """The answer to an operation, as a client would get it."""
+        """Run an operation in a pool, and return its answer as a client would get it."""
         await self.pool(pool)
         return await self.ask(pool, "POST", path_of("operations", operation) + query, body)
 
@@ -150,7 +154,7 @@ class ReconcileContext:
             asked["ExclusiveStartBackupArn"] = page["LastEvaluatedBackupArn"]
 
     async def adopt(self, pool: str, table_name: str) -> list[Object]:
-        """Give a table its object, unless it has one. The objects of that table name."""
+        """Give a table its object, unless it has one. Return the objects of that table name."""
         entry = await self.ask(pool, "GET", path_of("tables", table_name), None)
         body = await self.any_pool(pool)
         async with self._blocking(pool):
@@ -191,7 +195,7 @@ class ReconcileContext:
         return Blocked("SupervisorAway", text, passes=True)
 
     async def make(self, body: Object) -> None:
-        """It may be there already."""
+        """Create an object, unless it is there already."""
         with contextlib.suppress(Conflict):
             await self._api.create(body)
 

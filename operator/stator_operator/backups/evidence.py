@@ -41,7 +41,10 @@ class BeyondHistory(BackupObjectEvidence):
 
 
 def beyond_history(backup: Object, history: int, newer: Collection[str]) -> BeyondHistory | None:
-    """`newer` are the ARNs of later backups that their pools have just described as available."""
+    """Return the evidence that a backup is beyond its schedule's history, or None.
+
+    `newer` has the ARNs of later backups that their pools have just described as available.
+    """
     arn = arn_of(backup)
     return BeyondHistory(arn, history) if len(set(newer) - {arn}) >= history else None
 
@@ -54,7 +57,10 @@ class NeverCompleted(BackupObjectEvidence):
 
 
 def never_completed(backup: Object, *, is_available: bool) -> NeverCompleted | None:
-    """`is_available` is what its pool has just said."""
+    """Return the evidence that a backup has failed, or None.
+
+    `is_available` is what its pool has just said.
+    """
     return NeverCompleted(arn_of(backup)) if has_failed(backup) and not is_available else None
 
 

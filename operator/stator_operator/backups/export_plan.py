@@ -56,20 +56,23 @@ _DESTINATION: Final = {
 
 @dataclass(frozen=True, slots=True)
 class ExportPlan:
-    """`start`: the body of an ExportTableToPointInTime that is to be sent."""
+    """A ScheduledExport's plan. `start` is the body of an ExportTableToPointInTime to be sent."""
 
     outcome: Outcome
     start: Object | None = None
 
 
 def token(body: Object) -> str:
-    """The ClientToken of the export that is under way, or else of the next."""
+    """Return the ClientToken of the export that is under way, or else of the next."""
     number = body.get("status", {}).get("endedExports", 0)
     return str(uuid.uuid5(uuid.NAMESPACE_OID, f"{body['metadata']['uid']}/{number}"))
 
 
 def plan(body: Object, facts: Object, now: datetime) -> ExportPlan:
-    """`facts`: the answer to GET /v1/exports/TABLE with `token`. Raises Blocked."""
+    """Plan the next step.
+
+    `facts` is the answer to GET /v1/exports/TABLE with `token`. Raises Blocked.
+    """
     times = runs(body, now)
     run = times.due or body.get("status", {}).get("lastScheduleTime")
     _check_clocks(facts["now"], now.timestamp())
@@ -83,7 +86,10 @@ def plan(body: Object, facts: Object, now: datetime) -> ExportPlan:
 
 
 def _check_clocks(of_pool: float, own: float) -> None:
-    """A run from the future must not get into the status: none would be due until then."""
+    """Raise Blocked if the clocks of the pool and the operator differ too much.
+
+    A run from the future must not get into the status, because no other would be due until then.
+    """
     if abs(of_pool - own) > CLOCK_DIFFERENCE_SECONDS_MAX:
         text = "the clocks of the operator and of the pool's supervisor differ by over a minute"
         raise Blocked("ClockWrong", f"{text}: set the wrong one right")
@@ -147,7 +153,10 @@ def _starting(body: Object, facts: Object, members: Object) -> ExportPlan:
 
 
 def _followed(body: Object, facts: Object, run: str | None, times: Runs) -> Outcome:
-    """The export may be of an earlier spec or run, so all is read from its description."""
+    """Return the outcome of the export that the token has found.
+
+    It may be of an earlier spec or run, so everything is read from its description.
+    """
     export, status = facts["export"], body.get("status", {})
     if export["ExportStatus"] == "IN_PROGRESS":
         cause = f"{_named(export)} is under way. {export.get('FailureMessage', '')}".rstrip(". ")
@@ -177,7 +186,10 @@ def _followed(body: Object, facts: Object, run: str | None, times: Runs) -> Outc
 
 
 def _extended(body: Object, export: Object) -> tuple[Object, Condition]:
-    """The chain with a completed export. After a break, Continuous is false for one more run."""
+    """Return the chain with a completed export, and the condition Continuous.
+
+    After a break, that is false for one more run.
+    """
     continuous, before = Condition("Continuous", True, "NoGap"), condition_of(body, "Continuous")
     until = {"exportedUntil": time_text(_end_of(export))}
     if PERIOD in export:
@@ -201,13 +213,13 @@ def _named(export: Object) -> str:
 
 
 def _end_of(export: Object) -> int:
-    """The export has the writes before this second."""
+    """Return the second before which the export has all writes."""
     period = export.get(PERIOD)
     return round(float(period["ExportToTime"] if period else export["ExportTime"] + MILLISECOND))
 
 
 def _is_unsure(facts: Object, seconds: int) -> bool:
-    """Whether a wrong clock has hidden which writes came before this second."""
+    """Return whether a wrong clock has hidden which writes came before this second."""
     spans = (Unsure(*each) for each in facts["unsure"])
     return span_around(spans, stamp_at(seconds * 1000) - 1) is not None
 

@@ -1,7 +1,8 @@
 """Which facts of a status an object's record keeps, and when they replace that status. Pure.
 
-A record is written before its status, so it is usually at least as far. After a quorum recovery,
-or a time under a release without records, the status is further. The one that is further counts.
+A record is written before its status, so it is usually at least as far. After a quorum recovery, or
+a time under an older version without records, the status is further. The one that is further
+counts.
 """
 
 from __future__ import annotations
@@ -30,7 +31,11 @@ def subject(body: Object) -> str:
 
 
 def is_archived(body: Object) -> bool:
-    """A schedule and its Backups change with each run, and a restored table starts new runs."""
+    """Return whether an object's record belongs in the archive.
+
+    That of a schedule or of its Backups does not. They change with each run, and a restored table
+    starts new runs.
+    """
     return "schedule" not in body["spec"] and schedule_of(body) is None
 
 
@@ -96,7 +101,10 @@ def after(body: Object, outcome: Outcome, now: datetime) -> Object:
 
 
 def as_first_created(body: Object, record: ObjectRecord) -> Object:
-    """Return the object as planners see it. Their tokens and first runs follow from these two."""
+    """Return the object with the UID and the creation time that it first had.
+
+    The planners' tokens and first runs follow from these two.
+    """
     first = {"uid": record.identity, "creationTimestamp": record.created}
     return body | {"metadata": body["metadata"] | first}
 

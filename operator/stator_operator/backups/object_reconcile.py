@@ -21,7 +21,10 @@ from stator_operator.teams.shares import NotAllowed
 
 @dataclass(frozen=True, slots=True)
 class ObjectReconcile(ABC):
-    """`wall`: the time of day. `ends`: the objects have the condition Succeeded."""
+    """The base of these reconciles.
+
+    `wall` tells the time of day. `ends` says that the objects have the condition Succeeded.
+    """
 
     observer: TableObserver
     status_writer: StatusWriter
@@ -53,7 +56,7 @@ class ObjectReconcile(ABC):
 
     @abstractmethod
     async def step(self, context: ReconcileContext, body: Object) -> Outcome | None:
-        """None: the object was let go. Raises Blocked."""
+        """Take a step and return its outcome, or None if the object was let go. Raises Blocked."""
 
     def blocked(self, held: Blocked) -> Outcome:
         return held.outcome()

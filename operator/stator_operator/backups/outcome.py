@@ -18,7 +18,10 @@ HELD_SECONDS = 3.0
 
 
 class Blocked(Exception):
-    """Nothing more can be done now. `passes`: by itself. `error`: DynamoDB's, where it is one."""
+    """Nothing more can be done now.
+
+    `passes` says that this ends by itself, and `error` is DynamoDB's, if there is one.
+    """
 
     def __init__(self, reason: str, message: str, *, passes: bool = False, error: str = "") -> None:
         super().__init__(message)
@@ -37,7 +40,10 @@ class Blocked(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What changes in a status; a field that is None goes. `again`: seconds to the next look."""
+    """What changes in a status.
+
+    A field that is None is removed. `again` is the seconds to the next look.
+    """
 
     conditions: tuple[Condition, ...] = ()
     fields: Object = field(default_factory=dict)
@@ -49,7 +55,10 @@ class Outcome:
 
 
 def status_of(body: Object, outcome: Outcome, now: datetime, *, ends: bool = True) -> Object:
-    """The object is Accepted unless the outcome says otherwise. All else stays as it was."""
+    """Return the status after an outcome.
+
+    The object is Accepted unless the outcome says otherwise, and all else stays as it was.
+    """
     before, generation = body.get("status", {}), body["metadata"]["generation"]
     old = before.get("conditions", [])
     defaults = [Condition("Accepted", True, "Accepted")]
@@ -62,7 +71,10 @@ def status_of(body: Object, outcome: Outcome, now: datetime, *, ends: bool = Tru
 
 
 def _while_waiting(body: Object, said: dict[str, Condition]) -> list[Condition]:
-    """People wait for Succeeded, so it repeats the cause that another condition gives."""
+    """Return the conditions of an object that waits.
+
+    People wait for Succeeded, so that repeats the cause which another condition gives.
+    """
     blocking = [said[each] for each in ("Accepted", "Feasible") if each in said]
     obstacle = next((each for each in blocking if not each.is_so), None)
     cause, made = obstacle or said.get("Progressing"), []
@@ -74,5 +86,5 @@ def _while_waiting(body: Object, said: dict[str, Condition]) -> list[Condition]:
 
 
 def succeeded(body: Object) -> bool | None:
-    """None: it has not ended."""
+    """Return whether the object has succeeded, or None if it has not ended."""
     return {"True": True, "False": False}.get(condition_of(body, "Succeeded").get("status", ""))

@@ -43,7 +43,7 @@ logger = logging.getLogger(__name__)
 
 
 def concerned(body: Object) -> Iterable[Key]:
-    """A change concerns the object, and the schedule that has made it."""
+    """Yield the keys that a change concerns: the object, and the schedule that has made it."""
     metadata = body["metadata"]
     yield Key(body["kind"], metadata["namespace"], metadata["name"])
     if schedule := scheduled_plan.schedule_of(body):
@@ -51,7 +51,7 @@ def concerned(body: Object) -> Iterable[Key]:
 
 
 class BackupReconcile(ObjectReconcile):
-    """For all of `BACKUP_KINDS`."""
+    """The reconcile of all `BACKUP_KINDS`."""
 
     ends = True
 
@@ -126,7 +126,7 @@ def _blocked(body: Object, held: Blocked) -> Outcome:
 async def _remember(
     context: ReconcileContext, pool: str, record: ObjectRecord, body: Object
 ) -> None:
-    """`body` has the status that is written next. Raises Blocked."""
+    """Save the facts of the status in `body`, which is written next. Raises Blocked."""
     async with context.records(pool) as records:
         if (lasting := facts.to_record(body, record)) != record.facts:
             await records.save(await context.any_pool(pool), record, lasting)
@@ -155,7 +155,7 @@ async def _backup(context: ReconcileContext, body: Object, look: _Look) -> Outco
 
 
 async def _find_or_take(context: ReconcileContext, body: Object, look: _Look) -> Outcome:
-    """An object that names no backup may still have one, under its name. Raises Blocked."""
+    """Find the object's backup by its name, or else take a new one. Raises Blocked."""
     record, undeleted = look.record, facts.undeleted_arn(look.record)
     try:
         found = backup_plan.namesakes(body, look.pool, await context.backups(look.pool))
@@ -187,7 +187,10 @@ async def _let_go(context: ReconcileContext, body: Object) -> None:
 
 
 async def _note_retained(context: ReconcileContext, pool: str, backup: Object) -> None:
-    """Its policy has only just become Retain. No deletion waits for a pool to hear of that."""
+    """Record that a Backup's policy has just become Retain.
+
+    No deletion waits for a pool to hear of that.
+    """
     with suppress(Blocked):
         async with context.records(pool) as records:
             if record := await records.awaiting(await context.any_pool(pool), backup):
@@ -197,7 +200,10 @@ async def _note_retained(context: ReconcileContext, pool: str, backup: Object) -
 async def drop_backup(
     context: ReconcileContext, backup: Object, evidence: BackupObjectEvidence
 ) -> None:
-    """Where no pool is left to delete it, as in a namespace that goes, it stays."""
+    """Delete a Backup's backup.
+
+    It stays if no pool is left to delete it, as in a namespace that is being deleted.
+    """
     assert evidence.arn == backup_plan.arn_of(backup)
     if await _run_on(context, backup, "DeleteBackup", reason_query(evidence)) is not None:
         logger.info("backup %s is deleted, because %s", evidence.arn, evidence.reason)
@@ -325,7 +331,10 @@ async def _restore(context: ReconcileContext, body: Object, look: _Look) -> Outc
 
 
 async def _run_restore(context: ReconcileContext, pool: str, request: Object) -> Object:
-    """A team's restore begins only if the table that a dry run describes fits into its quota."""
+    """Send StatorRestore.
+
+    A team's restore begins only if the table that a dry run describes fits into its quota.
+    """
     if not context.is_shared(pool):
         return await context.run(pool, "StatorRestore", request)
     answer = await context.run(pool, "StatorRestore", request | {"DryRun": True})

@@ -23,7 +23,7 @@ from stator_operator.kubernetes.kinds import Object
 
 
 def request(body: Object) -> Object | None:
-    """The body of StatorRehearse; None: no run is under way."""
+    """Return the body of StatorRehearse, or None if no run is under way."""
     status = body.get("status", {})
     if not status.get("running"):
         return None
@@ -32,7 +32,7 @@ def request(body: Object) -> Object | None:
 
 
 def outcome(body: Object, answer: Object | None, now: datetime) -> Outcome:
-    """`answer`: to `request`, where there was one. Raises Blocked."""
+    """Return the outcome. `answer` is that to `request`, if there was one. Raises Blocked."""
     times = runs(body, now)
     check_not_in_future(body.get("status", {}).get("lastScheduleTime"), now)
     fields: Object = {"nextScheduleTime": times.following}

@@ -48,7 +48,10 @@ def in_the_way(tables: list[Object], pool: Object) -> list[Object]:
 
 
 def dry_run(body: Object, pool: Object, tables: list[Object], backup: Object | None) -> Object:
-    """The body of StatorRestore. `tables`: those with the new table's name. Raises Blocked."""
+    """Return the body of a dry run of StatorRestore.
+
+    `tables` are the Tables with the new table's name. Raises Blocked.
+    """
     spec = body["spec"]
     _check_shared(spec, pool)
     if tables := in_the_way(tables, pool):
@@ -87,7 +90,7 @@ def _check_shared(spec: Object, pool: Object) -> None:
 
 
 def request_of_all(body: Object, pool: Object) -> Object:
-    """The body of StatorRestoreAll. Raises Blocked."""
+    """Return the body of StatorRestoreAll. Raises Blocked."""
     spec = body["spec"]
     asked: Object = {"RestoreDateTime": epoch_seconds(spec["time"])} if "time" in spec else {}
     if not is_feasible(body):
@@ -98,7 +101,10 @@ def request_of_all(body: Object, pool: Object) -> Object:
 
 
 def check_names_free(restore: Object, tables: list[Object]) -> None:
-    """`tables`: those of the namespace. One of another pool would keep a table from its object."""
+    """Raise Blocked if one of the namespace's `tables` has a restored table's name.
+
+    A Table of another pool would keep the restored table from getting its object.
+    """
     restored = {each["TableName"] for each in restore["Tables"]}
     for table in tables if restore["Status"] == "FEASIBLE" else ():
         if (name := table["spec"]["tableName"]) in restored:
@@ -109,7 +115,10 @@ def check_names_free(restore: Object, tables: list[Object]) -> None:
 
 
 def outcome_of_all(body: Object, restore: Object) -> Outcome:
-    """The dry run comes first, also where an earlier request has begun this restore."""
+    """Return the outcome of a pool's restore.
+
+    The dry run comes first, even if an earlier request has begun this restore.
+    """
     tables = restore["Tables"]
     fields = {"owner": restore["Owner"], "tables": len(tables)}
     if is_feasible(body):
@@ -124,7 +133,7 @@ def outcome_of_all(body: Object, restore: Object) -> Outcome:
 
 
 def request(body: Object) -> Object:
-    """The body of StatorRestore for the source that the dry run has found."""
+    """Return the body of StatorRestore for the source that the dry run has found."""
     asked = _request(body["spec"], arn_of(body), body["status"]["sourceTableId"])
     return asked | {"ClientToken": body["metadata"]["uid"]}
 
@@ -144,7 +153,10 @@ def _request(spec: Object, arn: str | None, table_id: str | None) -> Object:
 
 
 def blocked(body: Object, held: Blocked) -> Outcome:
-    """A restore that may have begun stays feasible: a dry run would find its own table."""
+    """Return the outcome of a blocked restore.
+
+    One that may have begun stays feasible, because a dry run would find its own table.
+    """
     if succeeded(body) is not None:
         return Outcome()
     if body["spec"].get("cancel") and not is_feasible(body) and not held.passes:
@@ -155,7 +167,10 @@ def blocked(body: Object, held: Blocked) -> Outcome:
 
 
 def outcome(restore: Object, tables: list[Object]) -> Outcome:
-    """`restore`: as the supervisor says it. `tables`: the objects of one that is COMPLETED."""
+    """Return the outcome for a restore as the supervisor describes it.
+
+    `tables` are the objects of one that is COMPLETED.
+    """
     fields: Object = {"time": time_text(restore["RestoreDateTime"])}
     status, message = restore["Status"], restore.get("Message", "")
     if status == "FEASIBLE":

@@ -22,7 +22,10 @@ CLOCK_DIFFERENCE_SECONDS_MAX = 60
 
 @dataclass(frozen=True, slots=True)
 class Runs:
-    """The run that is to begin now, the next one, and the seconds until that. None: no such run."""
+    """The run that is to begin now, the next one, and the seconds until that.
+
+    Each is None if there is no such run.
+    """
 
     due: str | None = None
     following: str | None = None
@@ -30,7 +33,7 @@ class Runs:
 
 
 def runs(body: Object, now: datetime) -> Runs:
-    """Raises Blocked where the spec is no schedule."""
+    """Return the runs of a schedule. Raises Blocked if the spec has no valid schedule."""
     spec = body["spec"]
     newest, following = _around(spec["schedule"], now.astimezone(_zone(spec["timeZone"])))
     if spec["suspend"]:
@@ -53,7 +56,10 @@ def check_not_in_future(run: str | None, now: datetime) -> None:
 
 
 def running(cause: str) -> Condition:
-    """`cause`: what the run does or waits for. Succeeded still speaks of the run before it."""
+    """Return the condition of a run under way.
+
+    `cause` says what it does or waits for. Succeeded still speaks of the run before it.
+    """
     return Condition("Progressing", True, "Running", cause)
 
 
@@ -76,7 +82,7 @@ def _zone(name: str) -> ZoneInfo:
 
 
 def _around(schedule: str, now: datetime) -> tuple[datetime, datetime]:
-    """The newest run up to now, and the one after it."""
+    """Return the newest run up to now, and the one after it."""
     try:
         if len(schedule.split()) != CRON_FIELDS:
             raise CronSimError("Wrong number of fields")

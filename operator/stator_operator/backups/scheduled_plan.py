@@ -41,7 +41,7 @@ class ScheduledPlan:
 
 
 def plan(body: Object, labelled: list[Object], now: datetime) -> ScheduledPlan:
-    """`labelled`: the Backups with its label. Raises Blocked."""
+    """Plan a ScheduledBackup. `labelled` has the Backups with its label. Raises Blocked."""
     spec, times = body["spec"], runs(body, now)
     check_not_in_future(body.get("status", {}).get("lastScheduleTime"), now)
     own = [
@@ -127,7 +127,10 @@ def _said_by(backup: Object) -> str:
 
 
 def _name_of_run(body: Object, due: str) -> str:
-    """A Backup is named after its run, so that no run is made twice and names sort by time."""
+    """Return the name of a run's Backup.
+
+    It has the run's time, so that no run is made twice and names sort by time.
+    """
     return f"{_name(body)}-{re.sub('[^0-9]', '', due)}"
 
 

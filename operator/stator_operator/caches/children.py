@@ -49,7 +49,10 @@ def cache_deployment(cache: Cache, pool: Pool) -> Object:
 
 
 def other_children(cache: Cache, pool: Pool) -> list[Object]:
-    """All but the Deployment. They come first, so that a node can reach its pool."""
+    """Return all children but the Deployment.
+
+    They come first, so that a node can reach its pool.
+    """
     own, nodes = _metadata(cache, cache.service), {"matchLabels": cache.selector}
     budget = gateway_budget(pool) | {"metadata": own}
     budget["spec"]["selector"] = nodes

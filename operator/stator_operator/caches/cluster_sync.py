@@ -48,7 +48,10 @@ NOT_INSTALLED: Final = (
 
 @dataclass(slots=True)
 class ClusterSync:
-    """One for the process. Both methods raise ApiError, SupervisorAway and SupervisorRefused."""
+    """Syncs the caches of all pools.
+
+    The process has one. Both methods raise ApiError, SupervisorAway and SupervisorRefused.
+    """
 
     api: KubernetesApi
     observer: Observer
@@ -59,7 +62,7 @@ class ClusterSync:
     _without_caches: set[PoolName] = field(default_factory=set)
 
     async def once(self, namespace: str, pool: str) -> float:
-        """Report, and wait for clients' changes. The seconds until it is to be done again."""
+        """Report, and wait for clients' changes. Return the seconds until the next time."""
         address = await self.observer.supervisor(namespace, pool)
         if address is None:
             return AWAY_SECONDS
@@ -81,7 +84,7 @@ class ClusterSync:
             await self._exchange(address, must_list=True)
 
     async def _exchange(self, address: SupervisorAddress, *, must_list: bool = False) -> bool:
-        """Until each change was tried. Whether there can be Cache objects."""
+        """Report and write changes until each was tried. Return whether Caches can be listed."""
         (namespace, pool), ask = address.pool, self.observer.supervisors.ask
         tried: list[Change] = []
         async with self._locks[address.pool]:
@@ -146,7 +149,10 @@ class ClusterSync:
         return caches
 
     async def _write(self, namespace: str, pool: str, change: Change) -> None:
-        """The next report tells of an object that has come, gone or changed meanwhile."""
+        """Write a client's change into its Cache.
+
+        If that has come, gone or changed meanwhile, the next report says so.
+        """
         with suppress(Conflict, NotFound):
             if change.is_deleting:
                 await self.api.delete("Cache", namespace, change.name, change.uid)
@@ -157,7 +163,10 @@ class ClusterSync:
                 await self.api.create(clusters.new_object(change, body))
 
     async def _end_nodes(self, namespace: str, change: Change) -> None:
-        """A Deployment that shrinks gives up its cheapest pods first, and replaces deleted ones."""
+        """Delete the pods that are to reboot, and mark those to be removed as cheapest.
+
+        A Deployment replaces deleted pods, and gives up its cheapest first when it shrinks.
+        """
         if not (change.rebooting or change.removing):
             return
         for pod in await self.api.items("Pod", namespace, f"{CACHE_LABEL}={change.name}"):

@@ -25,7 +25,10 @@ MARK_ANNOTATION: Final = f"{naming.GROUP_LABEL}/dax-change"  # the last one that
 
 
 def report(pool: str, caches: Iterable[Object], refusals: Mapping[str, str]) -> Object:
-    """Of all Caches of a namespace. `refusals` say why clients' changes were not written."""
+    """Return a pool's report from all Caches of its namespace.
+
+    `refusals` say why clients' changes were not written.
+    """
     by_name = {each["metadata"]["name"]: each for each in caches}
     others = {
         name: it["spec"]["pool"] for name, it in by_name.items() if it["spec"]["pool"] != pool
@@ -44,13 +47,16 @@ def new_object(change: Change, pool: Object) -> Object:
 
 
 def owner(pool: Object) -> Object:
-    """What `aws dax` has made goes with its pool, as the record of its cluster does."""
+    """Return the metadata that makes the pool an object's owner.
+
+    What `aws dax` has made goes with its pool, as the record of its cluster does.
+    """
     own = pool["metadata"]
     return {"ownerReferences": [owner_reference("StoragePool", own["name"], own["uid"])]}
 
 
 def facts(body: Object) -> Object:
-    """No manifest has a Cache that `aws dax` made, so its record has enough to make it again."""
+    """Return enough facts to make a Cache of `aws dax` again, since no manifest has it."""
     own = body["metadata"]
     if all(each["kind"] != "StoragePool" for each in own.get("ownerReferences", ())):
         return {}
@@ -107,6 +113,6 @@ def _report(body: Object) -> Report:
 
 
 def _problem(body: Object) -> str:
-    """What a person must fix. Those who have only `aws dax` find it among its events."""
+    """Return what a person must fix. Those who have only `aws dax` find it among its events."""
     bad = (it for it in conditions_of(body) if it["reason"] != "PodsNotReady")
     return next((it["message"] for it in bad if EVENTS.get(it["reason"]) == "Warning"), "")

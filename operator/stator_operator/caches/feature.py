@@ -10,7 +10,7 @@ from stator_operator.pools.reconcile import PoolReconcile
 
 
 def attach(pools: PoolReconcile, records: ObjectRecords) -> Feature:
-    """Caches are read and written by the same means as pools."""
+    """Return the feature, which reads and writes Caches by the same means as pools."""
     sync = ClusterSync(pools.observer.api, pools.observer, records)
     caches = CacheReconcile(
         pools.observer, pools.writer, pools.status_writer, sync, pools.settings, pools.wall

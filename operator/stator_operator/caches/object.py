@@ -15,7 +15,10 @@ CACHE_LABEL = f"{naming.GROUP_LABEL}/cache"
 
 @dataclass(frozen=True, slots=True)
 class Cache:
-    """`spec` is what `aws dax` shows too. Without `resources`, those of the pool's gateways."""
+    """A parsed Cache.
+
+    `spec` is what `aws dax` shows too. Without `resources`, it has those of the pool's gateways.
+    """
 
     name: str
     namespace: str
@@ -33,7 +36,7 @@ class Cache:
 
     @property
     def host(self) -> str:
-        """In full: DAX's client for JavaScript completes no name."""
+        """The Service's full name, because DAX's client for JavaScript completes no name."""
         return naming.service_names(self.service, self.namespace)[-1]
 
     @property

@@ -28,7 +28,7 @@ SERVES = "AllPodsServe"
 
 
 def usable_pool(cache: Cache, body: Object | None, settings: PodSettings) -> Pool:
-    """Raises Blocked."""
+    """Return the cache's pool. Raises Blocked if that is missing, starts or is in maintenance."""
     if body is None or is_ending(body):
         raise Blocked(
             "PoolUnknown",
@@ -52,7 +52,7 @@ def usable_pool(cache: Cache, body: Object | None, settings: PodSettings) -> Poo
 
 
 def check_names(children: list[Object], present: Children) -> None:
-    """Raises Blocked."""
+    """Raise Blocked if somebody else's object has the name of a child."""
     for each in children:
         kind, name = kind_and_name(each)
         if (kind, name) in present and is_foreign(each, present[kind, name]):
@@ -64,7 +64,7 @@ def check_names(children: list[Object], present: Children) -> None:
 
 
 def check_certificate(cache: Cache, pool: Pool, secret: Object | None) -> None:
-    """No node is started that clients would refuse. Raises Blocked."""
+    """Raise Blocked unless the Secret is usable, so no node starts that clients would refuse."""
     data = (secret or {}).get("data") or {}
     if not cache.shows_pool_certificate:
         if not (data.get("tls.crt") and data.get("tls.key")):
@@ -94,7 +94,10 @@ def outcome(
     pods: list[Object],
     held: Blocked | None,
 ) -> Outcome:
-    """`held`: why its children are not as the spec says. Nodes that run go on meanwhile."""
+    """Return a Cache's outcome.
+
+    `held` says why its children are not as the spec says. Nodes that run go on meanwhile.
+    """
     pods = sorted(filter(is_live, pods), key=lambda each: each["metadata"]["name"])
     zone_key = ZONE_KEY_DEFAULT if pool is None else pool["spec"]["zoneKey"]
     secure = "s" * cache.spec.is_tls

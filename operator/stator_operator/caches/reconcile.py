@@ -41,7 +41,7 @@ class CacheReconcile:
     _pools: dict[Key, str] = field(default_factory=dict)  # of the caches that were looked at
 
     def of_pool(self, pool: Object) -> Iterator[Key]:
-        """The caches that a change of this StoragePool concerns."""
+        """Return the keys of the caches that a change of this StoragePool concerns."""
         own = pool["metadata"]["namespace"], pool["metadata"]["name"]
         return (key for key, name in self._pools.items() if (key.namespace, name) == own)
 
@@ -69,7 +69,10 @@ class CacheReconcile:
         return outcome.again
 
     async def _make_children(self, key: Key, cache: Cache, pool: Pool) -> None:
-        """The Service comes before the certificate, which gets its name. Raises Blocked."""
+        """Apply the children.
+
+        The Service comes before the certificate, which gets its name. Raises Blocked.
+        """
         others, deployment = other_children(cache, pool), cache_deployment(cache, pool)
         names = [kind_and_name(each) for each in (*others, deployment)]
         present = await self.observer.named(key.namespace, names, {})
@@ -96,6 +99,6 @@ class CacheReconcile:
 
 
 def its_cache(child: Object) -> Iterator[Key]:
-    """A change of a cache's child, or of a pod, concerns it."""
+    """Yield the key of the cache that a changed child or pod belongs to."""
     if name := child["metadata"].get("labels", {}).get(CACHE_LABEL):
         yield Key("Cache", child["metadata"]["namespace"], name)

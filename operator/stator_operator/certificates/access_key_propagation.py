@@ -26,7 +26,7 @@ ROUND_SECONDS = 3.0
 
 
 def pods_behind(version: str, pods: Iterable[Object]) -> tuple[Object, ...]:
-    """The pods that still run and have not been told of this version of the access keys."""
+    """Return the pods that still run and have not been told of this version of the access keys."""
     return tuple(each for each in pods if is_live(each) and _told_of(each) != version)
 
 
@@ -38,7 +38,7 @@ def _told_of(pod: Object) -> str | None:
 
 @dataclass(slots=True)
 class AccessKeyPropagator:
-    """One for the process; `operator_process.py` makes it."""
+    """Tells the pods of all pools. `operator_process.py` makes one for the process."""
 
     api: KubernetesApi
     # The version that all gateways of a pool were told of. Forgotten with the process: then their
@@ -46,9 +46,10 @@ class AccessKeyPropagator:
     _told: dict[PoolName, str] = field(default_factory=dict)
 
     async def once(self, namespace: str, pool: str) -> float:
-        """One look at a pool's access keys. The seconds until the next. Raises ApiError.
+        """Look at a pool's access keys once, and return the seconds until the next look.
 
-        What one pod refuses holds up no other; it is raised when all were told.
+        Raises ApiError. The failure for one pod holds up no other, and is raised when all were
+        told.
         """
         name = naming.access_keys_secret_name(pool)
         metadata = await self.api.metadata("Secret", namespace, name)

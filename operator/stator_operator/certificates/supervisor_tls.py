@@ -36,7 +36,7 @@ class Identity:
 
 
 def identity_secret_name(pod: Object) -> str | None:
-    """The Secret that the pod has its certificate from; None: it speaks plainly."""
+    """Return the Secret from which a pod has its certificate, or None if it has no TLS."""
     for volume in pod["spec"].get("volumes", ()):
         if volume["name"] == TLS:
             name: str = volume["secret"]["secretName"]
@@ -45,7 +45,7 @@ def identity_secret_name(pod: Object) -> str | None:
 
 
 def identity_of(secret: Object) -> Identity:
-    """What a Secret of the kind `kubernetes.io/tls` holds. Raises IdentityRefused."""
+    """Read a Secret of the kind `kubernetes.io/tls`. Raises IdentityRefused."""
     data = secret.get("data") or {}
     try:
         parts = [base64.b64decode(data[name]) for name in ("tls.crt", "tls.key", "ca.crt")]
@@ -57,12 +57,12 @@ def identity_of(secret: Object) -> Identity:
 
 @lru_cache(maxsize=CONTEXTS_MAX)  # Making one costs milliseconds.
 def context_of(identity: Identity) -> ssl.SSLContext:
-    """Raises IdentityRefused."""
+    """Return a cached context for connecting with this identity. Raises IdentityRefused."""
     return new_context(identity, ssl.Purpose.SERVER_AUTH)
 
 
 def new_context(identity: Identity, purpose: ssl.Purpose) -> ssl.SSLContext:
-    """SERVER_AUTH is for connecting, and CLIENT_AUTH for listening. Raises IdentityRefused."""
+    """Make a context: SERVER_AUTH to connect, or CLIENT_AUTH to listen. Raises IdentityRefused."""
     try:
         context = ssl.create_default_context(purpose, cadata=identity.authority.decode("ascii"))
         context.verify_flags = verify_flags(context.verify_flags)

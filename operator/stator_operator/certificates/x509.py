@@ -41,7 +41,7 @@ class KeyPair:
 
 
 def make_authority(name: str, now: float) -> KeyPair:
-    """An authority of this name, good from now on. `now` in epoch seconds."""
+    """Make an authority of this name that is valid from `now`, in epoch seconds."""
     key = ec.generate_private_key(ec.SECP256R1())
     own = x509.SubjectKeyIdentifier.from_public_key(key.public_key())
     # Two authorities of one name would be taken for each other.
@@ -56,7 +56,7 @@ def make_authority(name: str, now: float) -> KeyPair:
 def sign(
     authority: KeyPair, names: tuple[str, ...], now: float, lifetime_seconds: float
 ) -> KeyPair:
-    """A certificate for these DNS names, for servers and clients. Raises Unreadable."""
+    """Make a certificate for these DNS names, for servers and clients. Raises Unreadable."""
     issuer, issuer_key = _read(authority)
     key = ec.generate_private_key(ec.SECP256R1())
     ends_at = min(now + lifetime_seconds, issuer.not_valid_after_utc.timestamp())
@@ -72,13 +72,16 @@ def sign(
 
 
 def read_authority(pair: KeyPair) -> KeptAuthority:
-    """What the planner needs to know of an authority. Raises Unreadable."""
+    """Return what the planner needs to know of an authority. Raises Unreadable."""
     certificate, _ = _read(pair)
     return KeptAuthority(id_of(certificate), *_times(certificate))
 
 
 def read_certificate(pair: KeyPair, trusted: bytes, changed_at: float) -> ObservedCertificate:
-    """What it needs to know of pods' files: `trusted` is their bundle. Raises Unreadable."""
+    """Return what the planner needs to know of pods' files.
+
+    `trusted` is their bundle. Raises Unreadable.
+    """
     certificate, _ = _read(pair)
     try:
         issuer = certificate.extensions.get_extension_for_class(x509.AuthorityKeyIdentifier).value
@@ -97,7 +100,7 @@ def read_certificate(pair: KeyPair, trusted: bytes, changed_at: float) -> Observ
 
 
 def end_of(certificate: bytes) -> float:
-    """When a certificate in PEM ends, whoever made it (epoch seconds). Raises Unreadable."""
+    """Return when any certificate in PEM ends, in epoch seconds. Raises Unreadable."""
     try:
         return x509.load_pem_x509_certificate(certificate).not_valid_after_utc.timestamp()
     except ValueError:
@@ -105,7 +108,7 @@ def end_of(certificate: bytes) -> float:
 
 
 def names_of(certificate: bytes) -> list[str]:
-    """The DNS names of a certificate in PEM, whoever made it. Raises Unreadable."""
+    """Return the DNS names of any certificate in PEM. Raises Unreadable."""
     try:
         extensions = x509.load_pem_x509_certificate(certificate).extensions
         names = extensions.get_extension_for_class(x509.SubjectAlternativeName).value
@@ -115,7 +118,7 @@ def names_of(certificate: bytes) -> list[str]:
 
 
 def bundle_parts(bundle: bytes) -> dict[str, bytes]:
-    """The certificates of a bundle by their ids, in its order. Raises Unreadable."""
+    """Return the certificates of a bundle by their ids, in its order. Raises Unreadable."""
     try:
         certificates = x509.load_pem_x509_certificates(bundle)
     except ValueError:
@@ -124,7 +127,7 @@ def bundle_parts(bundle: bytes) -> dict[str, bytes]:
 
 
 def id_of(certificate: x509.Certificate) -> str:
-    """What an authority is known by: the digest of its key."""
+    """Return the id of an authority, which is the digest of its key."""
     return _key_identifier(certificate).digest.hex()
 
 
@@ -190,7 +193,7 @@ def _issuer_of(issuer: x509.SubjectKeyIdentifier) -> x509.AuthorityKeyIdentifier
 
 
 def _key_identifier(certificate: x509.Certificate) -> x509.SubjectKeyIdentifier:
-    """As the certificate says, or as its key has it."""
+    """Return the key identifier that a certificate states, or else derive it from its key."""
     try:
         return certificate.extensions.get_extension_for_class(x509.SubjectKeyIdentifier).value
     except x509.ExtensionNotFound:

@@ -22,7 +22,10 @@ def version(body: Object) -> str:
 
 
 def is_outdated(body: Object, recorded: str) -> bool:
-    """A manifest without the annotation is what somebody wants now."""
+    """Return whether the object is an old copy, by the spec that the pool has `recorded`.
+
+    A manifest without the annotation is what somebody wants now.
+    """
     noted = body["metadata"].get("annotations", {}).get(SENT_ANNOTATION, "")
     own, pools = (re.fullmatch("(.+)/([0-9]{1,18})", each) for each in (noted, recorded))
     if own is None or pools is None:

@@ -50,7 +50,7 @@ def _witness(body: Object) -> str:
 
 
 def speaker(body: Object, namesakes: list[Object]) -> str:
-    """The name of the object that counts for a table, if possible one that stays.
+    """Return the name of the object that counts for a table, if possible one that stays.
 
     The one that has counted so far has the finalizer, which a restore keeps. Else it is the oldest.
     """
@@ -64,7 +64,7 @@ def speaker(body: Object, namesakes: list[Object]) -> str:
 
 
 def request(body: Object, own: str) -> Object:
-    """The body of StatorWantReplicas. A Region that wants no part leaves itself out.
+    """Return the body of StatorWantReplicas. A Region that wants no part leaves itself out.
 
     Of a strong table's replicas only the one that remains asks for the end: the first would win.
     """
@@ -97,19 +97,25 @@ def is_member(table: Object) -> bool:
 
 
 def has_to_leave(table: Object) -> bool:
-    """Before its object goes. A strong table goes on without one, as its end deletes replicas."""
+    """Return whether the Region must leave the table before its object goes.
+
+    A strong table goes on without an object, because its end deletes replicas.
+    """
     return is_member(table) and table.get("Consistency") != "STRONG"
 
 
 def blocked(held: Blocked) -> Outcome:
-    """Nothing is known of the links, which go on by themselves."""
+    """Return the outcome of a blocked object.
+
+    Nothing is known then of the links, which go on by themselves.
+    """
     unknown = (Condition(each, None, "NotSeen", held.message) for each in ("Ready", "Replicating"))
     fields = {"regions": None, "summary": None}
     return Outcome((held.condition("Accepted"), *unknown), fields, HELD_SECONDS)
 
 
 def outcome(body: Object, pool: str, own: str, table: Object) -> Outcome:
-    """`table`: the answer to `request`."""
+    """Return the outcome for `table`, which is the answer to `request`."""
     listed = {each["name"]: each for each in body["spec"]["regions"]}
     here = _loss_state(own, table) or _strong_state(body, own, table)
     found, regions = [here or _own_state(own, listed, table)], []
@@ -136,7 +142,10 @@ def outcome(body: Object, pool: str, own: str, table: Object) -> Outcome:
 
 
 def _loss_state(own: str, table: Object) -> Condition | None:
-    """No other state may hide which copy lacks items, since people delete tables by it."""
+    """Return the condition of a copy that is part of a loss of items, or None.
+
+    No other state may hide which copy lacks items, since people delete tables by it.
+    """
     trouble = table.get("Trouble")
     return _troubled(own, trouble) if trouble and trouble["Reason"] in _OF_LOST_ITEMS else None
 
@@ -200,7 +209,10 @@ def _state(region: str, is_so: bool | None, reason: str, text: str) -> Condition
 
 
 def _worst(found: list[Condition]) -> Condition:
-    """With the messages of all. A paused or slow link must not hide a broken one."""
+    """Return the worst condition, with the messages of all.
+
+    A paused or slow link must not hide a broken one.
+    """
     ranked = sorted(
         found, key=lambda it: ((False, None, True).index(it.is_so), it.reason in _HARMLESS)
     )
@@ -208,7 +220,7 @@ def _worst(found: list[Condition]) -> Condition:
 
 
 def _steadied(new: Condition, body: Object) -> Condition:
-    """A message that differs in its numbers alone stays as it was."""
+    """Return the condition with its old message, if the new one differs only in its numbers."""
     old = condition_of(body, new.type)
     if old.get("observedGeneration") != body["metadata"]["generation"]:
         return new

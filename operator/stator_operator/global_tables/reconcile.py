@@ -37,7 +37,7 @@ class GlobalTableReconcile(ObjectReconcile):
 
 
 async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
-    """None: the object may go. Raises Blocked."""
+    """Send the spec, and return the outcome, or None if the object may go. Raises Blocked."""
     if is_ending(body) and plan.FINALIZER not in body["metadata"].get("finalizers", ()):
         return None
     may_be_renamed = context.observer.sole.may_be_renamed(body)
@@ -88,7 +88,7 @@ async def _record(
 
 
 async def _pool_of(context: ReconcileContext, body: Object) -> str:
-    """A witness has no Table object, so the spec names its pool."""
+    """Return the object's pool. A witness has no Table object, so the spec names its pool."""
     if witness := body["spec"].get("witness"):
         pool = await context.find_pool(witness["pool"])
         if pool and pool["spec"].get("region", {}).get("name") == witness["region"]:

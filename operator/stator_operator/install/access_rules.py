@@ -30,7 +30,7 @@ def _rule(group: str, resources: tuple[str, ...], verbs: tuple[str, ...]) -> dic
 
 
 def served_rules() -> list[dict[str, Any]]:
-    """The rules of each namespace that is served."""
+    """Return the rules of each namespace that is served."""
     return [
         # Tables with storage of their own have a pool as a child.
         _rule(GROUP, ("storagepools",), OWN),
@@ -75,12 +75,15 @@ def served_rules() -> list[dict[str, Any]]:
 
 
 def machine_rules() -> list[dict[str, Any]]:
-    """Optional rules of a ClusterRole, to see that the machine of a local volume was deleted."""
+    """Return the optional rules of a ClusterRole, to see that a volume's machine was deleted."""
     return [_rule("", ("persistentvolumes",), ("get",)), _rule("", ("nodes",), ("list",))]
 
 
 def own_rules(lease_name: str) -> list[dict[str, Any]]:
-    """The rules of the operator's own namespace: its Lease. Making one cannot be said by name."""
+    """Return the rules for the Lease in the operator's own namespace.
+
+    RBAC cannot limit its creation to one name.
+    """
     create = _rule("coordination.k8s.io", ("leases",), ("create",))
     change = _rule("coordination.k8s.io", ("leases",), ("get", "update"))
     return [create, change | {"resourceNames": [lease_name]}]

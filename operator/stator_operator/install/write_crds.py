@@ -30,7 +30,7 @@ LETTERS_OF_TRUTH = frozenset("yYnN")
 
 
 class _Plain(yaml.SafeDumper):
-    """Every list and map in full, where it stands: no anchors for what is said twice."""
+    """A dumper that writes every list and map in full, without anchors for what is said twice."""
 
     def ignore_aliases(self, data: object) -> bool:
         return True
@@ -49,12 +49,12 @@ def file_name(resource: Resource) -> str:
 
 
 def text_of(resource: Resource) -> str:
-    """The file of a resource."""
+    """Return the text of a resource's CRD file."""
     return _dumped(resource.definition())
 
 
 def rules_text() -> str:
-    """The rules of a role of a namespace that is served, or of all."""
+    """Return the text of the rules for a served namespace's role, or for that of all."""
     return _dumped(served_rules())
 
 
@@ -66,7 +66,7 @@ def write(folder: Path) -> None:
 
 
 def write_chart(chart: Path) -> None:
-    """Write what the chart has of them."""
+    """Write the chart's CRDs, rules and schema."""
     write(chart / "crds")
     (chart / RULES_FILE).parent.mkdir(exist_ok=True)
     (chart / RULES_FILE).write_text(rules_text(), encoding="utf-8")
@@ -76,7 +76,7 @@ def write_chart(chart: Path) -> None:
 
 
 def with_pool_schema(text: str) -> str:
-    """The schema of the chart's values, with that of its first pool's spec recreated.
+    """Return the schema of the chart's values, with that of its first pool's spec made anew.
 
     Helm hands an object to the API server without its strict reading, which would leave out a
     member that it does not know and say nothing: so the chart's own schema refuses it.
@@ -87,7 +87,7 @@ def with_pool_schema(text: str) -> str:
 
 
 def _json_schema(openapi: Any) -> Any:
-    """A schema of a CRD as plain JSON Schema, strict about names; rules are left out."""
+    """Convert a CRD's schema to plain JSON Schema, strict about names and without its rules."""
     if isinstance(openapi, list):
         return [_json_schema(each) for each in openapi]
     if not isinstance(openapi, dict):

@@ -74,9 +74,9 @@ class KubernetesApi:
         await self._connection.close()
 
     async def get(self, kind: str, namespace: str | None, name: str) -> Object | None:
-        """The object; None where there is none of that name. Raises ApiError.
+        """Return an object, or None if there is none of that name. Raises ApiError.
 
-        `namespace` None: of a kind that stands in none.
+        `namespace` is None for a kind that has no namespaces.
         """
         try:
             return await self._ask("GET", KINDS[kind].path(namespace, name))
@@ -84,7 +84,7 @@ class KubernetesApi:
             return None
 
     async def metadata(self, kind: str, namespace: str | None, name: str) -> Object | None:
-        """An object's metadata: the API server sends nothing else of it. None: there is none.
+        """Return an object's metadata, or None if it is missing. The API server sends no more.
 
         Raises ApiError.
         """
@@ -103,9 +103,9 @@ class KubernetesApi:
         fields: str = "",
         kept: Callable[[Object], Object] = lambda body: body,
     ) -> list[Object]:
-        """All objects with these labels and fields, as they were at one moment. Raises ApiError.
+        """List the objects with these labels and fields, as of one moment. Raises ApiError.
 
-        `kept`: what is needed of each, where there are too many to hold whole.
+        `kept` returns what is needed of each, if there are too many to hold whole.
         """
         selectors = {"labelSelector": labels, "fieldSelector": fields}
         query = {name: value for name, value in selectors.items() if value}
@@ -129,7 +129,7 @@ class KubernetesApi:
             query["continue"] = following
 
     async def apply(self, body: Object) -> Object:
-        """Have the object be like this in all that `body` says. What it is then.
+        """Apply `body` on the server's side, and return the resulting object.
 
         Raises ApiError; where the body says its uid or version, Conflict if it has another.
         """
@@ -138,7 +138,7 @@ class KubernetesApi:
         return await self._ask("PATCH", _path(body), query, body, APPLY_PATCH)
 
     async def apply_status(self, body: Object) -> Object:
-        """Have the object's status be the body's, if there is the object still. Raises ApiError.
+        """Apply the body's status to its object, if that is still there. Raises ApiError.
 
         `metadata.uid` must be in the body, so that a status does not go to another object of the
         same name, nor make one.
@@ -179,7 +179,7 @@ class KubernetesApi:
         return await self._ask("POST", path, {"fieldManager": FIELD_MANAGER}, body)
 
     async def replace(self, body: Object) -> Object:
-        """Have the object be exactly this. Raises Conflict if it has another version by now."""
+        """Replace an object by this one. Raises Conflict if it has another version by now."""
         assert "resourceVersion" in body["metadata"]
         self._count_write(body["kind"])
         return await self._ask("PUT", _path(body), {"fieldManager": FIELD_MANAGER}, body)
@@ -194,10 +194,9 @@ class KubernetesApi:
         orphan: bool = False,
         at_once: bool = False,
     ) -> None:
-        """Delete this very object. None of that uid: it is done.
+        """Delete the object with this uid, unless it is gone already. Raises ApiError.
 
-        `orphan`: its children stay. `at_once`: a pod goes though nobody has ended it. Raises
-        ApiError.
+        With `orphan`, its children stay. With `at_once`, a pod goes although nobody has ended it.
         """
         options: Object = {
             "apiVersion": "v1",
@@ -212,7 +211,7 @@ class KubernetesApi:
             await self._ask("DELETE", KINDS[kind].path(namespace, name), {}, options)
 
     async def evict(self, namespace: str, name: str, uid: str) -> None:
-        """Have this very pod go, as far as budgets allow it. None of that uid: it has gone.
+        """Evict the pod with this uid as far as budgets allow, unless it is gone already.
 
         Raises TooManyRequests where a budget does not allow it now, and ApiError.
         """
@@ -227,7 +226,7 @@ class KubernetesApi:
             await self._ask("POST", f"{KINDS['Pod'].path(namespace, name)}/eviction", {}, body)
 
     async def knows(self, kind: str) -> bool:
-        """Whether the API server has this kind, so its CRD too. Raises ApiError."""
+        """Return whether the API server has this kind, and so its CRD. Raises ApiError."""
         wanted = KINDS[kind]
         try:
             found = await self._ask("GET", f"/apis/{wanted.api_version}")
@@ -236,7 +235,9 @@ class KubernetesApi:
         return any(each["name"] == wanted.plural for each in found["resources"])
 
     async def issuer(self) -> tuple[Object, Object]:
-        """The OpenID configuration of service accounts' tokens, and its key set. Raises ApiError.
+        """Return the OpenID configuration of service accounts' tokens, and its key set.
+
+        Raises ApiError.
 
         Both come from the API server, wherever the configuration says that the keys are.
         """
@@ -252,7 +253,7 @@ class KubernetesApi:
         content_type: str = JSON,
         accept: str = JSON,
     ) -> Object:
-        """The answer's JSON. Raises ApiError."""
+        """Send a request, and return the answer's JSON. Raises ApiError."""
         asked = f"{method} {path}"
         client = await self._connection.client()
         request = await client.param_serialize(
@@ -263,7 +264,7 @@ class KubernetesApi:
             body=body,
             auth_settings=[AUTHORIZATION],
         )
-        # Last of all: getting a token may have taken a while.
+        # This is checked last, because getting a token may have taken a while.
         if method != "GET" and not self._may_write():
             raise LeaseInDoubt(0, "LeaseInDoubt", asked)
         try:
@@ -277,7 +278,7 @@ class KubernetesApi:
         return self._object_of(client, answer, asked)
 
     def _object_of(self, client: ApiClient, answer: RESTResponse, asked: str) -> Object:
-        """Raises ApiError."""
+        """Return the JSON object of an answer. Raises ApiError."""
         try:
             read: object = client.response_deserialize(answer, {"2XX": "object"}).data
         except ApiException as error:

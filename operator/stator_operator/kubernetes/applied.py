@@ -19,29 +19,29 @@ _NOT_COMPARED = ("managedFields", "resourceVersion", "generation")
 
 
 class Applied:
-    """Digests, by the object that is the reason for it, kind and name."""
+    """The digests of what was applied, by the reconciled object and then by kind and name."""
 
     def __init__(self) -> None:
         self._known: dict[Key, dict[tuple[str, str], tuple[bytes, bytes]]] = {}
 
     def still_holds(self, key: Key, wanted: Object, present: Object | None) -> bool:
-        """Whether applying this would change nothing."""
+        """Return whether applying this would change nothing."""
         if present is None:
             return False
         known = self._known.get(key, {}).get(kind_and_name(wanted))
         return known == (digest(wanted), essence(present))
 
     def remember(self, key: Key, wanted: Object, answer: Object) -> None:
-        """This was applied, and the object is that now."""
+        """Remember what was applied, and what the API server has made of it."""
         self._known.setdefault(key, {})[kind_and_name(wanted)] = (digest(wanted), essence(answer))
 
     def forget(self, key: Key) -> None:
-        """The object is gone."""
+        """Forget what was applied for an object that is gone."""
         self._known.pop(key, None)
 
 
 def essence(body: Object) -> bytes:
-    """The digest of what people and operators decide of an object: all but its status."""
+    """Return the digest of what people and operators decide of an object: all but its status."""
     metadata = {
         name: value for name, value in body["metadata"].items() if name not in _NOT_COMPARED
     }
@@ -50,5 +50,5 @@ def essence(body: Object) -> bytes:
 
 
 def digest(body: Object) -> bytes:
-    """The same for the same JSON, in whatever order its members stand."""
+    """Return a digest of JSON that does not depend on the order of its members."""
     return hashlib.sha256(json.dumps(body, sort_keys=True).encode()).digest()

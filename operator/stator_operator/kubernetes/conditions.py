@@ -16,7 +16,7 @@ LAG_STEPS: Final = (0, 5, 15, 60, 300, 900, 3_600, 21_600, 86_400)
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """One statement. `is_so` None: nobody knows."""
+    """One condition of a status. `is_so` is None if nobody knows."""
 
     type: str
     is_so: bool | None
@@ -27,7 +27,7 @@ class Condition:
 def merged(
     conditions: Iterable[Condition], before: list[dict[str, Any]], generation: int, now: str
 ) -> list[dict[str, Any]]:
-    """The conditions as a status has them. `now` in RFC 3339."""
+    """Return the conditions in the form that a status has. `now` is in RFC 3339."""
     known = {each["type"]: each for each in before}
     words = {True: "True", False: "False", None: "Unknown"}
     result = []
@@ -52,7 +52,7 @@ def conditions_of(body: dict[str, Any]) -> list[dict[str, Any]]:
 
 
 def condition_of(body: dict[str, Any], type_: str) -> dict[str, Any]:
-    """An object's condition of this type; empty where it has none."""
+    """Return an object's condition of this type, or an empty dictionary if it has none."""
     return next((each for each in conditions_of(body) if each["type"] == type_), {})
 
 
@@ -61,7 +61,7 @@ def is_true(body: dict[str, Any], type_: str) -> bool:
 
 
 def with_cause(message: str, awaited: dict[str, Any] | None) -> str:
-    """The message of an object that waits for another, with what keeps that one from being ready.
+    """Add to a waiting object's message what keeps the awaited one from being ready.
 
     `awaited` is the other object, such as a Table's pool.
     """
@@ -75,5 +75,5 @@ def with_cause(message: str, awaited: dict[str, Any] | None) -> str:
 
 
 def lag_step(seconds: float) -> int:
-    """A lag as a status has it: rounded down, so that one that only wavers causes no write."""
+    """Round a lag down for a status, so that one that only wavers causes no write."""
     return max((step for step in LAG_STEPS if step <= seconds), default=0)

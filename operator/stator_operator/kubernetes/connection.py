@@ -38,7 +38,7 @@ class NoCluster(Exception):
 
 
 async def load_configuration() -> Configuration:
-    """Where the API is, and as whom it is asked. Raises NoCluster."""
+    """Load the API's address and the credentials for it. Raises NoCluster."""
     found = _of_service_account() or await _of_kubeconfig(_kubeconfig_paths())
     # A token's file may end with a newline, which no header may hold.
     found.api_key = {name: value.strip() for name, value in found.api_key.items()}
@@ -108,7 +108,10 @@ class Connection:
         self._clients: list[ApiClient] = []
 
     async def client(self) -> ApiClient:
-        """Another one where address or certificates changed. Raises NoCluster until it has one."""
+        """Return the client, a new one if address or certificates have changed.
+
+        Raises NoCluster until there is one.
+        """
         if not self._clients:
             await self._read()
         elif self._clock() - self._since >= TOKEN_SECONDS:
@@ -117,7 +120,7 @@ class Connection:
         return self._clients[-1]
 
     def refused(self) -> None:
-        """One side knows the other no more: read all again before the next request."""
+        """Reload everything before the next request, because one side has refused the other."""
         self._since = -math.inf
 
     async def close(self) -> None:
@@ -141,7 +144,7 @@ class Connection:
 
 
 def _made_of(found: Configuration) -> tuple[object, ...]:
-    """What a client keeps for its whole life. Raises OSError."""
+    """Return the settings that a client keeps for its whole life. Raises OSError."""
     paths = (found.ssl_ca_cert, found.cert_file, found.key_file)
     read = [None if path is None else Path(path).read_bytes() for path in paths]
     return (*read, found.host, found.proxy, found.tls_server_name, found.verify_ssl)

@@ -88,7 +88,10 @@ _ERRORS: Final[dict[int, type[ApiError]]] = {
 
 
 def error_of(refusal: ApiException, asked: str) -> ApiError:
-    """The exception of an answer. The API server's `Status` says why; a proxy's page does not."""
+    """Return the exception for an answer.
+
+    The API server's `Status` says why, but a proxy's page does not.
+    """
     status, received = refusal.status, refusal.body or refusal.reason or ""
     retry_after = refusal.headers.get("Retry-After", "") if refusal.headers else ""
     try:

@@ -223,7 +223,10 @@ _WELL: Final = frozenset({"Accepted", "NoProblems", "NewestFormat"})
 
 @dataclass(frozen=True, slots=True)
 class Announcement:
-    """What an Event says. `since`: of the condition before, so that one change is said once."""
+    """What an Event says.
+
+    `since` identifies the condition before, so that one change is said once.
+    """
 
     type: EventType
     reason: str
@@ -234,7 +237,7 @@ class Announcement:
 def changes(
     before: Iterable[dict[str, Any]], after: Iterable[dict[str, Any]]
 ) -> Iterator[Announcement]:
-    """What is to be said where conditions change from `before` to `after`."""
+    """Yield the announcements for a change of conditions from `before` to `after`."""
     known = {each["type"]: each for each in before}
     for each in after:
         old = known.get(each["type"])

@@ -25,7 +25,7 @@ NOTE_CHARACTERS_MAX = 1_024
 
 
 class EventPoster:
-    """Posts. `identity`: of this operator; `wall`: the time of day."""
+    """Posts Events. `identity` names this operator, and `wall` tells the time of day."""
 
     def __init__(self, api: KubernetesApi, identity: str, wall: Callable[[], datetime]) -> None:
         self._api = api
@@ -33,7 +33,7 @@ class EventPoster:
         self.wall = wall
 
     async def post(self, about: Object, said: Iterable[Announcement]) -> None:
-        """Say all of it."""
+        """Log each announcement, and post it as an Event about the object."""
         for each in said:
             log = logger.warning if each.type == "Warning" else logger.info
             metadata = about["metadata"]
@@ -51,7 +51,7 @@ class EventPoster:
 
 
 def event(about: Object, said: Announcement, identity: str, now: datetime) -> Object:
-    """The Event's object."""
+    """Return the Event object for an announcement."""
     metadata = about["metadata"]
     words = "\n".join((metadata["uid"], said.reason, said.message, said.since))
     digest = hashlib.sha256(words.encode()).hexdigest()[:16]

@@ -29,7 +29,7 @@ class Kind:
 
     @property
     def group(self) -> str:
-        """The API group; empty for the core's."""
+        """The API group, which is empty for the core's."""
         return self.api_version.rpartition("/")[0]
 
     @property
@@ -37,7 +37,7 @@ class Kind:
         return self.api_version.rpartition("/")[2]
 
     def path(self, namespace: str | None, name: str | None = None) -> str:
-        """The path of an object, or of all in a namespace, or (None) in all namespaces.
+        """Return the path of an object, of all in a namespace, or for None of all in the cluster.
 
         Raises NotFound for a name that no object can have.
         """
@@ -47,7 +47,10 @@ class Kind:
 
 
 def _segment(name: str) -> str:
-    """Quoting alone is not enough: the API server unquotes a path before it takes it apart."""
+    """Quote a name for a path, or raise NotFound if no object can have it.
+
+    Quoting alone is not enough, because the API server unquotes a path before it takes it apart.
+    """
     if name in ("", ".", "..") or "/" in name or "%" in name:
         raise NotFound(404, "InvalidName", f"{name!r} is no name of an object")
     return quote(name, safe="")
@@ -78,24 +81,24 @@ KINDS: Final = {
 
 
 def kind_of(body: Object) -> Kind:
-    """The kind of an object that says its own. Raises KeyError."""
+    """Return the kind that an object names. Raises KeyError."""
     kind = KINDS[body["kind"]]
     assert kind.api_version == body["apiVersion"], f"{body['kind']} of {body['apiVersion']}"
     return kind
 
 
 def new_object(kind: str, metadata: Object, **members: object) -> Object:
-    """An object of this kind. `members` are its `spec`, or what the kind has in place of one."""
+    """Return an object of this kind. `members` are its `spec`, or what the kind has instead."""
     return {"apiVersion": KINDS[kind].api_version, "kind": kind, "metadata": metadata, **members}
 
 
 def is_ending(body: Object) -> bool:
-    """Whether the object was deleted, and only waits for its finalizers or its containers."""
+    """Return whether the object was deleted, and only waits for its finalizers or containers."""
     return "deletionTimestamp" in body["metadata"]
 
 
 def is_live(pod: Object) -> bool:
-    """Whether the pod has neither been deleted nor ended."""
+    """Return whether the pod has neither been deleted nor ended."""
     return not is_ending(pod) and pod.get("status", {}).get("phase") not in ("Succeeded", "Failed")
 
 
@@ -105,7 +108,7 @@ def has_labels(body: Object, labels: dict[str, str]) -> bool:
 
 
 def controller(body: Object) -> Object | None:
-    """The reference to the object whose child this is."""
+    """Return the reference to the object whose child this is, if there is one."""
     owners: Iterable[Object] = body["metadata"].get("ownerReferences", ())
     return next((each for each in owners if each.get("controller")), None)
 

@@ -87,7 +87,10 @@ def _summary(body: Object, now: datetime) -> Condition | None:
 
 
 def _is_schedule(body: Object) -> bool:
-    """Like a CronJob, a schedule is done once it is accepted, however its runs go."""
+    """Return whether the object is a schedule.
+
+    Like a CronJob, that is done once it is accepted, however its runs go.
+    """
     return "schedule" in body.get("spec", {})
 
 

@@ -53,9 +53,9 @@ class Seen:
 
 
 def awaited_holder(lease: Object | None, identity: str, seen: Seen | None, now: float) -> str:
-    """Who holds the Lease and must be waited for. Empty: it is free, or its holder is silent.
+    """Return the holder that must be waited for, or "" if the Lease is free or its holder silent.
 
-    `seen`: what was known before of this very version of it.
+    `seen` is what was known before of this very version of the Lease.
     """
     spec = (lease or {}).get("spec", {})
     holder: str = spec.get("holderIdentity") or ""
@@ -65,7 +65,7 @@ def awaited_holder(lease: Object | None, identity: str, seen: Seen | None, now: 
 
 
 def seen_now(lease: Object | None, before: Seen | None, now: float) -> Seen | None:
-    """What is known of the Lease, with what was just read of it."""
+    """Return since when the Lease has had the version that was just read."""
     if lease is None:
         return None
     version = lease["metadata"]["resourceVersion"]
@@ -73,7 +73,7 @@ def seen_now(lease: Object | None, before: Seen | None, now: float) -> Seen | No
 
 
 def taken(lease: Object | None, namespace: str, name: str, identity: str, time: str) -> Object:
-    """The Lease with oneself as its holder. `time` in RFC 3339 with microseconds."""
+    """Return the Lease with `identity` as its holder. `time` is in RFC 3339 with microseconds."""
     body = copy.deepcopy(lease) or new_object("Lease", {"name": name, "namespace": namespace})
     spec = body.setdefault("spec", {})
     if spec.get("holderIdentity") != identity:
@@ -111,11 +111,14 @@ class LeaseHolder:
         return self._held is not None
 
     def may_work(self) -> bool:
-        """Whether no other can have taken it by now. False in an operator that was frozen."""
+        """Return whether no other can have taken the Lease by now.
+
+        That is false in an operator that was frozen.
+        """
         return self._held is not None and self._now() - self._renewed < RENEW_SECONDS_MAX
 
     async def acquire(self) -> None:
-        """Return when it is held, however long that takes."""
+        """Wait until the Lease is held, however long that takes."""
         seen: Seen | None = None
         said = ""
         while self._held is None:
@@ -138,7 +141,7 @@ class LeaseHolder:
         logger.info("holds the Lease %s/%s as %s", self._namespace, self._name, self._identity)
 
     async def keep(self) -> None:
-        """Renew it as long as that goes well. Raises LeaseLost, and never returns."""
+        """Renew the Lease for as long as that works. Raises LeaseLost, and never returns."""
         while True:
             await asyncio.sleep(ROUND_SECONDS)
             left = self._renewed + RENEW_SECONDS_MAX - self._now()
@@ -154,7 +157,7 @@ class LeaseHolder:
                 raise LeaseLost(f"could not be renewed for {RENEW_SECONDS_MAX:g} s")
 
     async def release(self) -> None:
-        """Give it up, so that another need not wait. To be called when all work has ended."""
+        """Give the Lease up, so that another need not wait. Call it when all work has ended."""
         if self._held is None:
             return
         self._held = None
@@ -168,7 +171,7 @@ class LeaseHolder:
             logger.info("the Lease was not given up, and will run out: %s", error)
 
     async def _write(self, lease: Object | None) -> None:
-        """Raises ApiError. What is counted from is the time before the request."""
+        """Take or renew the Lease, counting from the time before the request. Raises ApiError."""
         asked = self._now()
         time = time_text(self._wall(), "microseconds")
         body = taken(lease, self._namespace, self._name, self._identity, time)
@@ -177,7 +180,7 @@ class LeaseHolder:
         self._renewed = asked
 
     async def _read_again(self) -> None:
-        """Somebody has written it. Raises LeaseLost where it is another's, or was restored."""
+        """Read the Lease after a conflict. Raises LeaseLost if it is another's, or was restored."""
         try:
             lease: Any = await self._api.get("Lease", self._namespace, self._name)
         except ApiError as error:

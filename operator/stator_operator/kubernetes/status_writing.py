@@ -25,14 +25,17 @@ _DERIVED = (NAMES_VALID, RECONCILING, STALLED)
 
 @dataclass(frozen=True, slots=True)
 class StatusWriter:
-    """What statuses are written with. One for the process."""
+    """Writes statuses. The process has one."""
 
     api: KubernetesApi
     poster: EventPoster
     metrics: Metrics
 
     async def write(self, body: Object, status: Object) -> None:
-        """Have the object's status be this. It may have gone meanwhile. Raises ApiError."""
+        """Write an object's status, unless it is unchanged or the object is gone.
+
+        Raises ApiError.
+        """
         own = body["metadata"]
         given = [each for each in status["conditions"] if each["type"] not in _DERIVED]
         conditions = self._with_names(body, given)
@@ -50,7 +53,7 @@ class StatusWriter:
             return  # It has gone; another of its name has a reconcile of its own.
 
     def _with_names(self, body: Object, conditions: list[Object]) -> list[Object]:
-        """An object of any kind has one more condition while its spec has an invalid name."""
+        """Add the condition NamesValid to any object whose spec has an invalid name."""
         if not (invalid := invalid_names(body)):
             return conditions
         said = Condition(NAMES_VALID, False, "InvalidName", "; ".join(invalid))

@@ -26,24 +26,30 @@ log = logging.getLogger(__name__)
 
 
 def audience_of(namespace: str, pool: str) -> str:
-    """Each pool has its own, so that no pool can use a token that it was shown at another."""
+    """Return the audience of a pool's tokens.
+
+    Each pool has its own, so that none can use at another pool a token that it was shown.
+    """
     return f"stator:{namespace}/{pool}"
 
 
 @dataclass(frozen=True, slots=True)
 class Issuer:
-    """`name` is its URL without `https://`, as IAM names a provider. `jwks` is JSON."""
+    """An issuer of tokens.
+
+    `name` is its URL without `https://`, as IAM names a provider. `jwks` is JSON.
+    """
 
     name: str
     jwks: str
 
     def provider(self, namespace: str, pool: str) -> dict[str, Any]:
-        """As it is declared under `name`."""
+        """Return the provider as it is declared to a pool under `name`."""
         return {"audiences": [audience_of(namespace, pool)], "jwks": self.jwks}
 
 
 class TokenIssuer:
-    """One for the operator's process."""
+    """Caches the cluster's issuer. The operator's process has one."""
 
     def __init__(self, api: KubernetesApi, clock: Callable[[], float] = elapsed) -> None:
         self._api = api
@@ -52,7 +58,10 @@ class TokenIssuer:
         self._renew_at = float("-inf")
 
     async def current(self) -> Issuer | None:
-        """None: the cluster tells of none. Raises ApiError while it has never answered."""
+        """Return the issuer, or None if the cluster names none.
+
+        Raises ApiError while the API server has never answered.
+        """
         if self._clock() < self._renew_at:
             return self._known
         try:

@@ -32,7 +32,7 @@ class WatchFreshness:
         self._behind_since: dict[str, float] = {}
 
     def told(self, kind: str, body: Object, *, deleted: bool) -> None:
-        """A watch has told of an object."""
+        """Note that a watch has reported an object."""
         self._last_word[kind] = self._clock()
         self._metrics.watched(kind)
         metadata = body["metadata"]
@@ -42,7 +42,7 @@ class WatchFreshness:
             self._told[kind][metadata["uid"]] = metadata.get("generation", 0)
 
     def listed(self, kind: str, bodies: Iterable[Object]) -> None:
-        """A list has shown these objects, and no others."""
+        """Note that a list has shown exactly these objects."""
         shown = {each["metadata"]["uid"]: each["metadata"].get("generation", 0) for each in bodies}
         if shown != self._told[kind]:  # After a restore of etcd, generations are lower.
             self._behind_since.setdefault(kind, self._clock())
@@ -50,14 +50,14 @@ class WatchFreshness:
             self._behind_since.pop(kind, None)
 
     def dead(self) -> list[str]:
-        """The kinds whose watch is dead."""
+        """Return the kinds whose watch is dead."""
         now = self._clock()
         return sorted(
             kind for kind, since in self._behind_since.items() if now - since >= BEHIND_SECONDS_MAX
         )
 
     def measure(self) -> None:
-        """Write the metrics down, as they are now."""
+        """Update the metrics of the watches."""
         now = self._clock()
         for kind, last in self._last_word.items():
             self._metrics.watch_ages[kind] = now - last

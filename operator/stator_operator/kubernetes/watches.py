@@ -36,9 +36,9 @@ OWN_OBJECTS = f"{naming.NAME_LABEL}=stator"
 
 @dataclass(frozen=True, slots=True)
 class Watch:
-    """A kind that is watched. `concerned`: whom a change of such an object concerns.
+    """A kind that is watched. `concerned` returns the keys that a change of an object concerns.
 
-    `labels`: only objects with these; empty: all.
+    Only objects with `labels` are watched, or all if that is empty.
     """
 
     kind: str
@@ -47,7 +47,7 @@ class Watch:
 
 
 def itself(kind: str) -> Callable[[Object], Iterable[Key]]:
-    """A change concerns the object that has changed."""
+    """Return a `concerned` function that names only the object that has changed."""
 
     def concerned(body: Object) -> Iterable[Key]:
         yield Key(kind, body["metadata"]["namespace"], body["metadata"]["name"])
@@ -56,7 +56,7 @@ def itself(kind: str) -> Callable[[Object], Iterable[Key]]:
 
 
 def its_pool(body: Object) -> Iterable[Key]:
-    """A change of a pool's child concerns the pool, by its label: it may have lost its owner."""
+    """Yield the pool of a changed child. It goes by the label, since the owner may be lost."""
     pool = body["metadata"].get("labels", {}).get(naming.POOL_LABEL)
     if pool:
         yield Key("StoragePool", body["metadata"]["namespace"], pool)
@@ -65,7 +65,7 @@ def its_pool(body: Object) -> Iterable[Key]:
 def registry(
     watches: Iterable[Watch], wake: Callable[[Key], None], freshness: WatchFreshness
 ) -> kopf.OperatorRegistry:
-    """kopf's handlers: one for each kind."""
+    """Return kopf's handlers, one for each kind."""
     made = kopf.OperatorRegistry()
     kopf.on.login(registry=made)(_log_in)
     for watch in watches:
@@ -83,7 +83,7 @@ class _ConnectionInfo(kopf.ConnectionInfo):
 
 
 async def _log_in(**_: Any) -> kopf.ConnectionInfo:
-    """kopf reads files when it logs in, and never again: so a login is good for a while only."""
+    """Log in for a while only, because kopf reads the files at a login and never again."""
     found = await load_configuration()
     scheme, _space, token = found.api_key.get(AUTHORIZATION, "").partition(" ")
     return _ConnectionInfo(
@@ -117,7 +117,7 @@ def _add(
 
 
 def settings(watches: Iterable[Watch]) -> kopf.OperatorSettings:
-    """What kopf runs with."""
+    """Return the settings that kopf runs with."""
     made = kopf.OperatorSettings()
     made.scanning.disabled = True  # Nothing but what is named is looked for, nor may be.
     made.posting.enabled = False  # `events.py` posts Events.

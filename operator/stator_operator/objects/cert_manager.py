@@ -16,7 +16,7 @@ from stator_operator.resources.storage_pool import Pool
 
 
 def cert_manager_certificate(pool: Pool, name: str) -> Object:
-    """The Certificate of this name, for the Secret of the same name."""
+    """Return the Certificate of this name, for the Secret of the same name."""
     assert pool.tls.issuer is not None
     hours = round(pool.tls.lifetime_seconds / 3_600)
     spec = {

@@ -21,7 +21,10 @@ SCALE_DOWN = {
 
 
 def gateway_autoscaler(pool: Pool, scaling: GatewayScaling) -> Object:
-    """It goes by the gateway's own container: a mesh's sidecar has another budget."""
+    """Return the autoscaler.
+
+    It goes by the gateway's own container, because a mesh's sidecar has another budget.
+    """
     name = naming.gateway_name(pool.name)
     millicores = max(1, round(1_000 * scaling.target_cores))
     target = {"type": "AverageValue", "averageValue": f"{millicores}m"}

@@ -33,7 +33,7 @@ ACCESS_KEYS_PATH = "/etc/stator/access-keys"
 
 
 def gateway_deployment(pool: Pool) -> Object:
-    """The Deployment of the gateways."""
+    """Return the Deployment of the gateways."""
     own = pool.metadata(naming.gateway_name(pool.name), naming.GATEWAY)
     flags, ports = [], {"http": HTTP_PORT, "grpc": GRPC_PORT}
     if pool.region is not None:
@@ -45,7 +45,7 @@ def gateway_deployment(pool: Pool) -> Object:
 
 
 def _prefer_own_zones(pool: Pool, spec: Object) -> None:
-    """A cluster may have more zones than the pool, and a gateway there has no replica nearby.
+    """Have gateways prefer the pool's zones, because in another zone no replica is nearby.
 
     The spec's own preference for nodes, or its own spread over zones, replaces this.
     """
@@ -60,7 +60,7 @@ def _prefer_own_zones(pool: Pool, spec: Object) -> None:
 def serving_deployment(
     pool: Pool, own: Object, selector: dict[str, str], flags: list[str], ports: dict[str, int]
 ) -> Object:
-    """Pods of `stator gateway` with these further flags. `own` is the Deployment's metadata."""
+    """Return a Deployment of `stator gateway` with these further flags and the metadata `own`."""
     supervisor = f"{naming.supervisor_name(pool.name)}.{pool.namespace}.svc:{FRAMES_PORT}"
     arguments = [
         "gateway",

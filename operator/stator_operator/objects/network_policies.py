@@ -25,14 +25,17 @@ METRICS_RULE = {"ports": [tcp_port(HEALTH_PORT)]}
 
 
 def storage_policy(pool: Pool) -> Object:
-    """Frames come from the pool's own pods."""
+    """Return the storage pods' policy, which admits frames only from the pool's own pods."""
     senders = (naming.STORAGE, naming.GATEWAY, naming.SUPERVISOR)
     heard = from_components(pool, senders, FRAMES_PORT)
     return policy(pool, naming.storage_service_name(pool.name), naming.STORAGE, heard)
 
 
 def gateway_policy(pool: Pool) -> Object:
-    """Clients come from wherever the cluster lets them: their signatures say who they are."""
+    """Return the gateways' policy.
+
+    It admits clients from anywhere, because their signatures say who they are.
+    """
     clients = {"ports": [tcp_port(HTTP_PORT), tcp_port(GRPC_PORT)]}
     if pool.region is not None:  # Other Regions are known by their certificates.
         clients["ports"].append(tcp_port(REGION_PORT))
@@ -40,13 +43,13 @@ def gateway_policy(pool: Pool) -> Object:
 
 
 def from_components(pool: Pool, senders: tuple[str, ...], port: int) -> Object:
-    """An ingress rule: from these components of the pool."""
+    """Return an ingress rule that admits these components of the pool."""
     heard = [{"podSelector": {"matchLabels": naming.selector(pool.name, each)}} for each in senders]
     return {"from": heard, "ports": [tcp_port(port)]}
 
 
 def from_operator(pool: Pool, port: int) -> Object:
-    """An ingress rule: from the operator's pods, in its own namespace."""
+    """Return an ingress rule that admits the operator's pods from its own namespace."""
     namespace = {NAMESPACE_LABEL: pool.settings.operator_namespace}
     heard = {
         "namespaceSelector": {"matchLabels": namespace},
@@ -56,12 +59,12 @@ def from_operator(pool: Pool, port: int) -> Object:
 
 
 def policy(pool: Pool, name: str, component: str, *ingress: Object) -> Object:
-    """Pods of a component accept what these rules let in, and everybody who asks for metrics."""
+    """Return a component's policy, which admits these rules and everybody who asks for metrics."""
     pods = {"matchLabels": naming.selector(pool.name, component)}
     return ingress_policy(pool.metadata(name, component), pods, *ingress, METRICS_RULE)
 
 
 def ingress_policy(own: Object, pods: Object, *ingress: Object) -> Object:
-    """A NetworkPolicy with the metadata `own`, for the pods of this selector."""
+    """Return a NetworkPolicy with the metadata `own`, for the pods of this selector."""
     spec = {"podSelector": pods, "policyTypes": ["Ingress"], "ingress": list(ingress)}
     return new_object("NetworkPolicy", own, spec=spec)

@@ -13,7 +13,7 @@ from stator_operator.resources.storage_pool import Pool
 
 
 def storage_budget(pool: Pool, staying: int) -> Object:
-    """So many storage pods must go on serving (`disruption.pods_to_stay`).
+    """Return the budget that keeps so many storage pods serving (`disruption.pods_to_stay`).
 
     Not `maxUnavailable`: Kubernetes takes that from the StatefulSets of the pods that exist, so a
     zone whose only pod has just gone would not be missed. A budget cannot have both, and the null

@@ -20,7 +20,7 @@ POOL_KEY_PATH = "/etc/stator/pool-key"
 
 
 def with_archive(pool: Pool, spec: Object) -> Object:
-    """The Secrets are optional: a pod that lacks one serves, and says what is missing."""
+    """Add the archive. Its Secrets are optional: a pod that lacks one serves, and says so."""
     if (archive := pool.archive) is None:
         return spec
     (container,) = spec["containers"]
@@ -43,7 +43,10 @@ def with_archive(pool: Pool, spec: Object) -> Object:
 
 
 def with_encryption(pool: Pool, spec: Object) -> Object:
-    """The Secret is optional: a pod that needs it and lacks it ends, and says what it lacks."""
+    """Add the keys.
+
+    Their Secret is optional: a pod that needs it and lacks it ends, and says so.
+    """
     if (encryption := pool.encryption) is None:
         return spec
     (container,) = spec["containers"]
@@ -61,7 +64,7 @@ def with_encryption(pool: Pool, spec: Object) -> Object:
 
 
 def with_region(pool: Pool, spec: Object) -> Object:
-    """The Secret is optional: a pod that lacks it serves its own Region's clients."""
+    """Add the Region. Its Secret is optional: a pod that lacks it serves its own clients."""
     if (region := pool.region) is not None:
         (container,) = spec["containers"]
         container["args"] += [f"--own-region={region['name']}", f"--region-tls={REGION_TLS_PATH}"]
@@ -70,9 +73,12 @@ def with_region(pool: Pool, spec: Object) -> Object:
 
 
 def with_pool_key(pool: Pool, spec: Object) -> Object:
-    """Storage pods never get the key. While its Secret is missing, a running pod keeps it."""
+    """Add the pool key, which storage pods never get.
+
+    While its Secret is missing, a running pod keeps it.
+    """
     (container,) = spec["containers"]
-    # A variable and not `--pool-key`, so that the image of an earlier release passes over it.
+    # This is a variable and not `--pool-key`, so that an older image ignores it.
     file = f"{POOL_KEY_PATH}/{POOL_KEY_ENTRY}"
     container["env"].append({"name": "STATOR_POOL_KEY_FILE", "value": file})
     mount_secret(spec, naming.pool_key_secret_name(pool.name), POOL_KEY_PATH)

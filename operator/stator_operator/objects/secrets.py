@@ -25,19 +25,19 @@ NEVER_PRUNED = {
 
 
 def authority_secret(pool: Pool, data: dict[str, bytes], annotations: dict[str, str]) -> Object:
-    """The authorities' keys."""
+    """Return the Secret with the authorities' keys."""
     own = pool.metadata(naming.authority_secret_name(pool.name), SECURITY)
     return _secret({**own, "annotations": NEVER_PRUNED | annotations}, "Opaque", data)
 
 
 def tls_secret(pool: Pool, data: dict[str, bytes], annotations: dict[str, str]) -> Object:
-    """What pods mount."""
+    """Return the Secret with the certificate that pods mount."""
     own = pool.metadata(naming.tls_secret_name(pool.name), SECURITY)
     return _secret({**own, "annotations": NEVER_PRUNED | annotations}, "kubernetes.io/tls", data)
 
 
 def access_keys_secret(pool: Pool, text: str) -> Object:
-    """Who may sign requests."""
+    """Return the Secret with the keys that may sign requests."""
     own = pool.metadata(naming.access_keys_secret_name(pool.name), SECURITY)
     del own["ownerReferences"]
     own["annotations"] = dict(NEVER_PRUNED)
@@ -45,7 +45,7 @@ def access_keys_secret(pool: Pool, text: str) -> Object:
 
 
 def pool_key_secret(pool: Pool, text: bytes) -> Object:
-    """What seals the account."""
+    """Return the Secret with the key that seals the account."""
     own = pool.metadata(naming.pool_key_secret_name(pool.name), SECURITY)
     del own["ownerReferences"]
     own["annotations"] = dict(NEVER_PRUNED)
@@ -53,7 +53,7 @@ def pool_key_secret(pool: Pool, text: bytes) -> Object:
 
 
 def key_secret(key: Object, name: str, entries: dict[str, str]) -> Object:
-    """A new key of an AccessKey. It goes with that object."""
+    """Return the Secret for a new key of an AccessKey. It is deleted with that object."""
     own = key["metadata"]
     made = {
         "name": name,
@@ -65,7 +65,10 @@ def key_secret(key: Object, name: str, entries: dict[str, str]) -> Object:
 
 
 def team_secret(namespace: str, name: str, entries: dict[str, str]) -> Object:
-    """A team's endpoint and key. It has no owner, because the pool is in another namespace."""
+    """Return the Secret with a team's endpoint and key.
+
+    It has no owner, because the pool is in another namespace.
+    """
     own = {"name": name, "namespace": namespace, "labels": dict(naming.TEAM_SECRET_LABELS)}
     return _secret(own, "Opaque", {entry: text.encode() for entry, text in entries.items()})
 

@@ -17,12 +17,15 @@ _PASSED_ON = ("type", "loadBalancerClass", "loadBalancerSourceRanges", "external
 
 
 def storage_service(pool: Pool) -> Object:
-    """The headless Service of all storage pods, those too that are not ready: peers need them."""
+    """Return the headless Service of all storage pods.
+
+    It includes those that are not ready, because their peers need them.
+    """
     return headless_service(pool, naming.storage_service_name(pool.name), naming.STORAGE)
 
 
 def headless_service(pool: Pool, name: str, component: str) -> Object:
-    """The name under which the pods of a component are found for frames."""
+    """Return a Service under which the pods of a component are found for frames."""
     spec = {
         "clusterIP": "None",
         "publishNotReadyAddresses": True,
@@ -46,7 +49,7 @@ def gateway_service(pool: Pool) -> Object:
 def clients_service(
     pool: Pool, own: Object, selector: dict[str, str], ports: dict[str, int], tls_secret: str | None
 ) -> Object:
-    """Where clients connect: a pod of their own zone, if there is one."""
+    """Return a Service for clients, which prefers a pod of their own zone."""
     protocols = PLAIN_PROTOCOLS if tls_secret is None else TLS_PROTOCOLS
     spec = {
         "type": "ClusterIP",
@@ -59,7 +62,7 @@ def clients_service(
 
 
 def region_service(pool: Pool, region: Region) -> Object:
-    """Where other Regions connect. It is apart, so that the clients' ports stay inside."""
+    """Return the Service for other Regions. It is apart, so that the clients' ports stay inside."""
     wanted = region["service"]
     own = pool.metadata(naming.region_service_name(pool.name), naming.GATEWAY)
     selector = naming.selector(pool.name, naming.GATEWAY)
@@ -84,7 +87,10 @@ def _exposed(service: Object, wanted: Object, node_ports: Object) -> Object:
 
 
 def _families(pool: Pool) -> Object:
-    """Not for headless Services: peers are to find each pod at one address."""
+    """Return the IP family policy.
+
+    Headless Services lack it, so that peers find each pod at one address.
+    """
     return {} if pool.ip_family_policy is None else {"ipFamilyPolicy": pool.ip_family_policy}
 
 

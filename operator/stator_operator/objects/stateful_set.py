@@ -39,7 +39,7 @@ NODE_DEFAULT_BYTES = 1152 * 2**20  # what a node sizes its cache for if it is to
 
 
 def stateful_set(pool: Pool, zone: str, pods: int) -> Object:
-    """The StatefulSet of a zone."""
+    """Return the StatefulSet of a zone."""
     name = naming.stateful_set_name(pool.name, zone)
     own = pool.metadata(name, naming.STORAGE)
     own["labels"][naming.ZONE_LABEL] = zone
@@ -112,19 +112,19 @@ def _memory_variables(pool: Pool) -> list[Object]:
 
 
 def _pod_info() -> Object:
-    """What the pod's process reads of its own annotations. Kubelets keep it up to date."""
+    """Return the volume from which a pod reads its own annotations. Kubelets keep it up to date."""
     field = {"fieldPath": f"metadata.annotations['{naming.FENCED_ANNOTATION}']"}
     items = [{"path": FENCE_FILE, "fieldRef": field}]
     return {"name": POD_INFO, "downwardAPI": {"items": items}}
 
 
 def seeds(pool: Pool) -> str:
-    """Where every storage pod of a pool is found."""
+    """Return the address under which every storage pod of a pool is found."""
     return f"{naming.storage_service_name(pool.name)}.{pool.namespace}.svc:{FRAMES_PORT}"
 
 
 def volume_claim(pool: Pool, size: str, labels: dict[str, str]) -> Object:
-    """The claim of a pod's data."""
+    """Return the claim of a pod's data."""
     spec: Object = {
         "accessModes": ["ReadWriteOnce"],
         "resources": {"requests": {"storage": size}},

@@ -48,7 +48,7 @@ KINESIS_PATH = "/etc/stator/kinesis-credentials"
 
 
 def supervisor_deployment(pool: Pool) -> Object:
-    """The Deployment of the supervisors."""
+    """Return the Deployment of the supervisors."""
     own = pool.metadata(naming.supervisor_name(pool.name), naming.SUPERVISOR)
     selector = naming.selector(pool.name, naming.SUPERVISOR)
     spec = _pod(pool)
@@ -66,7 +66,7 @@ def supervisor_deployment(pool: Pool) -> Object:
 
 
 def supervisor_set(pool: Pool) -> Object:
-    """The StatefulSet of one supervisor with a volume, of the size and class that `pool` has."""
+    """Return the StatefulSet of one supervisor with a volume of the size and class of `pool`."""
     name = naming.supervisor_name(pool.name)
     own = pool.metadata(name, naming.SUPERVISOR)
     selector = naming.selector(pool.name, naming.SUPERVISOR)
@@ -121,7 +121,10 @@ def _pod(pool: Pool) -> Object:
 
 
 def _add_kinesis(spec: Object, kinesis: Kinesis) -> None:
-    """Storage pods get the key from the supervisor. One that lacks it ends, and says so."""
+    """Add Kinesis' endpoint and key.
+
+    Storage pods get the key from the supervisor. A supervisor that lacks it ends, and says so.
+    """
     (only,) = spec["containers"]
     only["args"].append(f"--kinesis-endpoint={kinesis['endpoint']}")
     only["args"].append(f"--kinesis-credentials={KINESIS_PATH}")
@@ -129,7 +132,10 @@ def _add_kinesis(spec: Object, kinesis: Kinesis) -> None:
 
 
 def _mount_prices(spec: Object, config_map: str) -> None:
-    """Optional: the supervisor steers without prices, and reads them when they come."""
+    """Mount the prices as optional.
+
+    The supervisor works without them, and reads them when they come.
+    """
     (only,) = spec["containers"]
     only["args"].append(f"--prices={PRICES_PATH}/prices.toml")
     only["volumeMounts"].append({"name": "prices", "mountPath": PRICES_PATH, "readOnly": True})
@@ -137,12 +143,15 @@ def _mount_prices(spec: Object, config_map: str) -> None:
 
 
 def supervisor_service(pool: Pool) -> Object:
-    """Where gateways find the leader. Only it listens, so they need not wait for Kubernetes."""
+    """Return the Service at which gateways find the leader.
+
+    Only that listens, so they need not wait for Kubernetes.
+    """
     return headless_service(pool, naming.supervisor_name(pool.name), naming.SUPERVISOR)
 
 
 def supervisor_policy(pool: Pool) -> Object:
-    """Gateways bring what clients ask of tables; the operator asks, and says what is wanted."""
+    """Return the supervisors' policy, which admits the gateways and the operator."""
     name = naming.supervisor_name(pool.name)
     frames = from_components(pool, (naming.GATEWAY,), FRAMES_PORT)
     return policy(pool, name, naming.SUPERVISOR, frames, from_operator(pool, OPERATOR_PORT))

@@ -38,7 +38,7 @@ class PoolView:
 
 @dataclass(frozen=True, slots=True)
 class WritePartition:
-    """Have the object be there, and its status be this. `is_new`: it is made or taken over."""
+    """Write a Partition and its status. `is_new` says that the object is made or taken over."""
 
     body: Object
     status: Object
@@ -47,7 +47,7 @@ class WritePartition:
 
 @dataclass(frozen=True, slots=True)
 class RemovePartition:
-    """The partition is no more."""
+    """Delete the object of a partition that is gone."""
 
     name: str
     uid: str
@@ -59,7 +59,7 @@ Action = WritePartition | RemovePartition
 def plan(
     pool: PoolView, lines: list[Object], present: Mapping[str, Object], now: str
 ) -> list[Action]:
-    """What to write now. `present`: objects by name; `now`: a time in RFC 3339."""
+    """Return what to write now. `present` has the objects by name, and `now` is in RFC 3339."""
     made: list[Action] = []
     changed: list[Action] = []
     names = set()
@@ -84,7 +84,10 @@ def plan(
 
 
 def _is_owned(found: Object, pool: PoolView) -> bool:
-    """A restored object has no owner, and would outlast its pool."""
+    """Return whether the pool owns the object.
+
+    A restored one has no owner, and would outlast it.
+    """
     return any(each["uid"] == pool.uid for each in found["metadata"].get("ownerReferences", ()))
 
 
@@ -103,13 +106,13 @@ def plan_without_supervisor(present: Mapping[str, Object], now: str) -> list[Wri
 
 
 def is_behind(actions: list[Action]) -> bool:
-    """Whether a round was too short for the objects that are to be made, or to go."""
+    """Return whether a round was too short for the objects that are to be made or deleted."""
     last = actions[-1] if len(actions) == WRITES_MAX else None
     return isinstance(last, RemovePartition) or (last is not None and last.is_new)
 
 
 def partition_body(pool: PoolView, line: Object) -> Object:
-    """The object of a partition, without its status. Its pool takes it along."""
+    """Return the object of a partition, without its status. It is deleted with its pool."""
     table, _, index = line["table"].removesuffix(DELETED_MARK).partition("/")
     spec: Object = {
         "pool": pool.name,
@@ -130,7 +133,7 @@ def partition_body(pool: PoolView, line: Object) -> Object:
 def partition_status(
     pool: PoolView, line: Object, before: Object, generation: int, now: str
 ) -> Object:
-    """The status. It is `before` to the letter where nothing that matters has changed."""
+    """Return a partition's status. It is exactly `before` if nothing that matters has changed."""
     start, end = (int(place, 16) for place in line["range"])
     status: Object = {
         "range": {"start": f"{start:016x}", "end": f"{end - 1:016x}"},

@@ -36,7 +36,7 @@ UNKNOWN_SECONDS = 60.0  # without a supervisor; a takeover is not worth two writ
 
 @dataclass(slots=True)
 class _Known:
-    """The objects of a pool as they were read, and written since. `pool_uid`: of which pool."""
+    """The objects of the pool with `pool_uid`, as they were read and written since."""
 
     pool_uid: str
     objects: dict[str, Object]
@@ -45,7 +45,7 @@ class _Known:
 
 @dataclass(slots=True)
 class PartitionPublisher:
-    """`wall`: the time of day, as statuses have it."""
+    """Publishes the partitions of all pools. `wall` tells the time of day, as statuses have it."""
 
     api: KubernetesApi
     observer: Observer
@@ -55,7 +55,7 @@ class PartitionPublisher:
     _unheard_since: dict[PoolName, datetime] = field(default_factory=dict)
 
     async def once(self, namespace: str, pool: str) -> float:
-        """One round for a pool. Raises ApiError, SupervisorAway and SupervisorRefused."""
+        """Run one round for a pool. Raises ApiError, SupervisorAway and SupervisorRefused."""
         body = await self.api.get("StoragePool", namespace, pool)
         supervisor = await self.observer.supervisor(namespace, pool)
         if body is None or is_ending(body):
@@ -88,7 +88,7 @@ class PartitionPublisher:
         return BEHIND_SECONDS if is_behind(actions) else ROUND_SECONDS
 
     async def _without_supervisor(self, view: PoolView) -> None:
-        """Once this has lasted, the objects say that nobody knows how their partitions are."""
+        """Make the partitions' conditions Unknown, once no supervisor has answered for long."""
         now = self.wall()
         since = self._unheard_since.setdefault((view.namespace, view.name), now)
         if (now - since).total_seconds() >= UNKNOWN_SECONDS:
@@ -97,7 +97,7 @@ class PartitionPublisher:
                 await self._write(known, action)
 
     async def _pods(self, namespace: str, pool: str, nodes: list[Object]) -> dict[str, str]:
-        """The names of pods by the ids of the nodes that run in them."""
+        """Return the names of pods by the ids of the nodes that run in them."""
         found = await self.observer.pods(namespace, naming.selector(pool, naming.STORAGE))
         names = {
             address: each["metadata"]["name"] for each in found for address in _addresses(each)
@@ -106,7 +106,7 @@ class PartitionPublisher:
         return {node_id: names[host] for node_id, host in hosts.items() if host in names}
 
     async def _objects(self, view: PoolView) -> _Known:
-        """The objects of a pool, as far as they are remembered."""
+        """Return the objects of a pool from memory, or read them again if that is due."""
         now = asyncio.get_running_loop().time()
         known = self._known.get((view.namespace, view.name))
         fresh = known is not None and now - known.read_at < READ_AGAIN_SECONDS
@@ -132,13 +132,16 @@ class PartitionPublisher:
 
 
 def _needed(body: Object) -> Object:
-    """What is remembered of an object. Its managed fields alone are several times as large."""
+    """Return what is remembered of an object.
+
+    Its managed fields alone are several times as large.
+    """
     metadata = {key: body["metadata"][key] for key in ("name", "namespace", "uid", "generation")}
     metadata["ownerReferences"] = body["metadata"].get("ownerReferences", [])
     return {"metadata": metadata, "status": body.get("status", {})}
 
 
 def _addresses(pod: Object) -> list[str]:
-    """One of each family that the cluster has."""
+    """Return a pod's addresses, one of each IP family that the cluster has."""
     status = pod.get("status", {})
     return [status.get("podIP"), *(each["ip"] for each in status.get("podIPs", ()))]

@@ -14,7 +14,7 @@ SHARE: Final = 0.1
 
 
 def shown_statistics(found: Mapping[str, int], before: Mapping[str, int]) -> dict[str, int]:
-    """All as they are, as soon as one has moved by a tenth; until then all as they were."""
+    """Return the present statistics once one has moved by a tenth, and until then the old ones."""
     for name, value in found.items():
         old = before.get(name)
         if old is None or abs(value - old) > SHARE * old:

@@ -73,7 +73,7 @@ class Outcome:
 
 @dataclass(frozen=True, slots=True)
 class Writer:
-    """What writes are made with. One for the process; `operator_process.py` makes it."""
+    """Carries out plans. `operator_process.py` makes one for the process."""
 
     api: KubernetesApi
     applied: Applied
@@ -86,7 +86,7 @@ class Writer:
         present: Children,
         supervisor: SupervisorAddress | None,
     ) -> Outcome:
-        """Do all of it, but for what is refused. Raises ApiError."""
+        """Carry out the actions, except those that are refused. Raises ApiError."""
         outcome = Outcome()
         for action in actions:
             refused = None
@@ -116,7 +116,7 @@ class Writer:
         return Dropping(self.api, self.supervisors, supervisor, namespace)
 
     async def set_zones(self, pool: Object, zones: list[str]) -> None:
-        """Raises ApiError; Conflict where the pool has changed meanwhile."""
+        """Write the zones into the spec. Raises ApiError, and Conflict if the pool has changed."""
         await self.api.merge_if_unchanged(pool, {"spec": {"zones": zones}})
 
     async def note(self, pool: Object, annotation: str, value: str) -> None:
@@ -211,7 +211,7 @@ class Writer:
         return None
 
     async def _restart(self, key: Key, action: RestartPod) -> Waiting | None:
-        """By eviction, so that it counts with those of others: one pod of the pool at a time."""
+        """Restart a pod by eviction, so that the budget keeps all evictions to one at a time."""
         if action.at_once:
             await self.api.delete("Pod", key.namespace, action.name, action.uid, at_once=True)
             return None
@@ -233,7 +233,7 @@ class Writer:
 
 
 def write_refused(error: Refused | WebhookFails) -> Waiting:
-    """A write that a role, a policy, a quota or a webhook is in the way of. The API says which."""
+    """Return the reason for a write that a role, a policy, a quota or a webhook has refused."""
     if isinstance(error, RoleLacksRule):
         return Waiting(
             Reason.ROLE_LACKS_RULE,
@@ -244,7 +244,7 @@ def write_refused(error: Refused | WebhookFails) -> Waiting:
 
 
 def _cannot_grow(action: GrowClaim, claim: Object, refused: Refused) -> Waiting:
-    """Why a claim does not grow, and what to do. One without a volume only has to wait for it."""
+    """Return why a claim does not grow, and what to do. One without a volume only has to wait."""
     if claim.get("status", {}).get("phase") == "Pending":
         text = f"claim {action.name} grows to {action.size} when it has a volume"
         return Waiting(Reason.VOLUMES_GROW, text)

@@ -23,7 +23,10 @@ PURGED_EARLY: Final = "PurgedEarly"
 async def sync_deleted_tables(
     pool: Pool, found: PoolObservation, supervisors: Leaders, poster: EventPoster
 ) -> bool:
-    """Return False if the supervisor has yet to be told."""
+    """Send the period and the teams, and post early purges.
+
+    Return False if the supervisor has yet to be told.
+    """
     facts, spec = found.facts or {}, found.body["spec"]
     said = facts.get("deleted_tables")
     if said is None or found.supervisor is None or facts["cluster_id"] != pool.cluster_id:

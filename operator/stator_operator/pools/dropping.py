@@ -19,7 +19,10 @@ logger = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Dropping:
-    """`supervisor` writes the audit. If it is None, a deletion is only logged."""
+    """Deletes claims and pools.
+
+    `supervisor` writes the audit. If it is None, a deletion is only logged.
+    """
 
     api: KubernetesApi
     supervisors: Leaders
@@ -27,7 +30,9 @@ class Dropping:
     namespace: str
 
     async def drop_volume(self, evidence: VolumeEvidence) -> None:
-        """Raises ApiError. After SupervisorAway or SupervisorRefused, the claim is still there.
+        """Delete a claim.
+
+        Raises ApiError. After SupervisorAway or SupervisorRefused, the claim is still there.
 
         The audit comes first, because an operator that is killed would not make up for it.
         """
@@ -38,7 +43,10 @@ class Dropping:
         )
 
     async def drop_pool(self, pool: Object, evidence: Iterable[PoolEmptied]) -> None:
-        """Raises as `drop_volume` does, and Conflict if a Table has just taken the pool over."""
+        """Delete a pool and its claims.
+
+        Raises as `drop_volume` does, and Conflict if a Table has just taken the pool over.
+        """
         # The chart protects a pool that has tables, and the dead letters may still be there.
         allowed = {"metadata": {"annotations": {naming.ALLOW_DELETION_ANNOTATION: "true"}}}
         await self.api.merge_if_unchanged(pool, allowed)
@@ -49,7 +57,10 @@ class Dropping:
         logger.warning("pool %s/%s is deleted, because its table is gone", self.namespace, name)
 
     async def _audit(self, evidence: VolumeEvidence) -> None:
-        """A claim without a volume is left out: the control store may be waiting for its pod."""
+        """Have the supervisor audit a deletion.
+
+        A claim without a volume is left out, because the control store may be waiting for its pod.
+        """
         if self.supervisor is None or isinstance(evidence, NeverProvided):
             return
         members = {
@@ -61,5 +72,5 @@ class Dropping:
         try:
             await self.supervisors.ask(self.supervisor, "POST", "/v1/deletions", members)
         except SupervisorRefused as refused:
-            if refused.status != HTTPStatus.NOT_FOUND:  # Releases up to 0.4.0 lack this route.
+            if refused.status != HTTPStatus.NOT_FOUND:  # 0.4.0 and earlier lack this route.
                 raise

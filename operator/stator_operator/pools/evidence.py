@@ -19,7 +19,7 @@ NOBODY_ANSWERS = "the supervisor does not answer"
 
 @dataclass(frozen=True, slots=True)
 class VolumeEvidence(Evidence):
-    """Holds for one claim, and not for a later one of its name."""
+    """The evidence for deleting one claim. It does not hold for a later claim of that name."""
 
     claim: str
     uid: str
@@ -142,7 +142,7 @@ def _cause(claim: ObservedClaim, pod: ObservedPod, observed: ObservedPool) -> Vo
 
 
 def is_excluded(claim: ObservedClaim, observed: ObservedPool) -> bool:
-    """Whether the volume is that of a node which a quorum recovery has excluded."""
+    """Return whether the volume is that of a node which a quorum recovery has excluded."""
     pod = observed.pod_called(claim.pod_name)
     if pod is None or claim.is_unprovided:
         return False
@@ -169,7 +169,10 @@ def lack_of_majority(claim: ObservedClaim, observed: ObservedPool) -> str | None
 
 
 def lack_of_leaders(observed: ObservedPool) -> str | None:
-    """A partition that no running node tells of may have its only copy on any silent volume."""
+    """Return why a volume must stay while partitions may have no leader.
+
+    A partition that no running node reports may have its only copy on any silent volume.
+    """
     if observed.leaderless is None:
         return NOBODY_ANSWERS
     return f"{observed.leaderless} partitions have no leader" if observed.leaderless else None

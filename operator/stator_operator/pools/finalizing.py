@@ -55,7 +55,7 @@ async def finalize(
 
 
 def level_conditions(level: int, newest: int) -> tuple[Condition, ...]:
-    if newest == FIRST:  # The pool runs a release that has no levels.
+    if newest == FIRST:  # The pool runs an older version without format levels.
         return ()
     if level >= newest:
         return (Condition(FINALIZED, True, "NewestFormat", f"the data has format level {level}"),)
@@ -74,7 +74,10 @@ def _path(pool: Pool) -> str:
 
 
 def _as_last_reported(found: PoolObservation) -> tuple[Condition, ...]:
-    """The chart's guard against a rollback reads the condition, also of a pool that is down."""
+    """Return the condition as it was last reported.
+
+    The chart's guard against a rollback reads it, even of a pool that is down.
+    """
     if not (last := condition_of(found.body, FINALIZED)):
         return ()
     is_so = {"True": True, "False": False}.get(last["status"])

@@ -22,7 +22,7 @@ DETAIL_CHARACTERS_MAX = 600
 def health_conditions(
     pool: Pool, observed: ObservedPool, before: dict[str, Any]
 ) -> tuple[Condition, ...]:
-    """A suspended pool lacks it, and so does one whose release tells no problems."""
+    """Return the condition Healthy, unless the pool is suspended or too old to report problems."""
     if pool.is_suspended:
         return ()
     if problems := _problems(observed):
@@ -56,7 +56,11 @@ def _of_ended_pods(observed: ObservedPool) -> Iterator[PartProblem]:
 
 
 def _message(problems: list[PartProblem], before: dict[str, Any]) -> str:
-    """It stays while the same parts have the same causes, for details hold figures that change."""
+    """Return the condition's message.
+
+    It stays while the same parts have the same causes, because the details hold figures that
+    change.
+    """
     named = problems[:PROBLEMS_NAMED_MAX]
     more = f", and {len(problems) - len(named)} more" if len(problems) > len(named) else ""
     head = f"{', '.join(each.headline for each in named)}{more}. "

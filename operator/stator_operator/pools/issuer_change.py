@@ -47,14 +47,14 @@ NO_CERTIFICATES = Certificates()
 
 
 def certificate_objects(pool: Pool) -> list[tuple[str, str]]:
-    """The kinds and names of what `certificates_of` needs."""
+    """Return the kinds and names of the objects that `certificates_of` needs."""
     current, staged = naming.tls_secret_name(pool.name), naming.next_tls_secret_name(pool.name)
     certificates = [("Certificate", current), ("Certificate", staged)]
     return certificates if pool.tls.issuer is None else [*certificates, ("Secret", staged)]
 
 
 def certificates_of(pool: Pool, present: Mapping[tuple[str, str], Object]) -> Certificates:
-    """Somebody else's Certificate counts as none, so that it is never deleted."""
+    """Return the pool's Certificates. Somebody else's counts as none, so it is never deleted."""
     current, staged, *secret = map(present.get, certificate_objects(pool))
     return Certificates(_if_ours(pool, current), _if_ours(pool, staged), *secret)
 
@@ -114,7 +114,7 @@ def report_change(pool: Pool, mounted: Mounted, signer: str, plan: Plan) -> None
 
 
 def _is_wanted(pool: Pool, found: Certificates) -> bool:
-    """Whether the issuer that the spec names writes the pods' Secret already."""
+    """Return whether the issuer that the spec names writes the pods' Secret already."""
     if found.current is None or is_ending(found.current):
         return False
     return _issuer(found.current["spec"]["issuerRef"]) == _issuer(pool.tls.issuer or {})
@@ -198,14 +198,14 @@ def _remove(certificate: Object | None, plan: Plan) -> None:
 
 
 def _owned_by(pool: Pool, staged: Object) -> Object:
-    """The metadata by which Kubernetes deletes the staged Secret together with its Certificate."""
+    """Return the metadata by which Kubernetes deletes the staged Secret with its Certificate."""
     name, uid = staged["metadata"]["name"], staged["metadata"]["uid"]
     owner = {"apiVersion": staged["apiVersion"], "kind": staged["kind"], "name": name, "uid": uid}
     return new_object("Secret", pool.metadata(name, SECURITY) | {"ownerReferences": [owner]})
 
 
 def _for_takeover(pool: Pool, secret: Object) -> Object:
-    """cert-manager signs again for a Secret that names another Certificate.
+    """Have a Secret name another Certificate, so that cert-manager signs for it again.
 
     If it kept the certificate, it would ignore a change of lifetime until the next renewal.
     """
@@ -216,7 +216,10 @@ def _for_takeover(pool: Pool, secret: Object) -> Object:
 
 
 def _plain_owner(pool: Pool) -> Object:
-    """An object has one controller at most, and cert-manager may be set to claim that role."""
+    """Return the pool as an owner that is not the controller.
+
+    An object has at most one controller, and cert-manager may be set to claim that role.
+    """
     return owner_reference("StoragePool", pool.name, pool.uid)
 
 

@@ -66,7 +66,7 @@ class Leaders:
     async def find(
         self, pool: PoolName, addresses: Sequence[SupervisorAddress]
     ) -> SupervisorAddress | None:
-        """Which of the pool's supervisors to ask; None: none leads."""
+        """Return which of the pool's supervisors to ask, or None if none leads."""
         known = self._pools.setdefault(pool, _Known())
         known.addresses = {each.host: each for each in addresses}
         if known.leader not in known.addresses:
@@ -77,7 +77,10 @@ class Leaders:
         return known.addresses.get(known.leader or "")
 
     async def follow(self, namespace: str, name: str) -> float:
-        """Look whether another has taken over. The seconds until it is to be done again."""
+        """Look whether another supervisor has taken over.
+
+        Return the seconds until the next look.
+        """
         known = self._pools.get((namespace, name), _Known())
         others = [each for host, each in known.addresses.items() if host != known.leader]
         if answer := await self._greatest(others):
@@ -105,7 +108,7 @@ class Leaders:
         return PROBLEMS_SECONDS
 
     def leads(self, address: SupervisorAddress) -> bool:
-        """Whether no other has been found since this one."""
+        """Return whether no other leader has been found since this one."""
         known = self._pools.get(address.pool)
         return known is None or known.leader == address.host
 
@@ -121,7 +124,7 @@ class Leaders:
         *,
         seconds: float = ANSWER_SECONDS_MAX,
     ) -> Members:
-        """The answer. Raises SupervisorRefused and SupervisorAway, which may be LeaderChanged."""
+        """Ask a supervisor. Raises SupervisorRefused, and SupervisorAway or its LeaderChanged."""
         if self.leads(address):
             known = self._pools.get(address.pool, _Known())
             asking = asyncio.ensure_future(
@@ -150,7 +153,7 @@ class Leaders:
         self._on_change(*pool)
 
     async def _greatest(self, addresses: Sequence[SupervisorAddress]) -> Answer | None:
-        """The answer with the greatest epoch. A silent one is hardly waited for."""
+        """Return the answer with the greatest epoch. A silent supervisor is hardly waited for."""
         probes = [asyncio.ensure_future(self._probe(each)) for each in addresses]
         try:
             for probe in asyncio.as_completed(probes):

@@ -39,7 +39,7 @@ async def end_if_empty(
     try:
         said = await writer.supervisors.ask(found.supervisor, "GET", "/v1/tables")
         living = [each["name"] for each in said["tables"] if _holds_pool(each, table_name)]
-        kept = said.get("kept", [])  # Releases up to 0.4.0 keep none.
+        kept = said.get("kept", [])  # 0.4.0 and earlier keep no tables.
         if (evidence := pool_emptied(table_name, living + kept, observed)) is None:
             return _why_it_stays(living, kept)
         dropping = writer.dropping(found.body["metadata"]["namespace"], found.supervisor)
@@ -52,7 +52,10 @@ async def end_if_empty(
 
 
 def _holds_pool(entry: Members, table_name: str) -> bool:
-    """The table's dead letters go with the pool, unless they are protected."""
+    """Return whether a table keeps the pool from being deleted.
+
+    The deleted table's dead letters go with the pool, unless they are protected.
+    """
     if (shown := entry["description"]) is None:
         return False
     is_protected = bool(shown.get("DeletionProtectionEnabled"))

@@ -30,7 +30,7 @@ from stator_operator.pools.supervisor_client import (
 async def request_node_change(
     supervisors: Leaders, address: SupervisorAddress | None, action: NodeAction
 ) -> Waiting | None:
-    """Ask for it. The reason why it is not done, if it is not."""
+    """Ask the supervisor for the change. Return why it is not done, or None if it is."""
     method, members, text = _request(action)
     if address is None:
         return Waiting(Reason.SUPERVISOR_AWAY, f"nobody can be asked: {text}")
@@ -46,7 +46,7 @@ async def request_node_change(
 
 
 def _request(action: NodeAction) -> tuple[str, Members | None, str]:
-    """The method, the members, and what it means for people."""
+    """Return the method and members of an action's request, and what it means for people."""
     match action:
         case DrainNode(node_id):
             return "PUT", {"drain": True}, f"node {node_id} is to be drained"

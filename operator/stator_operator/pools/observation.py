@@ -70,7 +70,7 @@ class ObservedPod:
 
     @property
     def damage(self) -> str:
-        """What its process said when it ended for a damaged file; empty if it did not."""
+        """What its process said when it ended for a damaged file, or else an empty text."""
         cause, _, detail = self.refusal.partition(": ")
         return detail if cause == Cause.FILE_DAMAGED.value else ""
 
@@ -141,10 +141,10 @@ class ObservedNode:
 
     `pod`: where it last said that it runs; two nodes of one pod had two volumes. `is_heard`: it
     answers. `is_given_up`: it is not waited for any more. `replicas`: how many it holds, or
-    partitions name it for. `needed`: partitions that would have no majority of good copies
-    without it. `cores`: the CPU that it takes, and `disk_bytes`: the size of its file system;
-    earlier releases tell neither. `folder_bytes`: the size of its own files. `disk_id` is equal for
-    nodes on one file system. Releases up to 0.2.0 tell neither of these two.
+    partitions name it for. `needed`: partitions that would have no majority of good copies without
+    it. `cores`: the CPU that it takes, and `disk_bytes`: the size of its file system; older
+    versions report neither. `folder_bytes`: the size of its own files. `disk_id` is equal for nodes
+    on one file system. 0.2.0 and earlier report neither of these two.
     """
 
     node_id: str
@@ -190,7 +190,7 @@ class ObservedPolicy:
 class ObservedArchive:
     """The supervisor's report on the store. `trouble`: reason and message. `lags`: by table.
 
-    `awaited`: what has not answered yet. The supervisor of an earlier release does not say.
+    `awaited`: what has not answered yet. The supervisor of an older version does not say.
     """
 
     trouble: tuple[str, str] | None
@@ -212,7 +212,7 @@ class ObservedSupervisors:
     """A pool's supervisors. `pods` are the Deployment's; the next three are of the StatefulSet.
 
     `leader`: the pod that has answered. `epoch`: 0 while the record is on its volume; None where
-    nobody has answered, or a supervisor of an earlier release.
+    nobody has answered, or a supervisor of an older version.
     """
 
     has_deployment: bool = False
@@ -232,14 +232,17 @@ class ObservedSupervisors:
 
 @dataclass(frozen=True, slots=True)
 class ObservedPool:
-    """What is there; `pods` and `claims` are storage pods' alone.
+    """The observed state of a pool. `pods` and `claims` are those of storage pods alone.
 
-    `lacking`: partitions without a replica that serves; None: nobody knows.
-    `nodes`: those that the supervisor knows; None: it did not answer.
-    `gateways`: how many serve; `linked_gateways`: how many have found the supervisor, if it says.
-    `gateway_replicas`: how many their Deployment is to have. `moving`: partitions being copied.
-    `leaderless`: partitions without a leader, or of which nobody tells; None: nobody knows.
-    `problems`: those of all its processes; None: no supervisor answers, or that of a release.
+    `lacking` counts the partitions that lack a serving replica, and `leaderless` those that have no
+    leader or that nobody reports. Both are None if nobody knows. `moving` counts the partitions
+    that are being copied.
+
+    `nodes` are those that the supervisor knows, or None if it did not answer. `problems` are those
+    of all processes, or None if no supervisor answers or it is too old to report them.
+
+    `gateways` counts those that serve, and `linked_gateways` those that have found the supervisor,
+    if it says. `gateway_replicas` is how many their Deployment is to have.
     """
 
     sets: tuple[ObservedSet, ...] = ()
@@ -280,12 +283,12 @@ class ObservedPool:
         return next((each for each in self.claims if each.pod_name == pod_name), None)
 
     def node_of(self, pod_name: str) -> ObservedNode | None:
-        """The node on a pod's volume: one that answers, else the one that is waited for."""
+        """Return the node on a pod's volume: one that answers, else the one waited for."""
         found = self.nodes_of(pod_name)
         return found[0] if found and not found[0].is_given_up else None
 
     def nodes_of(self, pod_name: str) -> list[ObservedNode]:
-        """The nodes that may be on a pod's volume: one that answers is, else all waited for."""
+        """Return the nodes that may be on a pod's volume: one that answers, else all awaited."""
         found = [each for each in self.nodes or () if each.pod == pod_name]
         found = [each for each in found if each.is_heard] or [
             each for each in found if not each.is_given_up
@@ -302,7 +305,7 @@ class ObservedPool:
         return is_known and not (pod.is_updated or pod.is_ending)
 
     def is_unused(self, pod_name: str) -> bool:
-        """Whether a pod is known to be silent, and to hold nothing that any partition counts on.
+        """Return whether a pod is known to be silent, and to hold nothing that a partition needs.
 
         A node that nobody has met may be in any pod.
         """
@@ -314,5 +317,5 @@ class ObservedPool:
 
 
 def ordinal_of(name: str) -> int:
-    """The number at the end of the name of a pod or a claim."""
+    """Return the number at the end of the name of a pod or a claim."""
     return int(name.rpartition("-")[2])

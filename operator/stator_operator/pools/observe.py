@@ -73,13 +73,13 @@ class PoolObservation:
 
 @dataclass(frozen=True, slots=True)
 class Observer:
-    """What is looked with. One for the process; `operator_process.py` makes it."""
+    """Reads the observed state. `operator_process.py` makes one for the process."""
 
     api: KubernetesApi
     supervisors: Leaders
 
     async def pool(self, key: Key) -> PoolObservation | None:
-        """The pool; None: there is none. Raises ApiError."""
+        """Observe a pool with its children, or return None if there is none. Raises ApiError."""
         body = await self.pool_itself(key)
         if body is None:
             self.supervisors.forget((key.namespace, key.name))
@@ -109,7 +109,10 @@ class Observer:
         return PoolObservation(body, children, secrets, supervisor, facts, is_missing)
 
     async def _autoscaler(self, key: Key, body: Object) -> Children:
-        """That of the gateways. A role of an earlier release does for a pool that wants none."""
+        """Read the gateways' autoscaler.
+
+        An older role that may not do so is enough for a pool that wants none.
+        """
         try:
             return await self.named(
                 key.namespace, [(AUTOSCALER, naming.gateway_name(key.name))], {}
@@ -130,20 +133,20 @@ class Observer:
         try:
             lists = [await self.api.items("Event", key.namespace, fields=it) for it in selectors]
         except Refused:
-            return {}  # The role of an earlier release may not list Events.
+            return {}  # The role of an older version may not list Events.
         return {kind_and_name(each): each for listed in lists for each in listed}
 
     async def pool_itself(self, key: Key) -> Object | None:
-        """The pool's object and nothing about it. Raises ApiError."""
+        """Return the pool's object without its children. Raises ApiError."""
         return await self.api.get("StoragePool", key.namespace, key.name)
 
     async def all_pools(self, namespaces: Iterable[str] | None) -> list[Object]:
-        """The pools' objects in these namespaces, or in all. Raises ApiError."""
+        """Return the pools' objects in these namespaces, or in all. Raises ApiError."""
         lists = [await self.api.items("StoragePool", each) for each in namespaces or (None,)]
         return [body for listed in lists for body in listed]
 
     async def nodes(self) -> list[Object]:
-        """The cluster's machines. Raises ApiError."""
+        """Return the cluster's machines. Raises ApiError."""
         return await self.api.items("Node", None)
 
     async def with_unheard_problems(
@@ -168,7 +171,7 @@ class Observer:
         try:
             told = await self.supervisors.ask(*asked, seconds=POD_ANSWER_SECONDS)
         except (SupervisorAway, SupervisorRefused):
-            return []  # Release 0.4.0 does not know the path.
+            return []  # 0.4.0 does not know the path.
         place = "storage", pod.name, pod.zone, ""
         return [PartProblem(*place, each["cause"], each["detail"]) for each in told["problems"]]
 
@@ -199,7 +202,7 @@ class Observer:
     async def named(
         self, namespace: str, names: Iterable[tuple[str, str]], known: Children
     ) -> Children:
-        """What has these kinds and names and is not known yet: it has no label of ours.
+        """Read the objects of these kinds and names that are not `known`, as they lack our label.
 
         Raises ApiError.
         """
@@ -210,12 +213,15 @@ class Observer:
         return {each: body for each, body in zip(missing, found, strict=True) if body is not None}
 
     async def supervisor(self, namespace: str, pool: str) -> SupervisorAddress | None:
-        """Where a pool's leading supervisor answers; None: none does. Raises ApiError."""
+        """Return where a pool's leading supervisor answers, or None if none does.
+
+        Raises ApiError.
+        """
         pods = await self.pods(namespace, naming.selector(pool, naming.SUPERVISOR))
         return await self._leader(namespace, pool, pods, {})
 
     async def pods(self, namespace: str, labels: dict[str, str]) -> list[Object]:
-        """Raises ApiError."""
+        """Return the pods with these labels. Raises ApiError."""
         return await self.api.items("Pod", namespace, naming.selector_text(labels))
 
     async def _secrets(self, namespace: str, names: Iterable[str]) -> dict[str, Object]:
@@ -225,7 +231,7 @@ class Observer:
     async def _leader(
         self, namespace: str, pool: str, pods: list[Object], secrets: dict[str, Object]
     ) -> SupervisorAddress | None:
-        """Which of these pods to ask, and what is to be shown to it. Raises ApiError."""
+        """Return which of these pods to ask, with the certificate to show it. Raises ApiError."""
         names = {name for each in pods if (name := identity_secret_name(each))} - set(secrets)
         secrets = secrets | await self._secrets(namespace, names)
         addresses = [address for each in pods if (address := _address(each, secrets))]

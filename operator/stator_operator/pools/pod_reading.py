@@ -36,7 +36,7 @@ _MACHINE_IS_CLOSED = re.compile(r"taint(?!.*-pressure)|were unschedulable|Pod's 
 
 
 def lost_seconds(pod: Object, now: datetime) -> float | None:
-    """How long the pod's machine or volume has been out of reach; None: it is not.
+    """Return how long the pod's machine or volume has been out of reach, or None if it is not.
 
     A pod that should have ended and is still there stands on a machine that is unreachable. An
     unschedulable pod has lost its volume only if every machine that is open to it fails for that.
@@ -109,13 +109,13 @@ def requests_more(pod: Object, wanted: dict[str, str]) -> bool:
 
 
 def is_started(pod: Object) -> bool:
-    """Whether its process runs and has answered its startup probe."""
+    """Return whether the pod's process runs and has answered its startup probe."""
     found = pod.get("status", {}).get("containerStatuses", ())
     return any(each.get("started") and "running" in each.get("state", {}) for each in found)
 
 
 def refusal_of(pod: Object) -> str:
-    """Why the process of a pod does not run: what it said when it ended with an error."""
+    """Return what a pod's process said when it ended with an error, if it does not run."""
     for container in pod.get("status", {}).get("containerStatuses", ()):
         if container.get("ready") or "running" in container.get("state", {}):
             continue
@@ -132,7 +132,7 @@ def refusal_of(pod: Object) -> str:
 
 
 def obstacle_of(pod: Object) -> str:
-    """Why Kubernetes does not start the pod, such as a lack of room or an image that is missing."""
+    """Return why Kubernetes does not start the pod, such as a lack of room or a missing image."""
     containers = pod.get("status", {}).get("containerStatuses", ())
     for said in (_unplaced(pod), *(it.get("state", {}).get("waiting", {}) for it in containers)):
         if said.get("reason", "") not in ORDINARY_WAITS:

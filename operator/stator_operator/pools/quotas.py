@@ -22,7 +22,10 @@ BYTES_MAX: Final = (1 << 63) - 1
 
 
 async def sync_quotas(pool: Pool, found: PoolObservation, supervisors: Leaders) -> bool:
-    """Return whether the supervisor had them already, so that its facts are about them."""
+    """Send the quotas.
+
+    Return whether the supervisor had them already, so that its facts are about them.
+    """
     facts, wanted = found.facts or {}, settings_of(found.body)
     if "quotas" not in facts or found.supervisor is None or facts["cluster_id"] != pool.cluster_id:
         return True

@@ -65,9 +65,10 @@ def observed_pool(
     now: datetime,
     leader: str | None = None,
 ) -> ObservedPool:
-    """What is there. `objects`: with the StatefulSets under its zones' names, whosever they are.
+    """Return the observed state of a pool.
 
-    `now`: the time of day, as the API's times are. `leader`: the pod that was asked for `facts`.
+    `objects` include the StatefulSets under its zones' names, whoever owns them. `now` is the time
+    of day, as the API's times are. `leader` is the pod that was asked for `facts`.
     """
     sets, pods, claims, events = (
         [each for each in objects if each["kind"] == kind]
@@ -125,7 +126,7 @@ def observed_pool(
 
 
 def _own_facts(pool: Pool, facts: dict[str, Any] | None) -> dict[str, Any] | None:
-    """The facts, unless they come from a supervisor of another cluster."""
+    """Return the facts, unless they come from a supervisor of another cluster."""
     return facts if facts is not None and facts.get("cluster_id") == pool.cluster_id else None
 
 
@@ -134,7 +135,7 @@ def _problems(facts: dict[str, Any]) -> tuple[PartProblem, ...] | None:
 
 
 def _policies(pool: Pool, objects: Iterable[Object]) -> Iterator[ObservedPolicy]:
-    """One that a person made is not ours, whatever labels it has."""
+    """Yield the operator's NetworkPolicies. One that a person made is not, whatever its labels."""
     for each in objects:
         if each["kind"] == "NetworkPolicy" and (owner := controller(each)) is not None:
             is_of_cache = (owner["apiVersion"], owner["kind"]) == (API_VERSION, "Cache")
@@ -148,7 +149,7 @@ def _gateway_obstacle(pod: Object) -> str:
 
 
 def _autoscaler(pool: Pool, found: Object | None) -> ObservedAutoscaler | None:
-    """One that a person made is not ours, whatever labels it has."""
+    """Return the operator's autoscaler. One that a person made is not, whatever its labels."""
     owner = None if found is None else controller(found)
     if found is None or owner is None or not is_same_owner(owner, pool.owner()):
         return None
@@ -200,7 +201,7 @@ def _node(said: dict[str, Any], kept_bytes: int, unseen: int) -> ObservedNode:
 
 
 def with_deleted_machines(observed: ObservedPool, machines: dict[str, str]) -> ObservedPool:
-    """`machines` names the deleted Nodes by the claims whose volumes they had."""
+    """Note the deleted Nodes on the claims whose volumes they had. `machines` is by claim."""
 
     def marked(claim: ObservedClaim) -> ObservedClaim:
         return replace(claim, deleted_machine=machines.get(claim.name, ""))
@@ -214,7 +215,7 @@ def with_deleted_machines(observed: ObservedPool, machines: dict[str, str]) -> O
 def with_new_templates(
     pool: Pool, observed: ObservedPool, retemplated: Collection[tuple[str, str]]
 ) -> ObservedPool:
-    """What is there after these sets, by kind and name, got another template: outdated pods."""
+    """Mark as outdated the pods of the sets that have just got another template."""
     zones = {
         zone
         for zone in pool.zones
@@ -227,13 +228,13 @@ def with_new_templates(
 
 
 def lacking_of(pool: Pool, facts: dict[str, Any] | None) -> int | None:
-    """How many partitions lack a replica; None where no supervisor of this cluster says."""
+    """Return how many partitions lack a replica, or None if no supervisor of this cluster says."""
     own_facts = _own_facts(pool, facts)
     return None if own_facts is None else int(own_facts["partitions"]["lacking"])
 
 
 def found_cluster_id(pool_name: str, objects: Iterable[Object]) -> str | None:
-    """The id that most of these StatefulSets or claims carry; they may be older than the pool."""
+    """Return the cluster id that most of these objects carry. They may be older than the pool."""
     ids = sorted(
         each["metadata"]["annotations"][naming.CLUSTER_ANNOTATION]
         for each in objects
@@ -244,7 +245,7 @@ def found_cluster_id(pool_name: str, objects: Iterable[Object]) -> str | None:
 
 
 def is_same_owner(first: Object, second: Object) -> bool:
-    """Whether two references are to one object, or to it and one before it of the same name.
+    """Return whether two references are to one object, or to it and an earlier one of its name.
 
     Two objects of one kind and name are never there at one time, so the other one is gone.
     """
@@ -252,7 +253,7 @@ def is_same_owner(first: Object, second: Object) -> bool:
 
 
 def is_current(found: Object) -> bool:
-    """Whether a StatefulSet's controller has seen its newest template."""
+    """Return whether a StatefulSet's controller has seen its newest template."""
     seen: int = found.get("status", {}).get("observedGeneration", 0)
     newest: int = found["metadata"].get("generation", 0)
     return seen >= newest
@@ -264,7 +265,7 @@ def _zone(body: Object) -> str:
 
 
 def _is_storage(pool: Pool, body: Object) -> bool:
-    """Whether it is a pod of ours, or a pod's claim, by labels and name."""
+    """Return whether this is a storage pod of the pool or its claim, by labels and name."""
     if not has_labels(body, naming.selector(pool.name, naming.STORAGE)):
         return False
     full: str = body["metadata"]["name"]
@@ -321,7 +322,10 @@ def _observed_pod(pool: Pool, pod: Object, found: Object | None, now: datetime) 
 def _with_mount(
     pod: ObservedPod, body: Object, claims: list[Object], events: list[Object]
 ) -> ObservedPod:
-    """A volume that cannot be mounted may be gone, or only its driver may be down."""
+    """Count a pod as blocked if its volume cannot be mounted.
+
+    The volume may be gone, or only its driver may be down.
+    """
     for claim in claims if events else ():
         is_own = claim["metadata"]["name"] == f"{DATA}-{pod.name}"
         if is_own and (why := mount_failure(body, claim, events)):
@@ -330,7 +334,7 @@ def _with_mount(
 
 
 def _supervisors(pool: Pool, objects: Iterable[Object], now: datetime) -> ObservedSupervisors:
-    """By labels and names. A supervisor has no data to keep anybody from: it is never fenced."""
+    """Find the supervisors by labels and names. They hold no data, so they are never fenced."""
     wanted = naming.selector(pool.name, naming.SUPERVISOR)
     own = {kind_and_name(it): it for it in objects if has_labels(it, wanted)}
     name, pod_name = naming.supervisor_name(pool.name), naming.supervisor_pod_name(pool.name)
@@ -364,7 +368,10 @@ def _template_class(found: Object) -> str | None:
 
 
 def _has_other_class(pool: Pool, claim: Object) -> bool:
-    """The default class has no known name, so any claim differs whose template named a class."""
+    """Return whether a claim has another storage class than the spec.
+
+    The default class has no known name, so under it any claim differs whose template named a class.
+    """
     if pool.storage_class is None:
         annotations = claim["metadata"].get("annotations", {})
         return bool(annotations.get(naming.FORMER_TEMPLATE_ANNOTATION))
@@ -395,6 +402,6 @@ def _observed_claim(pool: Pool, claim: Object) -> ObservedClaim:
 
 
 def _departure(claim: Object) -> Departure:
-    """How far its pod is on its way out. A word that nobody knows is no word for leaving."""
+    """Return how far a claim's pod is on its way out. An unknown mark counts as none."""
     word = claim["metadata"].get("annotations", {}).get(naming.DEPARTURE_ANNOTATION, "")
     return next((each for each in Departure if each.value == word), Departure.NONE)

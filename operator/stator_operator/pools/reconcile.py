@@ -72,7 +72,10 @@ AWAITED = ("Ready", "FullyReplicated", "StandbyReady", "Archiving", "Encrypted",
 
 @dataclass(slots=True)
 class PoolReconcile:
-    """`clock`: seconds that no one sets; `wall`: the time of day, as statuses have it."""
+    """The reconcile of pools.
+
+    `clock` gives seconds that nobody sets, and `wall` the time of day, as statuses have it.
+    """
 
     observer: Observer
     writer: Writer
@@ -100,7 +103,7 @@ class PoolReconcile:
         self._turns = UpgradeTurns(self.observer, self.namespaces, self.settings.image, self.clock)
 
     def sizes_itself(self, key: Key) -> bool:
-        """Whether the pool's load is to be sampled, though nothing happens."""
+        """Return whether the pool's load is to be sampled, even while nothing happens."""
         return key in self._memories
 
     async def __call__(self, key: Key) -> float | None:
@@ -291,7 +294,10 @@ class PoolReconcile:
         return replace(scaled, record=replace(scaled.record, last=announced))
 
     async def _choose_zones(self, found: PoolObservation) -> float:
-        """Write them into the spec, where they then stay whatever becomes of the nodes."""
+        """Choose the zones, and write them into the spec.
+
+        There they stay, whatever becomes of the nodes.
+        """
         labels = (each["metadata"]["labels"] for each in found.of_kind("PersistentVolumeClaim"))
         earlier = {each[naming.ZONE_LABEL] for each in labels if naming.ZONE_LABEL in each}
         try:
@@ -327,7 +333,7 @@ class PoolReconcile:
         return replace(pool, certified=tuple(sorted(certified)))
 
     def _whole_seconds(self, pool: Pool, found: PoolObservation) -> float:
-        """How long every partition has had its replicas, as far as this process has seen."""
+        """Return how long every partition has had its replicas, as far as this process has seen."""
         if lacking_of(pool, found.facts) != 0:
             self._whole_since.pop(pool.uid, None)
             return 0.0
@@ -361,9 +367,10 @@ class PoolReconcile:
     async def _carry_out(
         self, key: Key, wanted: Plan, secrets: Plan, found: PoolObservation
     ) -> tuple[Plan, set[tuple[str, str]]]:
-        """Do it, Secrets first: pods wait for them.
+        """Carry out both plans, the Secrets first, because pods wait for them.
 
-        What was done, with what was not as further reasons to wait; what got a new template.
+        Return what was done, with what was not as further reasons to wait, and the objects that got
+        a new template.
         """
         actions = (*secrets.actions, *wanted.actions)
         known = found.children | {("Secret", name): each for name, each in found.secrets.items()}
@@ -378,7 +385,10 @@ class PoolReconcile:
 
 
 def _obstacle(pool: Pool, found: PoolObservation) -> Waiting | None:
-    """Why no pod or volume is changed. Without its account, a pod would not come back."""
+    """Return why no pod or volume may be changed.
+
+    Without its account, a pod would not come back.
+    """
     if not found.lacks_service_account:
         return foreign_claims(pool, found.of_kind(CLAIM))
     text = (
@@ -389,7 +399,7 @@ def _obstacle(pool: Pool, found: PoolObservation) -> Waiting | None:
 
 
 def _is_under_way(done: Plan, status: dict[str, object]) -> bool:
-    """Whether to look again soon, though no object changes."""
+    """Return whether to look again soon, even if no object changes."""
     if done.waiting or any(not isinstance(each, Apply) for each in done.actions):
         return True
     conditions = status["conditions"]

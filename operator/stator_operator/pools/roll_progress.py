@@ -74,7 +74,10 @@ def stall_message(pod: UnhealthyPod) -> str:
 
 
 def why_paused(observed: ObservedPool) -> str | None:
-    """A fence stops a roll for as long as a person likes, so other pools need not wait for it."""
+    """Return why an upgrade is paused, if a pod is fenced.
+
+    A fence stops a roll for as long as a person likes, so other pools need not wait for it.
+    """
     for pod in observed.pods:
         if pod.is_fenced:
             return (
@@ -125,16 +128,20 @@ def _deployments(pool: Pool, present: Present) -> list[Object]:
 
 
 def _is_rolling(deployment: Object) -> bool:
-    """A Deployment ends its last old pod only when the new ones are ready."""
+    """Return whether a Deployment still has old pods.
+
+    It ends the last one only when the new ones are ready.
+    """
     if not (status := deployment.get("status")):
         return False  # It was just created, and has no old pods.
     return not is_current(deployment) or status.get("updatedReplicas") != status.get("replicas")
 
 
 def _awaits_first_pod(deployment: Object, new: list[Object]) -> bool:
-    """A StatefulSet may report its new revision before a Deployment has created a pod.
+    """Return whether a rolling Deployment has yet to create its first new pod.
 
-    A pod that a quota refuses is not awaited, because a lack of room says nothing about a release.
+    A StatefulSet may report its new revision before that. A pod that a quota refuses is not
+    awaited, because a lack of room says nothing about the new version.
     """
     if not _is_rolling(deployment) or is_true(deployment, "ReplicaFailure"):
         return False
@@ -164,7 +171,10 @@ def _unready(pod: Object, now: datetime) -> UnhealthyPod:
 
 
 def _with_new_problems(observed: ObservedPool) -> Iterator[UnhealthyPod]:
-    """A slow disk is the machine's problem, and one that old pods have too is not the release's."""
+    """Yield the new pods that report a problem which the new version may have caused.
+
+    A slow disk is the machine's problem, and one that old pods have too is not the new version's.
+    """
     problems = observed.problems or ()
     old = {each.name for each in observed.pods if not each.is_updated}
     new = {each.name for each in observed.pods if each.is_updated and not each.is_in_maintenance}

@@ -79,7 +79,10 @@ def plan_secrets(
     claims: Sequence[ObservedClaim] = (),
     issued: Certificates = NO_CERTIFICATES,
 ) -> Plan:
-    """What the pool's Secrets need. `found`: those that there are, by name; `now`: epoch s."""
+    """Plan the pool's Secrets.
+
+    `found` has the present ones by name, and `now` is in epoch seconds.
+    """
     key = _plan_pool_key(pool, found.get(naming.pool_key_secret_name(pool.name)), claims)
     plan = Plan(waiting=key.waiting)
     _plan_access_keys(pool, found, plan)
@@ -98,7 +101,7 @@ def plan_secrets(
 
 
 def _keep_from_pruning(pool: Pool, found: dict[str, Object]) -> Iterator[Annotate]:
-    """Mark the Secrets that an earlier release made. What a person has set or brought stays."""
+    """Mark the Secrets that an older version made. What a person has set or brought stays."""
     irreplaceable = set(own_secret_names(pool.name)) - {naming.tls_secret_name(pool.name)}
     for name in sorted(irreplaceable):
         if name in found and has_labels(found[name], naming.MANAGED_BY_US):
@@ -109,7 +112,7 @@ def _keep_from_pruning(pool: Pool, found: dict[str, Object]) -> Iterator[Annotat
 
 
 def own_secret_names(pool: str) -> tuple[str, ...]:
-    """The Secrets that are made for a pool of this name, in the order in which they are made."""
+    """Return the names of the Secrets that are made for a pool, in the order of their making."""
     return (
         naming.authority_secret_name(pool),
         naming.tls_secret_name(pool),
@@ -119,14 +122,14 @@ def own_secret_names(pool: str) -> tuple[str, ...]:
 
 
 def secret_names(body: Object) -> tuple[str, ...]:
-    """The Secrets that are to be looked at for a pool, by its object."""
+    """Return the names of the Secrets that are to be read for a pool's object."""
     named = body["spec"]["gateway"].get("tlsSecretName")
     own = own_secret_names(body["metadata"]["name"])
     return own if named is None or named in own else (*own, named)
 
 
 def certificate_end(pool: str, found: dict[str, Object]) -> float | None:
-    """When the certificate that pods have ends (epoch seconds); None: none can be read."""
+    """Return when the pods' certificate ends in epoch seconds, or None if it cannot be read."""
     data = secret_data(found.get(naming.tls_secret_name(pool)))
     try:
         return certificates.end_of(data.get("tls.crt", b""))
@@ -138,13 +141,13 @@ def certificate_end(pool: str, found: dict[str, Object]) -> float | None:
 
 
 def new_access_key() -> str:
-    """A line of a new access key's id and secret, from the machine's chance."""
+    """Return a line with the random id and secret of a new access key."""
     letters = (secrets.choice(_ID_ALPHABET) for _ in range(_ID_CHARACTERS))
     return f"{ACCESS_KEY_ID_PREFIX}{''.join(letters)} {secrets.token_urlsafe(_SECRET_BYTES)}\n"
 
 
 def _has_lines(text: bytes) -> bool:
-    """Whether there is more than blanks and comments."""
+    """Return whether the text has more than blanks and comments."""
     return any(line.strip()[:1] not in (b"", b"#") for line in text.splitlines())
 
 
@@ -166,7 +169,10 @@ def _plan_access_keys(pool: Pool, found: dict[str, Object], plan: Plan) -> None:
 
 
 def _plan_pool_key(pool: Pool, secret: Object | None, claims: Sequence[ObservedClaim]) -> Plan:
-    """That a pool had one is noted on its claims, which last as long as what it has sealed."""
+    """Plan the pool key.
+
+    That a pool has had one is noted on its claims, which last as long as what the key has sealed.
+    """
     name = naming.pool_key_secret_name(pool.name)
     if secret is None and not any(each.notes_pool_key for each in claims):
         key = base64.b64encode(secrets.token_bytes(_POOL_KEY_BYTES))
@@ -187,7 +193,7 @@ def _plan_pool_key(pool: Pool, secret: Object | None, claims: Sequence[ObservedC
 
 
 def _check_gateway_certificate(pool: Pool, found: dict[str, Object], plan: Plan) -> None:
-    """The certificate that clients are to be shown, where a person has to bring it."""
+    """Report if the certificate for clients is missing, where a person has to bring it."""
     name = pool.gateway_tls_secret
     if name is None or name == naming.tls_secret_name(pool.name):
         return
@@ -201,14 +207,14 @@ def _check_gateway_certificate(pool: Pool, found: dict[str, Object], plan: Plan)
 
 
 def _taken_name(pool: Pool, found: dict[str, Object]) -> str | None:
-    """The name of a Secret for certificates that somebody else has, so that none is written."""
+    """Return the name of a Secret for certificates that somebody else has, or None."""
     ours = {naming.POOL_LABEL: pool.name}
     names = own_secret_names(pool.name)[:2]
     return next((it for it in names if it in found and not has_labels(found[it], ours)), None)
 
 
 def _keep_certificate_valid(pool: Pool, found: dict[str, Object], now: float, plan: Plan) -> None:
-    """The operator goes on renewing with its own authority until the new issuer works."""
+    """Go on renewing with the operator's own authority until the new issuer works."""
     if _kept(found.get(naming.authority_secret_name(pool.name))).pairs:
         _plan_certificates(pool, found, now, plan)
 
@@ -264,7 +270,7 @@ class _Kept:
 def _carried_out(
     pool: Pool, step: Step, kept: _Kept, given: Mounted | None, now: float
 ) -> tuple[_Kept, Mounted | None]:
-    """What the Secrets hold after the step."""
+    """Return what the two Secrets hold after the step."""
     match step:
         case AddAuthority(rotation):
             pair = certificates.make_authority(f"{pool.name} authority", now)
@@ -282,7 +288,7 @@ def _carried_out(
 
 
 def _bundle(kept: _Kept, given: Mounted | None, trusted: tuple[str, ...]) -> dict[str, bytes]:
-    """The certificates of authorities: those kept, and those that only pods still have."""
+    """Return the certificates of the trusted authorities, whether kept or only in pods' bundle."""
     known = {} if given is None else dict(given.trusted)
     known.update({each: pair.certificate for each, pair in kept.pairs.items()})
     return {each: known[each] for each in trusted}
@@ -292,7 +298,7 @@ def _bundle(kept: _Kept, given: Mounted | None, trusted: tuple[str, ...]) -> dic
 
 
 def _kept(secret: Object | None) -> _Kept:
-    """The authorities that can be read; what cannot counts as lost."""
+    """Return the authorities that can be read. One that cannot counts as lost."""
     if secret is None:
         return _Kept({}, "")
     data = secret_data(secret)

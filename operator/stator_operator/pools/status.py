@@ -52,7 +52,7 @@ def pool_status(
     scaled: Scaled | None = None,
     further: Iterable[Condition] = (),
 ) -> Object:
-    """The status. `before` is the present one, `now` a time in RFC 3339."""
+    """Return a pool's status. `before` is the present one, and `now` a time in RFC 3339."""
     conditions = (
         _accepted(plan),
         _progressing(pool, observed, plan),
@@ -108,7 +108,7 @@ def _zone(pool: Pool, observed: ObservedPool, zone: str) -> Object:
 
 
 def _standby(pool: Pool, found: ObservedSupervisors) -> tuple[Condition, ...]:
-    """Whether a supervisor is ready to take over. It is not said of a pool that is to have none."""
+    """Return the condition StandbyReady, unless the pool is to have no standby."""
     if pool.is_suspended or not found.has_deployment:
         return ()
     cause = _why_not_started(found.pods)
@@ -122,7 +122,7 @@ def _standby(pool: Pool, found: ObservedSupervisors) -> tuple[Condition, ...]:
 
 
 def _accepted(plan: Plan) -> Condition:
-    """Whether what is wanted can be."""
+    """Return the condition Accepted, which says whether the spec can be carried out."""
     refused = [each for each in plan.waiting if each.reason not in PASSING | ASKED_FOR]
     if not refused:
         return Condition("Accepted", True, "Accepted")
@@ -130,7 +130,7 @@ def _accepted(plan: Plan) -> Condition:
 
 
 def _progressing(pool: Pool, observed: ObservedPool, plan: Plan) -> Condition:
-    """Whether something is being changed."""
+    """Return the condition Progressing, which says whether something is being changed."""
     doing = _doing(pool, plan, observed)
     if doing is not None:
         return Condition("Progressing", True, *doing)
@@ -151,7 +151,7 @@ def _progressing(pool: Pool, observed: ObservedPool, plan: Plan) -> Condition:
 
 
 def _doing(pool: Pool, plan: Plan, observed: ObservedPool) -> tuple[str, str] | None:
-    """What is done at this moment, the most telling of it."""
+    """Return the reason and the message for the most telling action of the plan."""
     supervisors = observed.supervisors
     emptied = {each.name for each in observed.claims if each.departure is Departure.EMPTY}
     migrating = {each.uid for each in observed.sets if needs_new_volumes(pool, each)}
@@ -191,7 +191,7 @@ def _replicated(observed: ObservedPool) -> Condition:
 
 
 def _archiving(archive: Archive, observed: ObservedArchive | None) -> Condition:
-    """Whether changes and backups reach the store."""
+    """Return the condition Archiving, which says whether changes and backups reach the store."""
     if observed is None:
         return Condition("Archiving", None, "NotAsked", "no supervisor with an archive answers")
     if observed.trouble is not None:
@@ -214,7 +214,7 @@ def _archiving(archive: Archive, observed: ObservedArchive | None) -> Condition:
 
 
 def _suspended(pool: Pool, observed: ObservedPool) -> Condition:
-    """Whether the pool has no pods because it is to have none."""
+    """Return the condition Suspended, which says whether the pool has no pods on purpose."""
     if not pool.is_suspended:
         return Condition("Suspended", False, "NotAsked")
     if observed.pods:
@@ -223,7 +223,7 @@ def _suspended(pool: Pool, observed: ObservedPool) -> Condition:
 
 
 def _ready(pool: Pool, observed: ObservedPool, before: Object) -> Condition:
-    """Whether the pool serves.
+    """Return the condition Ready, which says whether the pool serves.
 
     It becomes ready when every gateway can make a table. It stays so while all storage pods and one
     gateway serve: items need no supervisor, whose absence `FullyReplicated` tells.
@@ -250,7 +250,7 @@ def _ready(pool: Pool, observed: ObservedPool, before: Object) -> Condition:
 
 
 def _why_not_started(pods: Iterable[ObservedPod]) -> str:
-    """A clause to append to a message, about the first pod whose obstacle is known."""
+    """Return a clause for a message, about the first pod whose obstacle is known."""
     for pod in pods:
         if why := pod.refusal or pod.obstacle:
             return f"; pod {pod.name} does not start: {why}"
@@ -258,7 +258,7 @@ def _why_not_started(pods: Iterable[ObservedPod]) -> str:
 
 
 def _lack(pool: Pool, zone: str, observed: ObservedPool) -> str:
-    """A clause to append to a message, about a pod or volume whose refusal only Events explain."""
+    """Return a clause for a message, about a pod or volume whose refusal only Events explain."""
     pods, present = [each for each in observed.pods if each.zone == zone], observed.set_of(zone)
     if present is not None and len(pods) < present.pods:
         name = naming.stateful_set_name(pool.name, zone)
@@ -277,14 +277,17 @@ def _lack(pool: Pool, zone: str, observed: ObservedPool) -> str:
 
 
 def _problem_of(pods: Iterable[ObservedPod], observed: ObservedPool) -> str:
-    """A clause to append to a message, about the first pod that runs and is not ready."""
+    """Return a clause for a message, about the first pod that runs and is not ready."""
     unready = {each.name for each in pods if not each.is_ready}
     found = (f"; {each.headline}" for each in observed.problems or () if each.pod in unready)
     return next(found, "")
 
 
 def _pods_needed(pool: Pool, observed: ObservedPool, zone: str) -> int:
-    """A pod that auto scaling has added is not missed before it holds something."""
+    """Return how many pods of a zone must serve.
+
+    A pod that auto scaling has added is not missed before it holds something.
+    """
     if pool.auto_scaling is None:
         return pool.pods_in(zone)
     holding = {each.pod for each in observed.nodes or () if each.zone == zone and each.replicas}
@@ -292,7 +295,10 @@ def _pods_needed(pool: Pool, observed: ObservedPool, zone: str) -> int:
 
 
 def _unmet(pool: Pool, observed: ObservedPool) -> str | None:
-    """Why no table can be made though pods serve. They meet by names, which DNS may tell late."""
+    """Return why no table can be made although pods serve.
+
+    They find each other by names, which DNS may tell late.
+    """
     if observed.nodes is None:
         return "no supervisor answers" + _why_not_started(observed.supervisors.all_pods)
     for zone in pool.zones:

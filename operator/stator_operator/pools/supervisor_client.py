@@ -57,7 +57,7 @@ class SupervisorAddress:
 def supervisor_address(
     pod: Object | None, identity: Identity | None = None
 ) -> SupervisorAddress | None:
-    """Where the supervisor of this pod answers; None: it does not run."""
+    """Return where the supervisor of this pod answers, or None if it does not run."""
     if pod is None or is_ending(pod):
         return None
     host = pod.get("status", {}).get("podIP")
@@ -72,7 +72,10 @@ def supervisor_address(
 
 
 def path_of(collection: str, name: str) -> str:
-    """The path of a table, a node or the like: whatever its name is, it stays one segment."""
+    """Return the path of a table, a node or the like.
+
+    Its name stays one segment, whatever it is.
+    """
     return f"/v1/{collection}/{quote(name, safe='')}"
 
 
@@ -103,7 +106,10 @@ class SupervisorClient:
         *,
         seconds: float = ANSWER_SECONDS_MAX,
     ) -> Members:
-        """The answer. `path` begins with `/v1/`. Raises SupervisorRefused and SupervisorAway."""
+        """Send a request to a `path` under `/v1/`, and return the answer.
+
+        Raises SupervisorRefused and SupervisorAway.
+        """
         host = f"[{address.host}]" if ":" in address.host else address.host
         asked = f"{method} {path} of {address.name}"
         if {".", ".."} & set(path.split("/")):  # aiohttp would follow them, quoted or not.

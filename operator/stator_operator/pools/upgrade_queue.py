@@ -91,7 +91,7 @@ def _ahead(own: QueueEntry, others: list[QueueEntry]) -> str | None:
 
 
 def is_upgrade_due(pool: Pool, present: Present) -> bool:
-    """Whether the pool's templates were written for another release. A new pool has none."""
+    """Return whether the pool's templates were written for another release. A new pool has none."""
     if (gateways := present.get(release_carrier(pool))) is None:
         return False
     noted: str | None = gateways["metadata"].get("annotations", {}).get(RELEASE_ANNOTATION)
@@ -99,7 +99,7 @@ def is_upgrade_due(pool: Pool, present: Present) -> bool:
 
 
 def release_carrier(pool: Pool) -> tuple[str, str]:
-    """The kind and name of the child that notes the release."""
+    """Return the kind and name of the child that notes the release."""
     return "Deployment", naming.gateway_name(pool.name)
 
 

@@ -23,7 +23,10 @@ LIST_SECONDS = 5.0
 
 @dataclass(slots=True)
 class UpgradeTurns:
-    """Hold `lock` from asking `why_queued` until the turn is in the pool's status."""
+    """Gives pools their turns.
+
+    Hold `lock` from asking `why_queued` until the turn is in the pool's status.
+    """
 
     observer: Observer
     namespaces: tuple[str, ...] | None  # None: all

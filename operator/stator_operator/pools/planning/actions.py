@@ -261,13 +261,13 @@ class Plan:
         self.wait_for(Waiting(reason, message))
 
     def wait_for(self, waiting: Waiting) -> None:
-        """Add a reason, once: several zones may have the same."""
+        """Add a reason unless it is there already, since several zones may have the same."""
         if waiting not in self.waiting:
             self.waiting += (waiting,)
 
 
 def taken_text(kind: str, name: str) -> str:
-    """The message for an object of somebody else that has the name of a pool's child."""
+    """Return the message for somebody else's object that has the name of a pool's child."""
     return (
         f"{kind} {name} belongs to somebody else and is left alone: rename this pool, or delete"
         f" the {kind}"

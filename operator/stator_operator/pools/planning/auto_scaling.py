@@ -60,7 +60,7 @@ class Scaled:
 def scale(
     pool: Pool, observed: ObservedPool, record: ScalingRecord, memory: Memory, now: float
 ) -> Scaled:
-    """What follows from one look at the pool. `now`: epoch seconds."""
+    """Decide on the number of pods after one look at the pool. `now` is in epoch seconds."""
     if pool.is_suspended or pool.is_in_maintenance:
         text = "the pool is suspended" if pool.is_suspended else "the pool is in maintenance"
         return Scaled(record, Memory(), _waits(f"nothing is decided: {text}"))
@@ -76,7 +76,7 @@ def scale(
 
 
 def _awaited(pool: Pool, observed: ObservedPool, memory: Memory, now: float) -> dict[str, float]:
-    """The last pod of each zone, where it is not heard and holds nothing, and since when."""
+    """Return since when each zone's last pod has been silent and empty, for those that are."""
     if observed.nodes is None:
         return memory.awaited_since
     lasts = (_pod_name(pool, zone, pool.pods_in(zone)) for zone in pool.zones)
@@ -84,7 +84,7 @@ def _awaited(pool: Pool, observed: ObservedPool, memory: Memory, now: float) -> 
 
 
 def _pod_name(pool: Pool, zone: str, number: int) -> str:
-    """The name of a zone's pod, counted from one."""
+    """Return the name of a zone's pod, counted from one."""
     return f"{naming.stateful_set_name(pool.name, zone)}-{number - 1}"
 
 
@@ -107,7 +107,7 @@ class _Rules:
         self.surplus = self._surplus()
 
     def next_record(self) -> ScalingRecord:
-        """With at most one decision more."""
+        """Return the record with at most one more decision."""
         least = self.scaling.pods_min
         if small := [zone for zone, pods in self.pods.items() if pods < least]:
             return self._decide("ScaledOut", dict.fromkeys(small, least), "that is the minimum")
@@ -133,7 +133,10 @@ class _Rules:
     # More pods.
 
     def _shortage(self) -> Demand:
-        """The greatest demand that a zone's pods do not meet. Data counts at once: it stays."""
+        """Return the greatest demand that a zone's pods do not meet.
+
+        Data counts at once, because it stays.
+        """
         if not self.history.samples:
             return Demand()
         seconds = self.scaling.scale_out_seconds
@@ -152,7 +155,10 @@ class _Rules:
         return max(demands, default=Demand())
 
     def _short(self) -> list[str]:
-        """All zones grow alike: each must be able to stand in for another."""
+        """Return the zones with too few pods.
+
+        All zones grow alike, because each must be able to stand in for another.
+        """
         return [zone for zone, pods in self.pods.items() if pods < self.needed]
 
     def _growth_obstacle(self, zone: str) -> str | None:
@@ -163,7 +169,7 @@ class _Rules:
         return None if node is not None and node.is_heard else f"pod {last} is not heard"
 
     def _taken_back(self) -> dict[str, int]:
-        """The zones whose added pods do not start, each with the pods that it does have."""
+        """Return the zones whose added pods do not start, each with the pods that it does have."""
         changes = {}
         for zone, wanted in self.pods.items():
             since = self.awaited_since.get(_pod_name(self.pool, zone, wanted), self.now)
@@ -181,7 +187,7 @@ class _Rules:
     # Fewer pods.
 
     def _surplus(self) -> tuple[str, str] | None:
-        """One of the largest zones that can do with a pod less, and why."""
+        """Return one of the largest zones that can do with a pod less, and why, or None."""
         most, seconds = max(self.pods.values()), self.scaling.scale_in_seconds
         largest = [zone for zone in reversed(self.pods) if self.pods[zone] == most]
         if most > self.scaling.pods_max:
@@ -195,7 +201,7 @@ class _Rules:
         return next(((zone, why) for zone in largest if self._is_ample(zone, most - 1)), None)
 
     def _is_ample(self, zone: str, pods: int) -> bool:
-        """Whether so many pods would have done, but for peaks too short to add one."""
+        """Return whether so many pods would have done, but for peaks too short to add one."""
         most, history = SCALE_IN_FRACTION * pods, self.history
         return (
             history.samples[-1].load[zone].pods <= most
@@ -226,7 +232,7 @@ class _Rules:
     # What is said.
 
     def condition(self) -> Condition:
-        """Whether the pool follows its load, and what it waits for."""
+        """Return the condition that says whether the pool follows its load, and what it awaits."""
         if self.observed.nodes is None:
             text = "the supervisor does not answer: the pods stay as they are"
             return Condition(CONDITION, None, "LoadUnknown", text)
@@ -250,7 +256,7 @@ class _Rules:
         return Condition(CONDITION, True, "WithinTargets", text)
 
     def _trouble(self) -> Condition | None:
-        """What a person must change."""
+        """Return the condition for what a person must change, or None."""
         unplaced = {each.name for each in self.observed.pods if each.is_unschedulable}
         for zone, pods in self.pods.items():
             pod = _pod_name(self.pool, zone, pods)

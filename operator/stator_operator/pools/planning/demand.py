@@ -55,7 +55,7 @@ class History:
     before_moves: dict[str, tuple[float, float]] = field(default_factory=dict)
 
     def load_reached(self, zone: str, seconds: float, since: float) -> Demand:
-        """The greatest load that a zone has had for so many seconds in all."""
+        """Return the greatest load that a zone has had for so many seconds in all."""
         recent = [(each.load[zone], each.seconds) for each in self.samples if each.at > since]
         for demand, lasted in sorted(recent, reverse=True):
             seconds -= lasted
@@ -64,16 +64,16 @@ class History:
         return Demand()
 
     def seconds_over(self, zone: str, pods: float) -> float:
-        """For how long in all a zone's load has needed more than so many pods."""
+        """Return for how long in all a zone's load has needed more than so many pods."""
         return sum(each.seconds for each in self.samples if each.load[zone].pods > pods)
 
     def fullest(self, zone: str) -> float:
-        """The most pods that a zone's data has needed."""
+        """Return the most pods that a zone's data has needed."""
         return max((each.disk[zone].pods for each in self.samples), default=0.0)
 
 
 def sampled(history: History, pool: Pool, observed: ObservedPool, now: float) -> History:
-    """The history with what is seen now. `now`: epoch seconds."""
+    """Return the history with a sample of what is seen `now`, in epoch seconds."""
     scaling = pool.auto_scaling
     assert scaling is not None
     last = history.samples[-1] if history.samples else None
@@ -108,13 +108,16 @@ def sampled(history: History, pool: Pool, observed: ObservedPool, now: float) ->
 
 
 def without_cores(observed: ObservedPool) -> str | None:
-    """A pod that does not say how much CPU it takes: one of an earlier release."""
+    """Return a pod that does not report its CPU time, as older versions do not, or None."""
     nodes = observed.nodes or ()
     return min((each.pod for each in nodes if each.is_heard and each.cores is None), default=None)
 
 
 def _without_copying(cores_before: float, operations_before: float, operations: float) -> float:
-    """The most cores that clients can account for. Else a drain would undo itself by its cost."""
+    """Return the most cores that clients can account for while replicas are copied.
+
+    Without this bound, a drain would undo itself by its own cost.
+    """
     growth = (operations + IDLE_OPERATIONS) / (operations_before + IDLE_OPERATIONS)
     return cores_before * max(1.0, growth)
 
@@ -139,7 +142,7 @@ def _disk(scaling: AutoScaling, zone: str, fullness: list[float]) -> Demand:
 
 
 def shared_disks(nodes: Iterable[ObservedNode]) -> list[list[ObservedNode]]:
-    """The groups of nodes whose volumes take from the same free space, as on kind.
+    """Return the groups of nodes whose volumes take from the same free space, as on kind.
 
     Directories with quotas lie on one file system too. But each of them sees only its own files as
     used, whereas a disk that is really shared shows everybody's.
@@ -158,7 +161,7 @@ def shared_disks(nodes: Iterable[ObservedNode]) -> list[list[ObservedNode]]:
 
 
 def fullness_of(*nodes: ObservedNode) -> float:
-    """How much of their room these nodes of one disk have filled.
+    """Return how much of their room these nodes of one disk have filled.
 
     Other programs' files are neither room nor data: a new pod would take over none of them.
     """

@@ -19,12 +19,12 @@ RECOVERY_SECONDS = 300.0
 
 
 def absence(pool: Pool, observed: ObservedPool, *besides: str) -> str | None:
-    """Which pod is unavailable, or about to lose its volume, apart from those of these names."""
+    """Say which pod is unavailable or about to lose its volume, apart from those of these names."""
     return absence_of_pods(pool, observed, *besides) or volume_that_goes(observed, *besides)
 
 
 def absence_of_pods(pool: Pool, observed: ObservedPool, *besides: str) -> str | None:
-    """Which pod is unavailable, apart from those of these names."""
+    """Say which pod is unavailable, apart from those of these names."""
     for zone in pool.zones:
         present, due = observed.set_of(zone), _pods_due(pool, zone, observed)
         if due and (present is None or present.is_ending):
@@ -39,14 +39,14 @@ def absence_of_pods(pool: Pool, observed: ObservedPool, *besides: str) -> str | 
 
 
 def _pods_due(pool: Pool, zone: str, observed: ObservedPool) -> list[str]:
-    """The pods of a zone's set, and those that it is to have: the same plan has them made."""
+    """Return the pods of a zone's set, and those that the same plan is about to add."""
     present, name = observed.set_of(zone), naming.stateful_set_name(pool.name, zone)
     count = max(0 if present is None else present.pods, pods_to_have(pool, zone, observed))
     return [f"{name}-{ordinal}" for ordinal in range(count)]
 
 
 def volume_that_goes(observed: ObservedPool, *besides: str) -> str | None:
-    """Which claim is being deleted, apart from those of the pods of these names."""
+    """Say which claim is being deleted, apart from those of the pods of these names."""
     for claim in observed.claims:
         if claim.pod_name not in besides and claim.is_ending:
             return f"claim {claim.name} is being deleted"
@@ -54,7 +54,7 @@ def volume_that_goes(observed: ObservedPool, *besides: str) -> str | None:
 
 
 def unsettled(pool: Pool, observed: ObservedPool) -> str | None:
-    """Why the data is not such that a serving pod may go."""
+    """Return why the state of the data does not let a serving pod go, or None if it does."""
     if observed.lacking is None:
         return "nobody knows whether all partitions have their replicas"
     if observed.lacking:
@@ -66,7 +66,7 @@ def unsettled(pool: Pool, observed: ObservedPool) -> str | None:
 
 
 def pods_to_stay(pool: Pool, observed: ObservedPool) -> int:
-    """How many storage pods must still serve after an eviction.
+    """Return how many storage pods must still serve after an eviction.
 
     Those that are about to come or go count too: none of them stands in for one that is
     unavailable.
@@ -78,7 +78,7 @@ def pods_to_stay(pool: Pool, observed: ObservedPool) -> int:
 
 
 def _evictable(pool: Pool, observed: ObservedPool) -> int:
-    """How many storage pods may be evicted by whoever drains machines: one, or none.
+    """Return how many storage pods whoever drains machines may evict: one, or none.
 
     None while a pod is unavailable, so that none may go either when it is back with an empty
     volume: it is ready then, and what was on its volume has not been copied yet. A pod whose volume

@@ -34,7 +34,10 @@ def plan_gateways(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
 
 
 def gateway_conditions(pool: Pool, observed: ObservedPool) -> tuple[Condition, ...]:
-    """Whether the autoscaler can follow the load. It posts the Events of its decisions itself."""
+    """Return the condition that says whether the autoscaler can follow the load.
+
+    It posts the Events of its decisions itself.
+    """
     if pool.gateway_scaling is None or pool.is_suspended:
         return ()
     name = f"HorizontalPodAutoscaler {naming.gateway_name(pool.name)}"

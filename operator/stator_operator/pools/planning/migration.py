@@ -29,7 +29,7 @@ from stator_operator.resources.storage_pool import Pool
 
 
 class Migration:
-    """How far a pool is on its way, for one plan.
+    """A pool's migration, for one plan.
 
     `interim`: the pool with its spare pods, and with the zones that it leaves, which are to have no
     pods. All other planning of storage pods follows that one.

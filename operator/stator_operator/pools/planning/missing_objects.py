@@ -20,7 +20,10 @@ _AWAITED: Final = ("Trigger", "Cache", *KINDS)
 
 
 def missing_conditions(pool: Object, forgotten: Sequence[str] | None) -> list[Condition]:
-    """`forgotten` has KIND/NAMESPACE/NAME, and is None until this operator has looked."""
+    """Return the condition for objects that Kubernetes has lost, if there are any.
+
+    `forgotten` has KIND/NAMESPACE/NAME, and is None until this operator has looked.
+    """
     if forgotten is None:
         old = condition_of(pool, OBJECTS_PRESENT)
         return [Condition(OBJECTS_PRESENT, False, old["reason"], old["message"])] if old else []
@@ -36,7 +39,10 @@ def missing_conditions(pool: Object, forgotten: Sequence[str] | None) -> list[Co
 
 
 def newest_record(pool: Object) -> int:
-    """A copy of the StoragePool has the number too, but not the objects that it stands for."""
+    """Return the newest record's number that Kubernetes has for this very StoragePool.
+
+    A copy of the StoragePool has the number too, but not the objects that it stands for.
+    """
     own = pool["metadata"]
     annotation = own.get("annotations", {}).get(NEWEST_ANNOTATION, "")
     words = annotation, *condition_of(pool, OBJECTS_RECORDED).get("message", "").split()
@@ -45,7 +51,10 @@ def newest_record(pool: Object) -> int:
 
 
 def recorded_conditions(pool: Object, full: Sequence[str]) -> list[Condition]:
-    """The message repeats the annotation, which `kubectl replace` removes or reverts."""
+    """Return the condition ObjectsRecorded.
+
+    Its message repeats the annotation, which `kubectl replace` removes or reverts.
+    """
     if (number := newest_record(pool)) == UNNUMBERED:
         return []
     newest = f"newest record is {pool['metadata']['uid']}/{number}"

@@ -15,7 +15,7 @@ from stator_operator.pools.reading import is_same_owner
 
 
 def is_foreign(wanted: Object, present: Object) -> bool:
-    """Whether what is there is not what was wanted earlier, nor may become it.
+    """Return whether a present object is somebody else's, so that it may not be applied over.
 
     Ours has the labels of ours, and no owner or the wanted one: a child whose pool was deleted
     without it, or is being deleted after it, is taken over by a pool of the same name.
@@ -32,7 +32,7 @@ def is_foreign(wanted: Object, present: Object) -> bool:
 
 
 def separate(actions: Iterable[Action], present: Mapping[tuple[str, str], Object]) -> Plan:
-    """The actions that may be carried out, and why the others may not."""
+    """Return the actions that may be carried out, and why the others may not."""
     allowed = Plan()
     for action in actions:
         if isinstance(action, Apply):

@@ -41,7 +41,7 @@ from stator_operator.resources.storage_pool import Pool
 
 
 def plan(pool: Pool, observed: ObservedPool) -> Plan:
-    """What to do now."""
+    """Plan what to do now."""
     draft = Plan()
     if pool.is_in_maintenance:
         draft.wait(
@@ -77,7 +77,10 @@ def plan(pool: Pool, observed: ObservedPool) -> Plan:
 
 
 def common_children(pool: Pool, staying: int) -> Iterator[Object]:
-    """The children that a pool has once. `staying`: storage pods that no drain may take."""
+    """Yield the children that a pool has once.
+
+    `staying` counts the storage pods that no drain may take.
+    """
     yield storage_service(pool)
     yield storage_budget(pool, staying)
     yield supervisor_service(pool)
@@ -91,7 +94,7 @@ def common_children(pool: Pool, staying: int) -> Iterator[Object]:
 
 
 def _say_what_is_asked(pod: ObservedPod, draft: Plan) -> None:
-    """What a person asked for of one pod, or must do about it."""
+    """Report what a person has asked for of one pod, or must do about it."""
     if pod.is_fenced:
         text = f"pod {pod.name} serves nothing while it has {naming.FENCED_ANNOTATION}"
         draft.wait(Reason.POD_FENCED, text)

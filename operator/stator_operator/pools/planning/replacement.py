@@ -50,7 +50,10 @@ from stator_operator.resources.storage_pool import Pool
 
 
 def plan_replacement(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
-    """The next step of one replacement. True: one is under way or wanted, so nothing else goes."""
+    """Plan the next step of one replacement.
+
+    Return whether one is under way or wanted, in which case no other pod may go.
+    """
     wanted = [each for each in observed.claims if _is_wanted(each, pool, observed)]
     # What cannot be taken back goes first, if it can go.
     wanted.sort(key=lambda each: (not each.is_ending, each.name))
@@ -95,7 +98,7 @@ def plan_successions(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
 
 
 def _is_wanted(claim: ObservedClaim, pool: Pool, observed: ObservedPool) -> bool:
-    """Whether the volume of this claim is to go, and its pod to get another."""
+    """Return whether the volume of this claim is to go, and its pod to get another."""
     pod = observed.pod_called(claim.pod_name)
     if pod is None or pod.is_fenced or pod.is_in_maintenance:
         return False
@@ -132,7 +135,7 @@ def _kept(claim: ObservedClaim, observed: ObservedPool) -> Waiting:
 def _obstacle(
     pool: Pool, claim: ObservedClaim, pod: ObservedPod, observed: ObservedPool
 ) -> str | None:
-    """Why this volume may not go now, even if it is of no more use."""
+    """Return why this volume may not go now, even if it is of no more use."""
     if is_excluded(claim, observed):
         return lack_of_majority(claim, observed)  # It never serves again, so it waits for no pod.
     # Claims that are being deleted cannot be saved, and would wait for each other for ever.
@@ -158,7 +161,7 @@ def _just_failed(observed: ObservedPool) -> str | None:
 def replace_volume(
     claim: ObservedClaim, pod: ObservedPod | None, evidence: VolumeEvidence, draft: Plan
 ) -> None:
-    """The next step of a volume that may go. A claim stays for as long as its pod does."""
+    """Plan the next step of a volume that may go. A claim stays for as long as its pod does."""
     if not claim.is_ending:
         draft.do(DeleteClaim(evidence))
     if pod is not None and (not pod.is_ending or pod.lost_seconds is not None):

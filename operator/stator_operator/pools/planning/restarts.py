@@ -16,7 +16,7 @@ from stator_operator.resources.storage_pool import Pool
 
 
 def plan_restart(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
-    """The one pod that may go now, for a template that is newer than it."""
+    """Plan the restart of the one pod with an old template that may go now."""
     outdated = [
         each
         for each in observed.pods
@@ -36,6 +36,6 @@ def plan_restart(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
 
 
 def _rank(pool: Pool, pod: ObservedPod) -> tuple[int, int]:
-    """Zone by zone; in a zone the newest pod first."""
+    """Return a pod's place in a roll: zone by zone, and in a zone the newest pod first."""
     place = pool.zones.index(pod.zone) if pod.zone in pool.zones else len(pool.zones)
     return place, -pod.ordinal

@@ -48,7 +48,7 @@ def plan_scale_in(
     draft: Plan,
     migrating: ObservedClaim | None = None,
 ) -> None:
-    """The next step of the zone's pods that are to go, or were.
+    """Plan the next step of the zone's pods that are to go, or that were to go before.
 
     `migrating`: a claim that `migration.py` drains, though its pod stays.
     """
@@ -78,7 +78,10 @@ def plan_scale_in(
 
 
 def _stay(claim: ObservedClaim, observed: ObservedPool, draft: Plan) -> None:
-    """The pod is wanted after all. The last mark goes last: it says that a drain was ours."""
+    """Plan a step back for a pod that is wanted after all.
+
+    Its mark is removed last, because it says that the drain was the operator's.
+    """
     node = observed.node_of(claim.pod_name)
     if claim.departure is Departure.EMPTY:
         draft.do(MarkClaim(claim.name, claim.uid, Departure.LEAVING))
@@ -91,7 +94,7 @@ def _stay(claim: ObservedClaim, observed: ObservedPool, draft: Plan) -> None:
 
 
 def _leave(pool: Pool, claim: ObservedClaim, observed: ObservedPool, draft: Plan) -> None:
-    """The next step of a pod that is to go."""
+    """Plan the next step of a pod that is to go."""
     nodes, pod = observed.nodes_of(claim.pod_name), observed.pod_called(claim.pod_name)
     if claim.is_ending and pod is None:
         return  # It goes by itself, with what was on it.
@@ -117,7 +120,7 @@ def _leave(pool: Pool, claim: ObservedClaim, observed: ObservedPool, draft: Plan
 
 
 def _delete(claim: ObservedClaim, observed: ObservedPool, draft: Plan) -> None:
-    """The mark EMPTY is no evidence, because it tells of the past."""
+    """Delete a claim if there is evidence now. The mark EMPTY is none, as it tells of the past."""
     if evidence := never_provided(claim) or copies_elsewhere(claim, observed):
         draft.do(DeleteClaim(evidence))
     else:
@@ -132,7 +135,7 @@ def _is_unused(pool: Pool, claim: ObservedClaim, observed: ObservedPool) -> bool
 
 
 def _held(nodes: list[ObservedNode], observed: ObservedPool) -> str | None:
-    """Why a volume that leaves is not known to be empty; None if it is."""
+    """Return why a volume that leaves is not known to be empty, or None if it is."""
     if nodes:
         held = sum(max(each.replicas, each.needed) for each in nodes)
         return with_kept_table(f"it still holds {held} replicas", observed) if held else None
@@ -143,7 +146,7 @@ def _held(nodes: list[ObservedNode], observed: ObservedPool) -> str | None:
 def _obstacle(
     pool: Pool, surplus: list[ObservedClaim], staying: list[ObservedClaim], observed: ObservedPool
 ) -> tuple[Reason, str] | None:
-    """Why pods of a zone cannot begin to leave now."""
+    """Return why pods of a zone cannot begin to leave now."""
     names = ", ".join(sorted(each.pod_name for each in surplus))
     what = f"pods {names} are to leave zone {surplus[0].zone}"
     if observed.nodes is None:
@@ -196,7 +199,7 @@ def _lack_of_room(pool: Pool, what: str, held: int, room: int) -> tuple[Reason, 
 
 
 def _room(node: ObservedNode) -> int:
-    """How many bytes more a node takes."""
+    """Return how many more bytes a node can take."""
     if node.is_draining:
         return 0
     most = int(FULL_FRACTION * (node.used_bytes + node.free_bytes))

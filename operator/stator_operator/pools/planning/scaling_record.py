@@ -31,7 +31,11 @@ class Decision:
 
 @dataclass(frozen=True, slots=True)
 class ScalingRecord:
-    """`pods`: how many each zone is to have. `retry_at`: when one without room gets more again."""
+    """The decisions so far.
+
+    `pods` says how many each zone is to have, and `retry_at` when a zone without room may get more
+    again.
+    """
 
     pods: dict[str, int]
     retry_at: dict[str, float] = field(default_factory=dict)
@@ -39,7 +43,7 @@ class ScalingRecord:
 
 
 def record_of(pool: Pool, observed: ObservedPool, status: Object) -> ScalingRecord:
-    """The record of a status. A zone that is not in it keeps the pods that it has."""
+    """Read the record from a status. A zone that is not in it keeps the pods that it has."""
     scaling = pool.auto_scaling
     assert scaling is not None
     said = status.get("autoScaling", {})
@@ -63,7 +67,7 @@ def record_of(pool: Pool, observed: ObservedPool, status: Object) -> ScalingReco
 
 
 def record_status(record: ScalingRecord) -> Object:
-    """The record as a status has it."""
+    """Return the record as a status has it."""
     zones: list[Object] = [{"name": zone, "pods": pods} for zone, pods in record.pods.items()]
     for zone in zones:
         if zone["name"] in record.retry_at:

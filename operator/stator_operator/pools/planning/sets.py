@@ -38,14 +38,14 @@ SMALLEST_VOLUME = "1Gi"  # that the CRD allows
 
 
 def is_foreign(pool: Pool, present: ObservedSet | None) -> bool:
-    """Whether what has our StatefulSet's name is somebody else's."""
+    """Return whether the object with our StatefulSet's name is somebody else's."""
     if present is None:
         return False
     return not present.is_ours or present.owner_uid not in (None, pool.uid)
 
 
 def plan_set(pool: Pool, zone: str, pods: int, observed: ObservedPool, draft: Plan) -> None:
-    """Have the zone's StatefulSet as it is wanted, with so many pods."""
+    """Plan to bring a zone's StatefulSet to the spec, with so many pods."""
     name = naming.stateful_set_name(pool.name, zone)
     present = observed.set_of(zone)
     if is_foreign(pool, present):
@@ -116,7 +116,7 @@ def _former_template(claim: ObservedClaim, storage_class: str | None) -> Annotat
 
 
 def size_given(observed: ObservedPool) -> str:
-    """The largest size that the storage class has given to all of the pool's volumes.
+    """Return the largest size that the storage class has given to all of the pool's volumes.
 
     The pool's size can be set back as far as this without replacing that volume. A volume that was
     given more than its claim asks for counts by the claim.
@@ -158,7 +158,10 @@ def _follow_template(pool: Pool, zone: str, observed: ObservedPool, draft: Plan)
 
 
 def _say_what_has_not_grown(pool: Pool, zone: str, observed: ObservedPool, draft: Plan) -> None:
-    """A volume that no pod uses may grow only when one does, so it is not waited for."""
+    """Report the volumes that have not grown yet.
+
+    One that no pod uses may grow only when a pod does, so it is not waited for.
+    """
     for claim in observed.claims:
         if claim.zone != zone or not claim.capacity or observed.pod_called(claim.pod_name) is None:
             continue
@@ -171,7 +174,7 @@ def _say_what_has_not_grown(pool: Pool, zone: str, observed: ObservedPool, draft
 
 
 def pods_to_have(pool: Pool, zone: str, observed: ObservedPool) -> int:
-    """As many as are wanted, and never fewer than may have data.
+    """Return a zone's number of pods: as many as are wanted, and at least all that may have data.
 
     A StatefulSet takes away its last pods first, so one that must stay keeps all before it.
     """
@@ -186,7 +189,7 @@ def pods_to_have(pool: Pool, zone: str, observed: ObservedPool) -> int:
 
 
 def is_released(claim: ObservedClaim, observed: ObservedPool) -> bool:
-    """Whether the claim's pod may be taken away: its volume was seen to be empty, and still is."""
+    """Return whether a claim's pod may be taken away, as its volume was and still is empty."""
     if claim.is_ending and observed.pod_called(claim.pod_name) is None:
         return True  # Nothing comes back with it.
     if claim.departure is not Departure.EMPTY:
@@ -200,13 +203,13 @@ def is_released(claim: ObservedClaim, observed: ObservedPool) -> bool:
 
 
 def _is_due(claim: ObservedClaim, observed: ObservedPool) -> bool:
-    """Whether Kubernetes is about to start the claim's pod."""
+    """Return whether Kubernetes is about to start the claim's pod."""
     present = observed.set_of(claim.zone)
     return present is not None and not present.is_ending and claim.ordinal < present.pods
 
 
 def _claims_to_grow(pool: Pool, zone: str, observed: ObservedPool) -> list[ObservedClaim]:
-    """Claims that are too small. One that somebody made larger than the spec says stays so.
+    """Return the claims that are too small. One that somebody has made larger stays so.
 
     One whose class changes is replaced instead, as that class may be unable to grow. So is one
     without a volume, which Kubernetes does not let grow.

@@ -42,7 +42,10 @@ def _awaits_copies(pool: Pool, pod_name: str, observed: ObservedPool) -> bool:
 
 
 def _has_taken_room(pool: Pool, spare: str, regular: list[str], observed: ObservedPool) -> bool:
-    """A spare pod may fill its machine before its claim is marked, which hides why it was added."""
+    """Return whether a spare pod may have taken the room of a regular pod that cannot be placed.
+
+    A spare pod may fill its machine before its claim is marked, which hides why it was added.
+    """
     claim = observed.claim_of(spare)
     if claim is None or claim.is_unprovided or claim.departure is not Departure.NONE:
         return False

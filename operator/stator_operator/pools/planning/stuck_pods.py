@@ -41,7 +41,10 @@ def plan_stuck_pods(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
 
 
 def _may_recreate(pod: ObservedPod, observed: ObservedPool) -> bool:
-    """A claim that is being deleted goes with its pod, so `replacement.py` decides on that pod."""
+    """Return whether a pod may be recreated here.
+
+    A claim that is being deleted goes with its pod, so `replacement.py` decides on that pod.
+    """
     claim = observed.claim_of(pod.name)
     takes_data = claim is not None and claim.is_ending and not observed.is_unused(pod.name)
     return not (pod.is_fenced or pod.is_in_maintenance or takes_data)

@@ -1,7 +1,7 @@
 """Plans a pool's supervisors: a Deployment of two, or one with a volume until its record has moved.
 
-In: a `Pool` and what is there. Out: actions into the plan of `plan.py`. A supervisor of an earlier
-release keeps the control records on its volume. With a newer image it moves them to the storage
+In: a `Pool` and what is there. Out: actions into the plan of `plan.py`. A supervisor of an older
+version keeps the control records on its volume. With a newer image it moves them to the storage
 pods, and then tells an epoch. Only that tells what an image can do, so a pool that names its own
 image begins with a volume too.
 
@@ -48,7 +48,10 @@ PROVISIONING_SECONDS = 120.0
 
 
 def plan_supervisors(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
-    """The next steps. True: a volume is being replaced, so nothing else goes now."""
+    """Plan the supervisors' next steps.
+
+    Return whether a volume is being replaced, in which case no other pod may go now.
+    """
     found = observed.supervisors
     may_need_volume = found.set_uid or found.claim or pool.image != pool.settings.image
     if may_need_volume and not (found.has_deployment or found.epoch):
@@ -65,7 +68,10 @@ def plan_supervisors(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
 
 
 def _plan_set(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
-    """The volume is temporary, so it keeps its class and size unless it was never provided."""
+    """Plan the StatefulSet of the supervisor with a volume.
+
+    The volume is temporary, so it keeps its class and size unless it was never provided.
+    """
     found, claim = observed.supervisors, observed.supervisors.claim
     wanted = _volume_size(pool, found)
     size = found.volume_size or wanted
@@ -83,7 +89,10 @@ def _plan_set(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
 
 
 def _volume_size(pool: Pool, found: ObservedSupervisors) -> str:
-    """A small size spares quotas and bills, but the storage class may provide only the pool's."""
+    """Return the size of the supervisor's volume.
+
+    A small one spares quotas and bills, but the storage class may provide only the pool's size.
+    """
     pod, claim = found.pod_with_volume, found.claim
     has_waited = pod is not None and pod.unready_seconds >= PROVISIONING_SECONDS
     if claim is not None and claim.is_unprovided and (has_waited or found.set_uid is None):
@@ -92,12 +101,15 @@ def _volume_size(pool: Pool, found: ObservedSupervisors) -> str:
 
 
 def _needs_new_folder(pod: ObservedPod) -> bool:
-    """A new pod has an empty directory, and loads its copy of the records from the storage pods."""
+    """Return whether a supervisor's pod should be replaced.
+
+    A new pod has an empty directory, and loads its copy of the records from the storage pods.
+    """
     return pod.is_to_be_replaced or (bool(pod.damage) and not pod.is_in_maintenance)
 
 
 def _plan_removal(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
-    """The StatefulSet and its claim go once another supervisor can lead."""
+    """Plan to delete the StatefulSet and its claim, once another supervisor can lead."""
     found = observed.supervisors
     pod, claim = found.pod_with_volume, found.claim
     if found.epoch and any(each.serves for each in found.pods):
@@ -119,7 +131,10 @@ def _plan_removal(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
 
 
 def _plan_replacement(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
-    """The next step, if the volume is lost before its record has moved. True: one is taken."""
+    """Plan a step if the volume is lost before its record has moved.
+
+    Return whether one is taken.
+    """
     pod, claim = observed.supervisors.pod_with_volume, observed.supervisors.claim
     if pod is not None and _is_stuck(pod):
         draft.do(RestartPod(pod.name, pod.uid))
@@ -139,13 +154,16 @@ def _plan_replacement(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
 
 
 def _is_stuck(pod: ObservedPod) -> bool:
-    """A StatefulSet's rolling update waits for its pod to be ready, even with a broken template."""
+    """Return whether the pod is down with an old template, and so must be deleted.
+
+    A StatefulSet's rolling update waits for its pod to be ready, even with a broken template.
+    """
     is_down = not (pod.is_ready or pod.is_started or pod.is_ending)
     return is_down and not (pod.is_updated or pod.is_in_maintenance)
 
 
 def _is_wanted(pool: Pool, pod: ObservedPod, claim: ObservedClaim) -> bool:
-    """Whether the volume is to go. The supervisor cannot be fenced."""
+    """Return whether the volume is to go. The supervisor cannot be fenced."""
     if pod.is_in_maintenance:
         return False
     if claim.is_ending or pod.is_to_be_replaced:
@@ -154,7 +172,7 @@ def _is_wanted(pool: Pool, pod: ObservedPod, claim: ObservedClaim) -> bool:
 
 
 def _obstacle(pool: Pool, pod: ObservedPod, observed: ObservedPool) -> str | None:
-    """Why the volume may not go now."""
+    """Return why the volume may not go now."""
     serving = {zone: [e.serves for e in observed.pods if e.zone == zone] for zone in pool.zones}
     away = [zone for zone, pods in serving.items() if not pods or not all(pods)]
     if len(away) > 1:

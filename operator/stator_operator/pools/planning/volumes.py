@@ -56,7 +56,10 @@ def shrink_obstacle(
 
 
 def _bytes_of_fullest_zone(observed: ObservedPool) -> int:
-    """Prefer zones without a spare pod, because a replica that moves is on two disks."""
+    """Return the bytes of the fullest zone.
+
+    Zones without a spare pod are preferred, because a replica that moves is on two disks.
+    """
     by_zone: Counter[str] = Counter()
     for node in observed.nodes or ():
         if node.is_heard and node.replicas:

@@ -17,7 +17,11 @@ NODES_UNREADABLE = Waiting(
 
 
 def chosen_zones(spec: Object, nodes: list[Object], earlier: set[str]) -> list[str] | Waiting:
-    """`earlier`: the zones of volumes that a pool of this name has left. Its data is there."""
+    """Choose three zones, or return why there are none.
+
+    `earlier` has the zones of the volumes that a pool of this name has left, because its data is
+    there.
+    """
     if len(earlier) >= ZONES_MIN:
         return sorted(earlier)
     key = spec["zoneKey"]
@@ -37,7 +41,10 @@ def chosen_zones(spec: Object, nodes: list[Object], earlier: set[str]) -> list[s
 
 
 def _of_one_kind(zones: set[str]) -> set[str]:
-    """Azure labels a node without a zone with a bare number, and it may be in any named zone."""
+    """Return either the named zones or the numbered ones.
+
+    Azure labels a node without a zone with a bare number, and that node may be in any named zone.
+    """
     numbers = {each for each in zones if each.isdecimal()}
     named = zones - numbers
     return numbers if len(named) < min(ZONES_MIN, len(numbers)) else named
