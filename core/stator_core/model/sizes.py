@@ -44,7 +44,7 @@ TRANSACTION_JSON_BYTES_MAX: Final = (
     + limits.TRANSACTION_ACTIONS_MAX * ENVELOPE_BYTES_MAX
 )
 # The old items in a cancelled transaction's reasons, unless there is only one. Gateways of every
-# release take an answer of this size.
+# version take an answer of this size.
 OLD_ITEMS_BYTES_MAX: Final = 16 * MIB
 
 # One message between two processes. A gateway divides a BatchWriteItem that would be larger.

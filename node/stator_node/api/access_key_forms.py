@@ -3,7 +3,7 @@
 Called by `access_keys.py`. A file is JSON as AWS's commands print it, a table with a heading,
 settings or labels, or else lines of `access_key_id secret_access_key`. Invariants: what is not
 understood is refused with its place; two words that are no key (`access_key_lines.py`) are passed
-over with a warning, since releases took them; no message holds a secret.
+over with a warning, since older versions took them; no message holds a secret.
 """
 
 from __future__ import annotations
@@ -68,12 +68,12 @@ class AccessKey:
 
 
 def parse_environment(text: str) -> dict[str, AccessKey]:
-    """Keys of `id:secret`, parted by commas or line ends. Raises AccessKeysRefused."""
+    """Parse `id:secret` pairs, separated by commas or line ends. Raises AccessKeysRefused."""
     return _keys(_of_pairs(_INVISIBLE.sub("", text)))
 
 
 def parse_file(text: str, name: str) -> dict[str, AccessKey]:
-    """Keys of a file's text in any form; `name` is for messages. Raises AccessKeysRefused."""
+    """Parse a key file in any form. `name` is for messages. Raises AccessKeysRefused."""
     text = _INVISIBLE.sub("", text)
     try:
         lines = list(lines_of(text, name))
@@ -110,7 +110,7 @@ def _pass_over(where: str, what: str) -> None:
 
 
 def _of_pairs(text: str) -> Entries:
-    """Quotes around all, a pair or a half are dropped: an env file hands them on as they stand."""
+    """Yield the pairs. Quotes around all, a pair or a half are dropped, as env files keep them."""
     for number, pair in enumerate(re.split(r",|\r\n?|\n", _unquoted(text)), 1):
         if not pair.strip():
             continue
@@ -183,7 +183,7 @@ def _cells(line: Line, delimiter: str) -> list[str]:
 
 
 def _delimiter_of(line: Line) -> str | None:
-    """What parts the cells, if this is the heading of a table."""
+    """Return the delimiter of the cells if this line is a table's heading, or else None."""
     delimiter = max(_DELIMITERS, key=line.text.count)
     if delimiter not in line.text or (delimiter == "\t" and len(line.text.split()) == 2):
         return None
@@ -207,7 +207,7 @@ def _of_table(lines: list[Line], delimiter: str) -> Entries:
 
 
 def _labels_in(lines: list[Line]) -> dict[str, str]:
-    """The names of settings that are members of keys. Empty: this is no file of settings.
+    """Return the settings' names that are members of keys, or none if it is no file of settings.
 
     `secret` is one only beside an id, and where nothing has AWS's name: it may be another's.
     """
@@ -232,7 +232,7 @@ def _heads_columns(line: Line) -> bool:
 
 
 def _of_settings(lines: list[Line], labels: dict[str, str]) -> Entries:
-    """One key for each profile or block that has one; others take theirs from a role."""
+    """Yield one key for each profile or block that has one. Others take theirs from a role."""
     blocks: list[tuple[str, dict[str, str]]] = [(lines[0].where, {})]
     for line in lines:
         text, words = line.text.strip(), _words(line)
@@ -258,7 +258,11 @@ def _of_settings(lines: list[Line], labels: dict[str, str]) -> Entries:
 def _add_setting(
     blocks: list[tuple[str, dict[str, str]]], where: str, member: str, setting: Setting
 ) -> None:
-    """Labels may begin the next key. A variable that is set again would replace the last."""
+    """Add a setting to the last block.
+
+    A repeated label begins the next key, but a repeated variable is refused, because it would
+    replace the last.
+    """
     members, value = blocks[-1][1], _unquoted(setting.value)
     if not value:
         return

@@ -77,7 +77,7 @@ class Line(NamedTuple):
 
 
 class Setting(NamedTuple):
-    """`sign`: `=`, `:`, or empty where a blank stands before the value."""
+    """A line that sets a name. `sign` is `=`, `:`, or empty if a blank precedes the value."""
 
     name: str
     sign: str
@@ -85,9 +85,9 @@ class Setting(NamedTuple):
 
 
 def lines_of(text: str, name: str, delimiter: str = "") -> Iterator[Line]:
-    """Those that are no comment, no rule and not empty. Raises ValueError.
+    """Yield the lines that are not empty, comments or rules. Raises ValueError.
 
-    `delimiter`: of a table, whose rows may begin with it.
+    `delimiter` is that of a table, whose rows may begin with it.
     """
     written = [line.strip(" \xa0") for line in text.splitlines()]
     ends, begun, is_first = "", 0, True
@@ -108,13 +108,13 @@ def lines_of(text: str, name: str, delimiter: str = "") -> Iterator[Line]:
 
 
 def member_of(name: str, *, or_usual: bool = False) -> str | None:
-    """The member of AWS's JSON that a column or setting stands for."""
+    """Return the member of AWS's JSON that a column or setting stands for."""
     letters = _letters(name)
     return _MEMBERS.get(letters) or (_USUAL.get(letters) if or_usual else None)
 
 
 def columns_of(cells: Iterable[str]) -> list[str | None] | None:
-    """The members that these cells name, if they are a heading with an id and a secret."""
+    """Return the members that these cells name, if they are a heading with an id and a secret."""
     names = list(cells)
     named = [member_of(each, or_usual=True) for each in names]
     # Of `ID` and `Access key`, the longer is meant.
@@ -125,7 +125,7 @@ def columns_of(cells: Iterable[str]) -> list[str | None] | None:
 
 
 def heading_of(line: str) -> list[str | None] | None:
-    """The order of two columns that are parted by blanks, if the line names them."""
+    """Return the order of two columns that are separated by blanks, if the line names them."""
     words = line.split()
     if any(character.isdigit() for character in line) or is_quoted(line) or len(words) > 8:
         return None
@@ -134,12 +134,12 @@ def heading_of(line: str) -> list[str | None] | None:
 
 
 def names_a_login(line: str) -> bool:
-    """`user password`: a heading at the top of other keys, and a chosen key elsewhere."""
+    """Return whether a line is like `user password`: a heading above keys, but elsewhere a key."""
     return _OF_LOGINS.fullmatch(" ".join(line.lower().split())) is not None
 
 
 def setting_of(line: str) -> Setting | None:
-    """`name = value` as INI, YAML, a label or any shell has it. The value keeps its quotes."""
+    """Parse `name = value` as INI, YAML, a label or a shell has it. The value keeps its quotes."""
     line = line.strip()
     if quoted := _QUOTED_SET.fullmatch(line):
         line = quoted[1]
@@ -161,7 +161,7 @@ def is_aws_id(word: str) -> bool:
 
 
 def why_no_key(first: str, second: str, *, heads_keys: bool = False) -> str | None:
-    """What two words are instead of a key. `heads_keys`: they stand where a title would."""
+    """Return what two words are if not a key. `heads_keys` means they stand where a title would."""
     name = first.removesuffix(":")
     if is_quoted(first) or is_aws_id(name) or (name == second and name[0].isalnum()):
         return None

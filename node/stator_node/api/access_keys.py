@@ -61,23 +61,26 @@ class AccessKeys:
 
     @classmethod
     def any_key(cls) -> AccessKeys:
-        """Every access key is taken and, as no secret is known, no signature is verified."""
+        """Accept every access key. No secret is known, so no signature is verified."""
         return cls(None)
 
     @classmethod
     def from_file(cls, path: Path) -> AccessKeys:
-        """The keys of a file. Raises AccessKeysRefused."""
+        """Read the keys of a file. Raises AccessKeysRefused."""
         stamp = state_of(path)  # Taken first, so that `reload` sees a change during the reading.
         return cls(_some(_read(path), str(path)), path, stamp)
 
     @classmethod
     def from_environment(cls, text: str) -> AccessKeys:
-        """The keys of `id:secret,id2:secret2`. Raises AccessKeysRefused."""
+        """Parse the keys of `id:secret,id2:secret2`. Raises AccessKeysRefused."""
         return cls(_some(parse_environment(text), ENVIRONMENT_VARIABLE))
 
     @classmethod
     def load(cls, path: Path | None, environment: Mapping[str, str]) -> AccessKeys:
-        """The file if there is one, else the variable, else any key. Raises AccessKeysRefused."""
+        """Use the file if given, else the variable, else accept any key.
+
+        Raises AccessKeysRefused.
+        """
         if path is not None:
             return cls.from_file(path)
         text = environment.get(ENVIRONMENT_VARIABLE, "")
@@ -93,19 +96,25 @@ class AccessKeys:
         self._watchers.append(changed)
 
     def find(self, access_key_id: str, token: str = "") -> AccessKey | None:
-        """The key of that id, or None. Raises DynamoDBError, but never for an administrator's."""
+        """Return the key with this id, or None.
+
+        Raises DynamoDBError, but not for an administrator.
+        """
         key = self._keys.get(access_key_id)
         if key is None and self._others is not None:
             return self._others.find(access_key_id, token)
         return key
 
     def takes_unverified(self, access_key_id: str, token: str = "") -> bool:
-        """Without administrators' keys, any that is not the account's is an administrator's."""
+        """Return whether a key passes unverified as an administrator's.
+
+        Any does that is not the account's, if the server has no administrators' keys.
+        """
         others = self._others
         return self.accepts_any and (others is None or not others.knows(access_key_id, token))
 
     def used(self, key: AccessKey, service: str, region: str) -> None:
-        """It has signed a request."""
+        """Note that a key has signed a request."""
         if key.principal is not None and self._others is not None:
             self._others.used(key.access_key_id, service, region)
 
@@ -149,7 +158,7 @@ class AccessKeys:
 
 
 def holds_keys(path: Path) -> bool:
-    """Whether it could be given as the file of access keys."""
+    """Return whether the path could be given as the file of access keys."""
     try:
         return path.is_file() and bool(_read(path))
     except (AccessKeysRefused, OSError):

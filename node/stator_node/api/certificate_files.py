@@ -17,7 +17,7 @@ class CertificateFiles:
     key: Path
 
     def signature(self) -> tuple[object, ...]:
-        """Differs whenever a file has been replaced or written to."""
+        """Return a value that differs whenever a file has been replaced or written to."""
         return state_of(self.certificate), state_of(self.key)
 
 

@@ -15,7 +15,7 @@ CHARACTERS_MAX: Final = 128  # SDKs send a UUID, of 36
 
 
 def with_invocation(caller: Caller, sent: str | bytes) -> Caller:
-    """An id that is too long is ignored: cut, it could be taken for another call's."""
+    """Return the caller with the call's id. One too long is ignored, since cut it could collide."""
     if not 0 < len(sent) <= CHARACTERS_MAX:
         return caller
     invocation = sent if isinstance(sent, str) else sent.decode("latin-1")

@@ -13,7 +13,7 @@ _UNMARKED: Final = bytes(set(range(256)) - set(b'{[,"'))
 
 
 class LongBody(bytearray):
-    """It must grow only by `add`. `marks` counts `{`, `[` and `,`, also inside strings."""
+    """A body that must grow only by `add`. `marks` counts `{`, `[` and `,`, also inside strings."""
 
     def __init__(self, beginning: bytes | bytearray) -> None:
         super().__init__()

@@ -31,7 +31,7 @@ class Peer:
         self.receipt = Receipt()
 
     def calling(self, signer: Caller, agent: bytes) -> Caller:
-        """The signer, with the origin."""
+        """Return the signer as a caller with this connection's origin."""
         if signer is not self._signer or agent != self._agent:
             text = agent[:USER_AGENT_CHARACTERS_MAX].decode("latin-1")
             origin = Origin(self._address, self._is_secure, text, self._cache)
@@ -41,7 +41,7 @@ class Peer:
 
 
 def connection_keys(caller: Caller, now: float, region: str = "") -> dict[str, Value | None]:
-    """What conditions may read of any request. `region` is its resource's, where that has one."""
+    """Return the condition keys that any request has. `region` is its resource's, if it has one."""
     origin = caller.origin
     return {
         keys.SOURCE_IP: origin.address or None,
@@ -57,6 +57,6 @@ _time_text: Final = lru_cache(maxsize=1)(time_text)  # Many requests come in the
 
 
 def grpc_origin(peer: str, is_secure: bool, agent: str | bytes) -> Origin:
-    """`peer` is as gRPC tells it: `ipv4:10.0.0.1:4711`, `ipv6:%5B::1%5D:4711`."""
+    """Return a call's origin. `peer` is like `ipv4:10.0.0.1:4711` or `ipv6:%5B::1%5D:4711`."""
     address = unquote(peer.partition(":")[2].rpartition(":")[0]).strip("[]")
     return Origin(address, is_secure, str(agent)[:USER_AGENT_CHARACTERS_MAX])

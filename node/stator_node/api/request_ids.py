@@ -18,7 +18,7 @@ _PREFIX_CHARACTERS = REQUEST_ID_CHARACTERS - _BLOCK_CHARACTERS - _COUNTER_CHARAC
 
 
 def base32(number: int, characters: int) -> bytes:
-    """`number` in base32, most significant first, padded to `characters`."""
+    """Return `number` in base32, most significant first, padded to `characters`."""
     assert 0 <= number < 32**characters
     return bytes(ALPHABET[number >> 5 * i & 31] for i in range(characters - 1, -1, -1))
 
@@ -36,7 +36,7 @@ class RequestIds:
         self.next: Callable[[], bytes] = itertools.chain.from_iterable(blocks).__next__
 
     def _block(self, number: int) -> Iterator[bytes]:
-        """A million ids, which are counted without a call of Python."""
+        """Return a million ids, which are counted without a call of Python."""
         head = self._prefix + base32(number, _BLOCK_CHARACTERS)
         letters = [ALPHABET[i : i + 1] for i in range(32)]
         return map(b"".join, itertools.product([head], *[letters] * _COUNTER_CHARACTERS))

@@ -22,11 +22,11 @@ LOOK_SECONDS = 1.0
 
 
 class CertificateRefused(Exception):
-    """These files cannot be shown; the text says which and why."""
+    """The certificate's files cannot be used. The message says which and why."""
 
 
 class ServerCertificate:
-    """What the servers show. Raises CertificateRefused where the files cannot be used."""
+    """The certificate that the servers show. Raises CertificateRefused for unusable files."""
 
     def __init__(self, files: CertificateFiles) -> None:
         self._files = files
@@ -65,7 +65,7 @@ class ServerCertificate:
         return self._files.key.read_bytes(), self._files.certificate.read_bytes()
 
     def _newest(self) -> grpc.ServerCertificateConfiguration | None:
-        """What gRPC is to show from now on; None: what it shows already."""
+        """Return what gRPC must show from now on, or None if it is unchanged."""
         pair = self._pair
         if pair == self._given:
             return None

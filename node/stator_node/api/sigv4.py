@@ -80,7 +80,7 @@ class SigningKey:
         self._outer: HASH = sha256(bytes([byte ^ 0x5C for byte in padded]))
 
     def sign(self, message: bytes) -> bytes:
-        """The signature of `message`: 64 hexadecimal digits."""
+        """Return the signature of `message`, as 64 hexadecimal digits."""
         inner = self._inner.copy()
         inner.update(message)
         outer = self._outer.copy()
@@ -89,7 +89,7 @@ class SigningKey:
 
 
 def derive(secret_access_key: str, credential: Credential) -> SigningKey:
-    """AWS: "Derive a signing key for AWS Signature Version 4"."""
+    """Derive a signing key (AWS: "Derive a signing key for AWS Signature Version 4")."""
     key = b"AWS4" + secret_access_key.encode()
     for element in (credential.day, credential.region, credential.service, credential.terminator):
         key = digest(key, element, "sha256")
@@ -130,7 +130,7 @@ class Prepared:
         self.dates[date] = seconds, b"\n".join((ALGORITHM, date, self._scope, b""))
 
     def accepts(self, headers: Headers, body: Body, signature: bytes, now: float) -> bool:
-        """Whether this is a well-signed request of the usual form; False is no verdict yet.
+        """Return whether it is a well-signed request of the usual form. False is no verdict yet.
 
         Header values stand here as received: a signer that collapsed blanks gets its answer from
         the other path, and a signer that did not collapse them has still signed just these bytes.
@@ -189,12 +189,12 @@ class SignatureVerifier:
         access_keys.watch(self._forget)
 
     def of_service(self, name: str) -> SignatureVerifier:
-        """One that takes the same keys, for signatures of that service alone."""
+        """Return a verifier that takes the same keys, for signatures of that service alone."""
         keys, account = self._access_keys, self.account
         return SignatureVerifier(keys, self._clock, account=account, service=name.encode())
 
     def verify(self, method: bytes, url: bytes, headers: Headers, body: Body) -> Caller:
-        """Who signed this request. Raises DynamoDB's authentication errors."""
+        """Return who signed this request. Raises DynamoDB's authentication errors."""
         now = self._now()
         if not 0.0 < self._reload_at - now <= RELOAD_SECONDS:
             self._reload(now)
@@ -290,7 +290,7 @@ class SignatureVerifier:
         access_key: AccessKey | None,
         seconds: float,
     ) -> Caller:
-        """Prepare the fast path for the requests that follow; the caller of this one."""
+        """Prepare the fast path for the requests that follow, and return this one's caller."""
         principal = None if access_key is None else access_key.principal
         expiration = None if access_key is None else access_key.expiration
         region = text(credential.region)
@@ -325,7 +325,10 @@ def canonical_request(
     signed_headers: bytes,
     body: Body,
 ) -> bytes:
-    """AWS: "Create a canonical request". The payload is always hashed, whatever a header says."""
+    """Build the canonical request (AWS: "Create a canonical request").
+
+    The payload is always hashed, whatever a header says.
+    """
     lines = [
         name + b":" + b" ".join(headers.get(name, b"").split())
         for name in sorted(signed_headers.lower().split(b";"))

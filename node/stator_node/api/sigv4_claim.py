@@ -41,7 +41,7 @@ QueryPairs = list[tuple[bytes, bytes]]  # decoded, in the order sent
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """Who says to have signed, over what, when, and with which result."""
+    """What a request claims: who has signed it, over what, when, and with which result."""
 
     algorithm: bytes
     credential: bytes
@@ -68,7 +68,7 @@ class Credential:
 
 
 def split_target(url: bytes) -> tuple[bytes, bytes]:
-    """Path and query of a request target, absolute or not."""
+    """Return the path and query of a request target, absolute or not."""
     if url[:7].lower() == b"http://" or url[:8].lower() == b"https://":
         slash = url.find(b"/", 8)
         url = url[slash:] if slash >= 0 else b"/"
@@ -77,13 +77,13 @@ def split_target(url: bytes) -> tuple[bytes, bytes]:
 
 
 def query_pairs(query: bytes) -> QueryPairs:
-    """The decoded pairs of a query string. A `+` is a plus: signers encode blanks as %20."""
+    """Return the decoded pairs of a query string. A `+` is a plus: signers write blanks as %20."""
     pairs = [pair.partition(b"=") for pair in query.split(b"&") if pair]
     return [(unquote_to_bytes(name), unquote_to_bytes(value)) for name, _, value in pairs]
 
 
 def canonical_query(pairs: QueryPairs) -> bytes:
-    """AWS: "Create a canonical request", CanonicalQueryString, without the signature itself."""
+    """Return the CanonicalQueryString of AWS's canonical request, without the signature."""
     encoded = sorted(
         (quote(name, safe=_UNRESERVED), quote(value, safe=_UNRESERVED))
         for name, value in pairs
@@ -93,7 +93,7 @@ def canonical_query(pairs: QueryPairs) -> bytes:
 
 
 def read_claim(headers: Headers, pairs: QueryPairs) -> Claim:
-    """The claim of a request. Raises when there is none, two, or an incomplete one."""
+    """Return a request's claim. Raises if there is none, or two, or an incomplete one."""
     authorization = headers.get(b"authorization")
     query: dict[bytes, bytes] = {}
     for name, value in pairs:
@@ -158,7 +158,7 @@ def _query_claim(query: dict[bytes, bytes]) -> Claim:
 
 
 def check_algorithm(claim: Claim) -> None:
-    """Only one algorithm is spoken here."""
+    """Refuse any algorithm but the one that is spoken here."""
     if claim.algorithm != ALGORITHM:
         raise IncompleteSignatureException(
             f"Unsupported AWS 'algorithm': '{text(claim.algorithm)}'"
@@ -166,7 +166,7 @@ def check_algorithm(claim: Claim) -> None:
 
 
 def read_credential(claim: Claim) -> Credential:
-    """The elements of the credential; trailing slashes do not count."""
+    """Return the elements of the credential. Trailing slashes do not count."""
     elements = claim.credential.rstrip(b"/").split(b"/")
     if len(elements) != 5:
         raise IncompleteSignatureException(
@@ -178,7 +178,7 @@ def read_credential(claim: Claim) -> Credential:
 
 
 def basic_seconds(date: bytes) -> float | None:
-    """Seconds since the epoch of `20261120T165232Z`; None for anything else."""
+    """Parse `20261120T165232Z` into epoch seconds, or return None for anything else."""
     match = _BASIC_FORMAT.fullmatch(date)
     if match is None:
         return None
@@ -190,7 +190,7 @@ def basic_seconds(date: bytes) -> float | None:
 
 
 def read_date(claim: Claim) -> tuple[bytes, float]:
-    """The moment of signing, in basic format and in seconds. A `Date` header may be RFC 9110's."""
+    """Return the time of signing, in basic format and in seconds. `Date` may be RFC 9110's."""
     seconds = basic_seconds(claim.date)
     if seconds is not None:
         return claim.date, seconds
@@ -210,11 +210,11 @@ def read_date(claim: Claim) -> tuple[bytes, float]:
 
 
 def basic_format(seconds: float) -> bytes:
-    """`20261120T165232Z` of seconds since the epoch."""
+    """Format epoch seconds as `20261120T165232Z`."""
     moment = datetime.fromtimestamp(seconds, UTC)
     return moment.strftime("%Y%m%dT%H%M%SZ").encode()
 
 
 def text(value: bytes) -> str:
-    """Bytes of a header as they are shown in messages."""
+    """Decode the bytes of a header for a message."""
     return value.decode("utf-8", "replace")

@@ -24,9 +24,9 @@ def with_signature(
     method: str = "POST",
     target: str = "/",
 ) -> dict[str, str]:
-    """A request's headers with date, session token and signature. `target` is path and query.
+    """Return a request's headers with date, session token and signature added.
 
-    Their names are in lower case, and "host" is among them.
+    Their names are in lower case, and "host" is among them. `target` is the path and query.
     """
     date = basic_format(now)
     headers = headers | {"x-amz-date": date.decode()}

@@ -20,7 +20,7 @@ TRACEPARENT: Final = "traceparent"  # an HTTP header, or gRPC metadata
 
 
 def noting_traces(verify: Verify, sample: Sample) -> Verify:
-    """The HTTP server's check of a signature, whose caller says whether the request is traced."""
+    """Wrap a check of signatures, so that its caller says whether the request is traced."""
     header = TRACEPARENT.encode()
 
     def noting(method: bytes, url: bytes, headers: Headers, body: bytes | bytearray) -> Caller:

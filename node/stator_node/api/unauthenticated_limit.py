@@ -22,7 +22,7 @@ NOBODY: Final = Principal(PrincipalType.FEDERATED, "anonymous", "", "")
 
 
 class UnauthenticatedLimit:
-    """Each allowance is kept as the monotonic time until which it is spent."""
+    """Limits each address, and all together. An allowance is kept as when it is spent until."""
 
     def __init__(self, monotonic: Callable[[], float]) -> None:
         self._monotonic = monotonic
@@ -30,7 +30,7 @@ class UnauthenticatedLimit:
         self._all_spent = float("-inf")
 
     def admit(self, address: str, size: int) -> None:
-        """Raises ThrottlingException. What is refused takes nothing from the others."""
+        """Charge a request, or raise ThrottlingException. A refusal takes nothing from others."""
         now, units = self._monotonic(), 1 + size // UNIT_BYTES
         earliest = now - SAVED_SECONDS
         own = max(self._spent.get(address, earliest), earliest) + units / UNITS_OF_ONE

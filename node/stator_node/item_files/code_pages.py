@@ -36,7 +36,10 @@ _SAMPLE_CHARACTERS: Final = 20  # on either side of the first byte that is not U
 
 
 def text_of(content: bytes, dialogue: Dialogue) -> str:
-    """Raises WrongText, Unreadable."""
+    """Decode a file, asking for its code page if it is not UTF-8.
+
+    Raises WrongText or Unreadable.
+    """
     text = decoded_whole(content)
     if text.isascii() or (first := _NOT_UTF_8.search(text)) is None:
         return text
@@ -62,14 +65,14 @@ def text_of(content: bytes, dialogue: Dialogue) -> str:
 
 
 def _sample(text: str, at: int) -> bytes:
-    """The bytes around a place, within its line."""
+    """Return the bytes around a place, within its line."""
     before = re.split(r"[\r\n]", text[max(0, at - _SAMPLE_CHARACTERS) : at])[-1]
     after = re.split(r"[\r\n]", text[at : at + _SAMPLE_CHARACTERS])[0]
     return (before + after).encode(errors="surrogateescape")
 
 
 def _first_utf_8(text: str) -> int | None:
-    """Where the first line is that has signs beyond ASCII, and all of them in UTF-8."""
+    """Return where the first line is that has characters beyond ASCII, all of them in UTF-8."""
     lines = _REST_OF_LINE.finditer(text)
     return next((each.start() for each in lines if not _NOT_UTF_8.search(each[0])), None)
 

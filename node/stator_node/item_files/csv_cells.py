@@ -40,7 +40,7 @@ _ENDS_AS_HEADING: Final = re.compile(rf" \((?:{_KINDS})\)".casefold() + r"\Z")
 
 
 class Column(NamedTuple):
-    """`kind` is one of DynamoDB's types, or `TYPED_JSON`."""
+    """A typed column. `kind` is one of DynamoDB's types, or `TYPED_JSON`."""
 
     name: str
     kind: str
@@ -52,18 +52,18 @@ class Column(NamedTuple):
 
     @staticmethod
     def of_heading(heading: str) -> Column | None:
-        """None if the heading names no type."""
+        """Parse a heading, or return None if it names no type."""
         found = _HEADING.fullmatch(unguarded(heading))
         return found and Column(_unmarked(found[1]), found[2])
 
     @property
     def heading(self) -> str:
-        """As it stands in the file, in quotes."""
+        """The heading as it stands in the file, in quotes."""
         return _in_quotes(f"{_marked(self.name)} ({self.kind})")
 
 
 def cell_of(kind: str, value: AttributeValue) -> str:
-    """As it stands in the file, with its quotes."""
+    """Return a value's cell as it stands in the file, with its quotes."""
     if kind in ("S", "B"):
         return _in_quotes(_marked(value[kind]))
     text = written(value if kind == TYPED_JSON else plain(value))
@@ -71,7 +71,7 @@ def cell_of(kind: str, value: AttributeValue) -> str:
 
 
 def value_of(kind: str, field: str, mark: str) -> AttributeValue:
-    """Reads a field that is not empty. `mark` is the file's decimal mark. Raises WrongValue."""
+    """Read a field that is not empty. `mark` is the file's decimal mark. Raises WrongValue."""
     text = unguarded(field)
     if kind == "S":
         return {kind: _unmarked(text)}
@@ -102,7 +102,10 @@ def _in_quotes(text: str) -> str:
 
 
 def _needs_mark(text: str) -> bool:
-    """Readers drop empty cells, blanks before a name, and rows that look like the header."""
+    """Return whether a text needs a mark to survive.
+
+    Readers drop empty cells, blanks before a name, and rows that look like the header.
+    """
     bare = text.lstrip("'")
     if not bare or bare[0] in BLANK:
         return True

@@ -24,7 +24,7 @@ _Rows = dict[int, list[str]]  # by line, without blanks around fields
 
 
 class Header(NamedTuple):
-    """`is_spaced`: a blank follows each delimiter."""
+    """Where a file's header is. `is_spaced` means that a blank follows each delimiter."""
 
     line: int
     delimiter: str
@@ -32,7 +32,7 @@ class Header(NamedTuple):
 
 
 def find_header(head: str, keys: Sequence[str], given: str | None) -> Header:
-    """`head` is the file's beginning, and `given` the request's Delimiter."""
+    """Find the header in `head`, the file's beginning. `given` is the request's Delimiter."""
     desired = {key.strip(BLANK) for key in keys}
     readings = list(first_rows(head, given))
     found = [
@@ -66,14 +66,14 @@ def find_header(head: str, keys: Sequence[str], given: str | None) -> Header:
 
 
 def first_rows(head: str, given: str | None = None) -> Iterator[tuple[str, _Rows]]:
-    """Each delimiter that the file may have, and the rows that the file then begins with."""
+    """Yield each delimiter that the file may have, and the rows that it then begins with."""
     for delimiter in dict.fromkeys((given or "") + _USUAL_DELIMITERS):
         for is_spaced in (False, True):
             yield delimiter, _first_rows(head, Records(delimiter, is_spaced))
 
 
 def plain(fields: Sequence[str]) -> list[str]:
-    """A row for comparing it with a header: in small letters, up to its last name."""
+    """Return a row for comparing with a header: in lower case, up to its last name."""
     names = [field.strip(BLANK).casefold() for field in fields]
     while names and not names[-1]:
         names.pop()
@@ -96,7 +96,7 @@ def _first_rows(head: str, records: Records) -> _Rows:
 
 
 def _check_titles(rows: _Rows, line: int, keys: Sequence[str]) -> None:
-    """A title is narrower than the header, or set off by an empty row."""
+    """Refuse rows above the header unless they are titles: narrower, or set off by an empty row."""
     header = plain(rows[line])
     below = next((fields for at, fields in rows.items() if at > line), [])
     gaps = [at for at, fields in rows.items() if at < line and not any(fields)]
@@ -120,7 +120,10 @@ def _check_titles(rows: _Rows, line: int, keys: Sequence[str]) -> None:
 
 
 def _is_other_header(fields: list[str], header: list[str]) -> bool:
-    """A row that begins with a number or a code is data that happens to hold a key's name."""
+    """Return whether a row is a different header.
+
+    One that begins with a number or a code is data that happens to hold a key's name.
+    """
     names = plain(fields)
     return names != plain(header) and not _DIGIT.search(next(filter(None, names), ""))
 

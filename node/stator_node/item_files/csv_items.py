@@ -38,7 +38,7 @@ _LINES_NAMED_MAX: Final = 5
 
 
 class CsvItems:
-    """`untyped` has the names of the columns in which an empty string is an empty cell."""
+    """Reads a CSV file's items. `untyped` names the columns where "" is an empty cell."""
 
     def __init__(
         self, text: str, schema: Schema, numbers: Collection[str], dialogue: Dialogue
@@ -57,7 +57,7 @@ class CsvItems:
         self.untyped = {it.name for at, it in self._columns.items() if at not in self._typed}
 
     def entries(self) -> Iterator[Entry | WrongText]:
-        """Raises WrongText."""
+        """Yield each row's item or its fault. Raises WrongText."""
         for row in self._rows(self._new_table()):
             try:
                 if row.fault:
@@ -78,7 +78,7 @@ class CsvItems:
             raise WrongText(table.line, without_request(error)) from None
 
     def _whole_rows(self, table: CsvTable | None = None) -> Iterator[DataRow]:
-        """The rows without a fault. `entries` tells the faults, in the order of their lines."""
+        """Yield the rows without a fault. `entries` reports the faults, in the order of lines."""
         with suppress(WrongText):
             yield from (row for row in self._rows(table or self._new_table()) if not row.fault)
 
@@ -233,7 +233,7 @@ def _is_literal(row: DataRow, at: int) -> bool:
 
 
 def _pieces(text: str) -> Iterator[tuple[str, bool]]:
-    """Each piece, and whether it is the last. The header is looked for in the first."""
+    """Yield each piece, and whether it is the last. The header is looked for in the first."""
     start = 0
     while start < len(text):
         least, most = start + HEAD_CHARACTERS, start + RECORD_CHARACTERS_MAX
@@ -245,7 +245,7 @@ def _pieces(text: str) -> Iterator[tuple[str, bool]]:
 
 
 def _key_headings(head: str, schema: Schema) -> tuple[list[str], bool]:
-    """How the header spells the table's keys, and whether it gives their types."""
+    """Return how the header spells the table's keys, and whether it gives their types."""
     keys = [key.name for key in schema.keys]
     rows = sorted({(at, tuple(fields)) for _, it in first_rows(head) for at, fields in it.items()})
     for spelled in (str, str.casefold):

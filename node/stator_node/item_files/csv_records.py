@@ -21,16 +21,17 @@ _START, _BARE, _QUOTED, _CLOSED = range(4)
 
 
 class Records:
-    """`line` is where the record begins that was given last, or is being read.
+    """Splits text into records.
 
-    `is_marked`: it began with a byte-order mark, as where files were joined.
-    `quoted` has the positions of its fields that were in quotes.
+    `line` is where the record begins that was given last, or is being read. `is_marked` means that
+    it began with a byte-order mark, as where files were joined. `quoted` has the positions of its
+    fields that were in quotes.
     """
 
     def __init__(
         self, delimiter: str, is_spaced: bool = False, characters_max: int = RECORD_CHARACTERS_MAX
     ) -> None:
-        """`is_spaced`: blanks before a field are no part of it."""
+        """Begin a file. With `is_spaced`, blanks before a field are no part of it."""
         self._is_spaced = is_spaced
         self._characters_max = characters_max
         self.line = self._lines = 1
@@ -47,7 +48,7 @@ class Records:
         self.quoted: set[int] = set()
 
     def feed(self, text: str, is_last: bool) -> Iterator[list[str] | None]:
-        """The fields of each record; None for one that is too long. Raises Unreadable.
+        """Yield each record's fields, or None for one that is too long. Raises Unreadable.
 
         No piece of text may end between a carriage return and a line feed.
         """
@@ -80,7 +81,7 @@ class Records:
         return end
 
     def _read_unquoted(self, text: str, at: int) -> tuple[int, bool]:
-        """Gives where to go on, and whether the record has ended."""
+        """Read outside of quotes. Return where to go on, and whether the record has ended."""
         run = _OUTSIDE_QUOTES.match(text, at)
         assert run is not None
         part, after = run.groups()

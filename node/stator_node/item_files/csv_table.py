@@ -29,7 +29,7 @@ HEAD_CHARACTERS: Final = 128 << 10
 
 
 class DataRow(NamedTuple):
-    """It has a field for each column, or else a fault. `quoted` are positions of fields."""
+    """A row with a field for each column, or else a fault. `quoted` are positions of fields."""
 
     line: int
     fields: list[str]
@@ -38,7 +38,10 @@ class DataRow(NamedTuple):
 
 
 class CsvTable:
-    """`names` has the columns once the first row has come. A column without a name has ""."""
+    """Reads a CSV file's rows.
+
+    `names` has the columns once the first row has come. A column without a name has "".
+    """
 
     def __init__(
         self,
@@ -68,7 +71,7 @@ class CsvTable:
         return self._records.line
 
     def feed(self, text: str, is_last: bool) -> Iterator[DataRow]:
-        """Raises Unreadable."""
+        """Yield the rows of data that this piece of text completes. Raises Unreadable."""
         if self._head is not None:
             self._head += text
             if len(self._head) < HEAD_CHARACTERS and not is_last:
@@ -112,7 +115,10 @@ class CsvTable:
         self._key_columns = [at for at, name in enumerate(self.names) if name in self._keys]
 
     def _repeats_header(self, fields: list[str]) -> bool:
-        """Raises Unreadable for a header with other columns, and WrongRow where it is in doubt."""
+        """Return whether a row repeats the header.
+
+        Raises Unreadable for a header with other columns, and WrongRow where it is in doubt.
+        """
         names, is_marked = plain(fields), self._records.is_marked
         if not self._plain_keys.issubset(names):
             return False

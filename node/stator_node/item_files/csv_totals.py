@@ -41,7 +41,7 @@ class Totals:
             self._labelled[row.line] = label
 
     def found(self, rows: Callable[[], Iterable[DataRow]]) -> dict[int, str]:
-        """The first text of each such row, by line. `rows()` reads the file again."""
+        """Return the first text of each row of totals, by line. `rows()` reads the file again."""
         last = self._last
         if self._count > 2 and last.line not in self._labelled and self._has_sums(rows):
             return self._labelled | {last.line: next(filter(None, last.fields))}

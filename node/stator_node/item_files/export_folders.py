@@ -11,12 +11,12 @@ from stator_node.item_files.rows import Unreadable
 
 
 def is_export(path: Path) -> bool:
-    """Whether the path can only mean an export: a directory, or one of its manifests."""
+    """Return whether the path can only mean an export: a directory, or one of its manifests."""
     return path.is_dir() or path.name in (FILES, SUMMARY)
 
 
 def data_files(path: Path) -> list[Path]:
-    """The files with items, as the manifest lists them, so that a missing one is noticed.
+    """Return the files with items as the manifest lists them, so that a missing one is noticed.
 
     `path` is a manifest, its directory, or one of the two directories above that if they have no
     other export. Raises Unreadable and OSError.

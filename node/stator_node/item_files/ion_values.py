@@ -38,7 +38,7 @@ _TOKEN = re.compile(
 
 
 def text_of(item: Item) -> str:
-    """A canonical item as a struct."""
+    """Write a canonical item as a struct."""
     members = (
         f"{name if _BARE_NAME.fullmatch(name) else _quoted(name, chr(39))}:{_text(value)}"
         for name, value in item.items()
@@ -82,7 +82,7 @@ def _decimal(number: str) -> str:
 
 
 def item_of(text: str) -> dict[str, Any]:
-    """The item of `{Item:{...}}`. Raises WrongRow, and Unreadable for what is no Ion."""
+    """Parse the item of `{Item:{...}}`. Raises WrongRow, and Unreadable for what is no Ion."""
     members = Parser(text).row()
     item: Item | None = dict(members).get("Item", {}).get("M")
     if item is None:
@@ -135,7 +135,7 @@ class Parser:
         return self._scalar(token)
 
     def _set_kind(self, annotation: str, kind: str | None) -> str | None:
-        """`kind` is what earlier annotations of the value have said."""
+        """Return the kind of set after an annotation. `kind` is what earlier ones have said."""
         return SETS.get(annotation, kind)
 
     def _scalar(self, token: str) -> AttributeValue:

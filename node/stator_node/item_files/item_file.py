@@ -36,7 +36,7 @@ _JSON: Final = re.compile(r"(?>\s*(?:[/#`].*\s+){0,20})(?:\{|\[\s*+(?:[{\[\]]|\Z
 
 
 class Checked(NamedTuple):
-    """`questions` has each question with its answer, if it has one.
+    """The result of checking a file. `questions` has each with its answer, if it has one.
 
     While a question is open there are no faults, since an answer may fix them. `notes` are
     sentences on how the file was read.
@@ -58,7 +58,7 @@ class _Reader(Protocol):
     def untyped(self) -> Collection[str]: ...
 
     def entries(self) -> Iterator[Entry | WrongText]:
-        """Raises WrongText for a fault after which nothing can be read."""
+        """Yield each item or fault. Raises WrongText for one after which nothing can be read."""
 
 
 class ItemFile:
@@ -85,7 +85,7 @@ class ItemFile:
         self._sound: _Reader | None = None
 
     def check(self) -> Checked:
-        """Reads the whole file, or up to `FAULTS_MAX` faults."""
+        """Read the whole file, or up to `FAULTS_MAX` faults."""
         schema, dialogue = self._schema, self._dialogue
         seen: dict[tuple[str, ...], int] = {}  # the last position of each key
         faults, reader = [], None
@@ -114,7 +114,7 @@ class ItemFile:
         return checked
 
     def items(self) -> Iterator[Item]:
-        """Each is canonical, fits the table, and has a key of its own."""
+        """Return the items. Each is canonical, fits the table, and has a key of its own."""
         assert self._sound is not None, "Only a file that was checked and is sound has items."
         kept = (it for at, it in enumerate(self._sound.entries()) if at not in self._replaced)
         return (entry.item for entry in kept if isinstance(entry, Entry))

@@ -51,7 +51,7 @@ class JsonItems:
         self._table: str | None = None  # chosen among several
 
     def entries(self) -> Iterator[Entry | WrongText]:
-        """Raises WrongText."""
+        """Yield each item or its fault. Raises WrongText."""
         for start, value in _values(self._text):
             line_of = partial(self._lines.of, start=start)
             for path, each in self._unwrapped(value, (), line_of):
@@ -103,7 +103,7 @@ class JsonItems:
             yield from self._unwrapped(each, (*path, at), line_of)
 
     def _of_model(self, tables: list[dict[str, Any]], line_of: _LineOf) -> _Found:
-        """A model of NoSQL Workbench has items in each table, and in each of a table's facets."""
+        """Yield the items of a NoSQL Workbench model's table, and those of its facets."""
         found: dict[str, dict[str, tuple[Path, Any]]] = {}  # by table, and by the item's JSON
         for at, table in enumerate(tables):
             items = found.setdefault(str(table.get("TableName")), {})
@@ -123,7 +123,7 @@ class JsonItems:
             yield from found.get(chosen, {}).values()
 
     def _choose_table(self, counts: dict[str, int], line: Callable[[], int]) -> str:
-        """The name of the table to take. Once one is chosen, it holds for the whole file."""
+        """Return the name of the table to take. Once chosen, it holds for the whole file."""
         if self._table is None and len(counts) > 1:
             if len(counts) > _TABLES_OFFERED_MAX:
                 raise WrongText(line(), f"The file has {len(counts):,} tables. Leave only one.")
@@ -151,7 +151,7 @@ class JsonItems:
         return item
 
     def _with_keys(self, members: dict[str, Any], line: Callable[[], int]) -> dict[str, Any]:
-        """Renames keys that are in another case. Raises WrongValue for what is no item."""
+        """Rename keys that are in another case. Raises WrongValue for what is no item."""
         for key in (each.name for each in self._schema.keys if each.name not in members):
             found = next((it for it in members if it.casefold() == key.casefold()), None)
             if found is None:
@@ -165,7 +165,7 @@ class JsonItems:
 
 
 def _check_is_item(members: dict[str, Any]) -> None:
-    """Raises WrongValue with a truer cause than a missing key, where there is one."""
+    """Raise WrongValue if there is a truer cause than a missing key."""
     if "DeleteRequest" in members:
         raise WrongValue("This is a DeleteRequest, and a file of items deletes nothing. Remove it")
     if "Keys" in members and members.keys() & {"Metadata", "NewImage", "OldImage"}:
@@ -178,7 +178,7 @@ def _check_is_item(members: dict[str, Any]) -> None:
 
 
 def _values(text: str) -> Iterator[tuple[int, Any]]:
-    """One after the other, also out of arrays, each with its start. Raises WrongText."""
+    """Yield the values, also out of arrays, each with its start. Raises WrongText."""
     at = 0
     while (gap := _BETWEEN.match(text, at)) and (at := gap.end()) < len(text):
         if text[at] != "[":
@@ -199,7 +199,7 @@ def _values(text: str) -> Iterator[tuple[int, Any]]:
 
 
 def _wraps_its_name(value: dict[str, Any], name: str) -> bool:
-    """For a key that is itself named `Item`."""
+    """Return whether the member `Item` wraps an item whose key is itself named `Item`."""
     return isinstance(value[name], dict) and name in value[name] and name == "Item"
 
 

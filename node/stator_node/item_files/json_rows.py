@@ -44,7 +44,7 @@ class JsonRows:
 
 
 def check_tokens(text: str) -> None:
-    """Raises WrongRow for what would take too much memory to parse."""
+    """Raise WrongRow for a text that would take too much memory to parse."""
     if len(text) > ROW_TOKENS_MAX and not json_tokens.at_most(text.encode(), ROW_TOKENS_MAX):
         raise WrongRow(TOO_MANY_VALUES)
 
@@ -66,7 +66,7 @@ def _item(line: str) -> dict[str, Any]:
 
 
 def count_members(line: str) -> int:
-    """orjson keeps the last of two members with one name."""
+    """Count a row's members with their repeats. orjson keeps only the last of one name."""
     try:
         count: int = json.loads(line, object_pairs_hook=len, parse_int=str)
     except RecursionError:  # The item is refused for its depth.

@@ -24,7 +24,7 @@ _HINTS: Final = {
 
 
 class Number(str):
-    """As it was written."""
+    """A number as it was written."""
 
     __slots__ = ()
 
@@ -57,7 +57,7 @@ _DECODER: Final = json.JSONDecoder(
 
 
 def read(text: str) -> Any:
-    """Raises WrongText."""
+    """Parse one JSON value. Raises WrongText."""
     value, end = read_at(text, skip_blanks(text, 0))
     if end < len(text):
         raise wrong_at(text, end, "Text follows the end of the JSON")
@@ -65,7 +65,7 @@ def read(text: str) -> Any:
 
 
 def read_at(text: str, start: int) -> tuple[Any, int]:
-    """The value that begins there, and where the next thing begins. Raises WrongText."""
+    """Return the value at `start`, and where the next thing begins. Raises WrongText."""
     try:
         value, end = _DECODER.raw_decode(text, start)
     except json.JSONDecodeError as error:
@@ -81,7 +81,7 @@ def skip_blanks(text: str, start: int) -> int:
 
 
 def wrong_at(text: str, at: int, cause: str) -> WrongText:
-    """For the usual slips it has plainer words than `cause`."""
+    """Return the error at a position, in plainer words than `cause` for the usual slips."""
     found, before = text[at : at + 1], text[:at].rstrip()
     if not found:
         at, cause = len(before), "The JSON ends too early"
@@ -97,7 +97,7 @@ def wrong_at(text: str, at: int, cause: str) -> WrongText:
 
 
 def line_of(text: str, path: Path) -> int:
-    """Where `path` leads in a well-formed text, as far as it does."""
+    """Return the line that `path` leads to in a well-formed text, as far as it leads."""
     return Lines(text).of(path, 0)
 
 
@@ -116,7 +116,7 @@ class Lines:
 
 
 def offsets_in(text: str, start: int) -> dict[str | int, int]:
-    """Where each member or element of a well-formed value begins."""
+    """Return where each member or element of a well-formed value begins."""
     offsets: dict[str | int, int] = {}
     opening, at = text[start], skip_blanks(text, start + 1)
     while opening in "{[" and text[at] not in "}]":
@@ -131,7 +131,10 @@ def offsets_in(text: str, start: int) -> dict[str | int, int]:
 
 
 def written(value: Any, option: int = 0) -> str:
-    """`option` is orjson's."""
+    """Write JSON with numbers as they were read, and invisible characters escaped.
+
+    `option` is orjson's.
+    """
     option |= orjson.OPT_PASSTHROUGH_SUBCLASS
     text = orjson.dumps(value, lambda number: orjson.Fragment(str(number)), option).decode()
     return _UNSEEN.sub(lambda sign: f"\\u{ord(sign[0]):04x}", text)

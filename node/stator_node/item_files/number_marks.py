@@ -34,7 +34,7 @@ _GRAMMARS: Final = {POINT: _grammar(".", ","), COMMA: _grammar(",", ".")}
 
 
 def plain_number(text: str, mark: str) -> str | None:
-    """The number as DynamoDB takes it, or None if the text is none with this decimal mark."""
+    """Return the number as DynamoDB takes it, or None if it is none with this decimal mark."""
     if (found := _GRAMMARS[mark].fullmatch(text.strip(_BLANKS))) is None:
         return None
     sign = "-" if found["sign"] in ("-", "\u2212") else ""
@@ -44,7 +44,7 @@ def plain_number(text: str, mark: str) -> str | None:
 
 
 def number_of(text: str, mark: str) -> str:
-    """The canonical number. Raises WrongValue."""
+    """Return the canonical number. Raises WrongValue."""
     if text.isascii() and text.isdigit():
         return scalar("N", text)
     if (plain := plain_number(text, mark)) is None:
@@ -80,14 +80,14 @@ class NumberMarks:
             self._has_commas |= "," in text
 
     def see_string(self, text: str) -> None:
-        """A string such as `3,50` decides nothing, but it is a reason to ask."""
+        """Note a string such as `3,50`, which decides nothing but is a reason to ask."""
         if "," in text and not self._has_commas:
             self._has_commas = plain_number(text, COMMA) is not None
 
     def decide(self, is_point_usual: bool, dialogue: Dialogue) -> str:
-        """`is_point_usual`: commas part the fields, so a decimal comma would need quotes.
+        """Return the file's decimal mark. Raises WrongText for a file that has both marks.
 
-        Raises WrongText for a file that has both marks.
+        `is_point_usual` means that commas part the fields, so a decimal comma would need quotes.
         """
         if len(self._only) > 1:
             (mark, first), (other_mark, other) = self._only.items()

@@ -34,7 +34,7 @@ def plain_item(item: Item) -> dict[str, Any]:
 
 
 def unsaid_types(value: AttributeValue) -> str | dict[str, Any] | None:
-    """The types in a value that plain JSON cannot say. None if it can say all."""
+    """Return the types in a value that plain JSON cannot express, or None if there are none."""
     ((kind, content),) = value.items()
     if kind not in ("L", "M"):
         return kind if kind in _UNSAID else None
@@ -43,7 +43,7 @@ def unsaid_types(value: AttributeValue) -> str | dict[str, Any] | None:
 
 
 def item_from_plain(members: dict[str, Any]) -> Item:
-    """Raises WrongValue."""
+    """Convert plain JSON to an item, with the types that it notes. Raises WrongValue."""
     item: Item = from_plain(members)["M"]
     if item.pop(TYPES_MEMBER, None) is not None:
         item = _with_types({"M": item}, members[TYPES_MEMBER], ())["M"]
@@ -51,7 +51,7 @@ def item_from_plain(members: dict[str, Any]) -> Item:
 
 
 def as_unsaid(kind: str, value: AttributeValue, path: Path = ()) -> AttributeValue:
-    """The binary or set that a string or list of plain JSON stands for. Raises WrongValue."""
+    """Return the binary or set that a string or list stands for. Raises WrongValue."""
     if kind == "B" and "S" in value:
         return {kind: scalar(kind, value["S"], path)}
     if kind == "B" or "L" not in value:
@@ -64,7 +64,7 @@ def as_unsaid(kind: str, value: AttributeValue, path: Path = ()) -> AttributeVal
 
 
 def _with_types(value: AttributeValue, types: Any, path: Path) -> AttributeValue:
-    """A type of a place that is no longer there is passed over, since a file may be edited."""
+    """Apply noted types. One whose place is gone is passed over, since a file may be edited."""
     if path and types in _UNSAID:
         return as_unsaid(types, value, path)
     ((kind, content),) = value.items()

@@ -12,7 +12,10 @@ WARNINGS_MAX: Final = 10
 
 
 class Question(NamedTuple):
-    """`cause` says what is ambiguous in `line`. `options` has a label for each possible answer."""
+    """A question about a file.
+
+    `cause` says what is ambiguous in `line`; `options` label answers.
+    """
 
     name: str
     line: int
@@ -57,8 +60,10 @@ class Dialogue:
         return answer if answer in question.options else None
 
     def ask(self, question: Question) -> str:
-        """Gives the answer. Without one it gives the first option, so that the reader can go on
-        and find the file's other questions. No item is handed out while a question is open.
+        """Return the answer to a question.
+
+        Without one it returns the first option, so that the reader can go on and find the file's
+        other questions. No item is handed out while a question is open.
         """
         question = self.questions.setdefault(question.name, question)
         return self.answer_to(question) or next(iter(question.options))
@@ -68,7 +73,7 @@ class Dialogue:
             self.notes.append(sentence)
 
     def ask_about_case(self, line: int, found: str, key: str, is_optional: bool = False) -> bool:
-        """Whether the name `found` stands for `key`, from which it differs only by case."""
+        """Ask whether the name `found` stands for `key`, from which it differs only by case."""
         options = {"rename": f"Rename {quoted(found)} to {quoted(key)}"}
         if is_optional:
             options["keep"] = f"Keep {quoted(found)}, so that the index does not have these items"

@@ -23,7 +23,7 @@ _ABOUT_THE_REQUEST: Final = re.compile(
 
 
 class Row(NamedTuple):
-    """It begins in `line`, counted from 1. The item's values are not checked yet."""
+    """One row, which begins in `line`, counted from 1. Its item's values are not checked yet."""
 
     line: int
     item: dict[str, Any] | None
@@ -36,7 +36,7 @@ class WrongRow(Exception):
 
 
 class Unreadable(Exception):
-    """Nothing after this can be read."""
+    """A fault after which nothing more of the file can be read."""
 
 
 class Format(Protocol):
@@ -47,7 +47,10 @@ class Format(Protocol):
         """Where the row that is being read begins."""
 
     def feed(self, text: str, is_last: bool) -> Iterator[Row]:
-        """The rows that this piece ends. The last ends with a line end. Raises Unreadable."""
+        """Yield the rows that this piece ends. Raises Unreadable.
+
+        The last piece ends with a line end.
+        """
 
 
 class RowText:
@@ -65,7 +68,7 @@ class RowText:
             self._parts.append(text)
 
     def take(self, end: str = "") -> str:
-        """All since the last call, and then `end`. Raises WrongRow."""
+        """Return all text since the last call, followed by `end`. Raises WrongRow."""
         if not self._length and len(end) <= ROW_CHARACTERS_MAX and end.isascii():
             return end
         self.add(end)
@@ -78,7 +81,7 @@ class RowText:
 
 
 def check_encoding(text: str) -> None:
-    """Raises WrongRow for bytes that were not UTF-8. Nothing says which code page they are in."""
+    """Raise WrongRow for bytes that were not UTF-8. Nothing says which code page they are in."""
     try:
         if not text.isascii():
             text.encode()
@@ -90,16 +93,16 @@ def check_encoding(text: str) -> None:
 
 
 def check_only_item(members: Iterable[str]) -> None:
-    """Raises WrongRow for a member beside `Item`: its value would be lost."""
+    """Raise WrongRow for a member beside `Item`: its value would be lost."""
     if (other := next((name for name in members if name != "Item"), None)) is not None:
         raise WrongRow(f"{shown(other)} stands next to Item. Move it into the item, or remove it")
 
 
 def shown(text: str) -> str:
-    """The beginning of a file's text, for a message."""
+    """Return the beginning of a file's text, for a message."""
     return repr(text[:80]) + ("..." if len(text) > 80 else "")
 
 
 def without_request(cause: object) -> str:
-    """A parser's message as a sentence, without its advice about an import's request."""
+    """Return a parser's message as a sentence, without its advice about an import's request."""
     return _ABOUT_THE_REQUEST.sub("", str(cause)) + "."

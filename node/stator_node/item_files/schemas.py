@@ -27,7 +27,7 @@ class Key(NamedTuple):
 
 
 class Element(NamedTuple):
-    """Of a SearchSchema."""
+    """One element of a SearchSchema."""
 
     name: str
     type: str
@@ -58,7 +58,7 @@ class VectorIndex(NamedTuple):
         )
 
     def misfit(self, value: AttributeValue) -> str:
-        """The end of a sentence about a value that is no vector of this index. Else empty."""
+        """Return the end of a sentence on why a value is no vector of this index, or else ""."""
         if "L" not in value or not all("N" in each for each in value["L"]):
             return "must be a list of numbers"
         if (count := len(value["L"])) != self.dimensions:
@@ -68,7 +68,7 @@ class VectorIndex(NamedTuple):
         return ""
 
     def check(self, item: Item) -> None:
-        """Its vector, and the types of its elements. Raises WrongValue."""
+        """Check an item's vector, and the types of its elements. Raises WrongValue."""
         if self.attribute in item and (misfit := self.misfit(item[self.attribute])):
             raise WrongValue(f"The vector {quoted(self.attribute)} {misfit}", (self.attribute,))
         for name, kind, _ in self.elements:
@@ -79,7 +79,9 @@ class VectorIndex(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Schema:
-    """`sources` has the keys of each index that a Query takes, and under "" those of the table.
+    """The keys and vectors of a table.
+
+    `sources` has the keys of each index that a Query takes, and under "" those of the table.
 
     `projected` has the other attributes of each index that does not hold whole items.
     """
@@ -116,7 +118,7 @@ class Schema:
         return self.sources[""]
 
     def keys_in(self, *indexes: str) -> tuple[Key, ...]:
-        """The table's, then those of these indexes: all that an entry has, and a page ends with."""
+        """Return the table's keys and these indexes', which an entry has and a page ends with."""
         found: dict[str, Key] = {}
         for source in ("", *indexes):
             for key in self.sources[source]:
@@ -130,7 +132,7 @@ class Schema:
         return " / ".join(cut(each) for each in texts_of(self.keys, item))
 
     def accept(self, item: Item) -> None:
-        """Makes an item canonical, in place, and checks it. Raises WrongValue."""
+        """Make an item canonical, in place, and check it. Raises WrongValue."""
         try:
             validate_item(item)
         except DynamoDBError as error:
@@ -138,7 +140,7 @@ class Schema:
         self.check(item)
 
     def check(self, item: Item) -> None:
-        """What PutItem would refuse, said of the attribute. Raises WrongValue."""
+        """Raise WrongValue, naming the attribute, for what PutItem would refuse."""
         for index in self.vectors.values():
             index.check(item)
         elements = (each for index in self.vectors.values() for each in index.elements)
@@ -161,12 +163,12 @@ class Schema:
 
 
 def texts_of(keys: Sequence[Key], item: Item) -> list[str]:
-    """A key without its names and types, for a URL."""
+    """Return a key without its names and types, for a URL."""
     return [item[key.name][key.type] for key in keys]
 
 
 def key_from(keys: Sequence[Key], texts: object) -> Item:
-    """Raises WrongValue."""
+    """Build a key from what `texts_of` returned. Raises WrongValue."""
     if not isinstance(texts, list) or len(texts) != len(keys):
         raise WrongValue(f"A key here consists of {' and '.join(key.name for key in keys)}")
     return {k.name: {k.type: scalar(k.type, text)} for k, text in zip(keys, texts, strict=True)}

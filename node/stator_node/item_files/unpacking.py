@@ -51,7 +51,7 @@ class _Unpacker:
         self._frame: Any = None
 
     def feed(self, chunk: bytes) -> Iterator[bytes]:
-        """Also gives an empty piece now and then, at which the caller can let others run."""
+        """Yield unpacked pieces, and an empty one now and then so the caller can let others run."""
         step = _STEP_BYTES[self._compression]
         for start in range(0, len(chunk), step):
             rest = chunk[start : start + step]
@@ -105,7 +105,10 @@ async def unpacked(chunks: AsyncIterable[bytes], compression: str) -> AsyncItera
 
 
 def _next_pieces(pieces: Iterator[bytes]) -> tuple[bytes, Unreadable | None]:
-    """Less than `THREAD_BYTES_MIN` only at their end. What comes before a fault is still read."""
+    """Join pieces up to `THREAD_BYTES_MIN`, or to their end.
+
+    Return a fault beside them, so that what comes before it is still read.
+    """
     found, size = [], 0
     try:
         for piece in pieces:
@@ -118,7 +121,7 @@ def _next_pieces(pieces: Iterator[bytes]) -> tuple[bytes, Unreadable | None]:
 
 
 def unpacked_whole(content: bytes, bytes_max: int) -> bytes:
-    """Unpacks a file if its first bytes say that it is compressed."""
+    """Unpack a file if its first bytes say that it is compressed."""
     for magic, compression in _COMPRESSIONS.items():
         if content.startswith(magic):
             unpacker, whole = _Unpacker(compression), bytearray()
@@ -141,7 +144,7 @@ def decoded_whole(content: bytes) -> str:
 
 
 async def decoded(chunks: AsyncIterable[bytes]) -> AsyncIterator[str]:
-    """No piece but the last ends between a carriage return and what follows it."""
+    """Yield pieces of text. Only the last may end between a carriage return and what follows."""
     decoder, head, held = None, b"", ""
     try:
         async for chunk in chunks:

@@ -39,7 +39,7 @@ class Binary(str):
 
 
 class WrongValue(Exception):
-    """`path` leads to it in the JSON that was read."""
+    """A value is invalid. `path` leads to it in the JSON that was read."""
 
     def __init__(self, cause: str, path: Path = ()) -> None:
         super().__init__(cause)
@@ -51,12 +51,12 @@ def cut(text: str, length: int = 60) -> str:
 
 
 def quoted(text: str) -> str:
-    """For a message."""
+    """Return a text shortened and in quotes, for a message."""
     return written(_SURROGATE.sub("\ufffd", cut(text)))
 
 
 def plain(value: AttributeValue) -> Any:
-    """A set becomes an array, and a binary its base64."""
+    """Convert a value to plain JSON. A set becomes an array, and a binary its base64."""
     ((kind, content),) = value.items()
     match kind:
         case "N":
@@ -73,7 +73,7 @@ def plain(value: AttributeValue) -> Any:
 
 
 def from_plain(value: Any, path: Path = (), depth: int = -1) -> AttributeValue:
-    """An item is a map at depth -1. Raises WrongValue."""
+    """Convert plain JSON to a value. An item is a map at depth -1. Raises WrongValue."""
     if isinstance(value, dict):
         return {"M": _members(value, path, depth, from_plain)}
     if isinstance(value, list):
@@ -85,12 +85,15 @@ def from_plain(value: Any, path: Path = (), depth: int = -1) -> AttributeValue:
 
 
 def item_from_typed(item: dict[str, Any]) -> AttributeValue:
-    """As a map. Raises WrongValue."""
+    """Check an item in DynamoDB JSON, and return it as a map. Raises WrongValue."""
     return {"M": _members(item, (), -1, from_typed)}
 
 
 def from_typed(value: Any, path: Path = (), depth: int = 0) -> AttributeValue:
-    """Stricter than the API, which passes over what it does not know. Raises WrongValue."""
+    """Check a value in DynamoDB JSON. Raises WrongValue.
+
+    This is stricter than the API, which passes over what it does not know.
+    """
     if type(value) is not dict or len(value) != 1 or not value.keys() <= TYPES.keys():
         types = ", ".join(TYPES)
         raise WrongValue(
@@ -113,7 +116,7 @@ def from_typed(value: Any, path: Path = (), depth: int = 0) -> AttributeValue:
 
 
 def scalar(kind: str, content: Any, path: Path = ()) -> str:
-    """The canonical content of an S, N or B. Raises WrongValue."""
+    """Return the canonical content of an S, N or B. Raises WrongValue."""
     if isinstance(content, Binary):
         if kind != "B":
             raise WrongValue(f"A Buffer is a binary, and cannot be a {TYPES[kind]}", path)
@@ -139,7 +142,7 @@ def scalar(kind: str, content: Any, path: Path = ()) -> str:
 
 
 def set_of(kind: str, contents: list[Any], path: Path = ()) -> AttributeValue:
-    """Raises WrongValue."""
+    """Return a set of these elements, unless it is empty or has repeats. Raises WrongValue."""
     elements = [scalar(kind[0], each, (*path, at)) for at, each in enumerate(contents)]
     if not elements:
         raise WrongValue(f"A {TYPES[kind]} cannot be empty", path)

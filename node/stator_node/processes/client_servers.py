@@ -37,7 +37,7 @@ DRAIN_SECONDS = 10.0
 
 @dataclass(frozen=True, slots=True)
 class ClientServers:
-    """HTTP and gRPC, both open."""
+    """The open HTTP and gRPC servers."""
 
     settings: LocalSettings | GatewaySettings
     make_http: Callable[..., HttpServer]  # for another port
@@ -126,7 +126,7 @@ class ClientServers:
         return f"{scheme}://{host_and_port(host, self.http.port)}"
 
     def say_ready(self, where: str) -> None:
-        """Print the line that people read and scripts wait for. `where` the data is, in words."""
+        """Print the line that people read and scripts wait for. `where` says where the data is."""
         host = self.settings.host
         url = self._url(host)
         keys = "any access key is taken" if self.accepts_any else "signatures are verified"

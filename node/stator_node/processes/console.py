@@ -17,14 +17,14 @@ from stator_node.roles.role import cannot_listen, cannot_start
 
 
 def run(settings: ConsoleSettings) -> int:
-    """Returns the exit code."""
+    """Serve the console, and return the exit code."""
     return process.run(serve(settings, asyncio.Event()))
 
 
 async def serve(
     settings: ConsoleSettings, stopped: asyncio.Event, ready: Callable[[str], None] | None = None
 ) -> int:
-    """Until the event is set, as signals do. `ready` is given the URL. Raises CannotStart."""
+    """Serve until `stopped` is set, as by signals. `ready` is given the URL. Raises CannotStart."""
     process.stop_on_signals(stopped)
     if settings.with_parent:
         process.stop_at_end_of_input(stopped)

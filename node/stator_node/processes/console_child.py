@@ -18,7 +18,11 @@ logger = logging.getLogger(__name__)
 
 
 def words_of(settings: LocalSettings, endpoint: str) -> list[str]:
-    """The console has no TLS, so where clients must have it, keys are typed on loopback alone."""
+    """Return the console's command line.
+
+    It has no TLS, so if clients must use TLS, it listens only on loopback, where keys can be typed
+    safely.
+    """
     flags = {
         "endpoint": endpoint,
         "region": settings.region,
@@ -31,7 +35,7 @@ def words_of(settings: LocalSettings, endpoint: str) -> list[str]:
 
 
 async def keep(settings: LocalSettings, endpoint: str, stopped: asyncio.Event) -> None:
-    """Returns when the process has ended, which the event makes it do."""
+    """Run the console's process until it ends, or until `stopped` is set and ends it."""
     # In a session of its own, where Ctrl-C does not meet it in the middle of its imports.
     child = await asyncio.create_subprocess_exec(
         *(sys.executable, "-m", "stator_node", *words_of(settings, endpoint)),

@@ -37,7 +37,9 @@ logger = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class ClusterControl:
-    """`server` answers gateways and `stator cluster`. The caller starts it; the role stops it.
+    """A cluster's control role with its server, which answers gateways and `stator cluster`.
+
+    The caller starts `server`, and the role stops it.
 
     `operations` and `internal` are the role's for gateways. They raise StoreAway too.
     """
@@ -57,7 +59,7 @@ def cluster_control(
     configuration: Configuration,
     clock: Clock,
 ) -> ClusterControl:
-    """`clock` is that of tables, which tests may move.
+    """Make a cluster's control role. `clock` is that of tables, which tests may move.
 
     Raises CannotStart, TlsRefused, and what reading the store raises.
     """

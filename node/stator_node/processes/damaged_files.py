@@ -63,7 +63,7 @@ _OF_FOLDER = re.compile(r"\b(FORMAT|NODE|keys/\w+)\b")
 
 
 def damage_in(error: BaseException | None) -> BaseException | None:
-    """The damage that has caused an error, if any has."""
+    """Return the damage that has caused an error, if any has."""
     from stator_core.raft.refusals import ReplicaDamaged  # One process starts without Raft.
 
     while error is not None:
@@ -77,7 +77,7 @@ def damage_in(error: BaseException | None) -> BaseException | None:
 
 
 def explained(damage: BaseException, folder: Path, advice: str) -> Problem:
-    """One line. The text of the error comes last, where it may be cut off."""
+    """Return the damage as a one-line problem. The error comes last, where it may be cut off."""
     text = " ".join(str(damage).split())
     if found := _OF_DATABASE.search(text):
         what = f"the file {folder / 'rocksdb' / found[1]}"
@@ -89,7 +89,10 @@ def explained(damage: BaseException, folder: Path, advice: str) -> Problem:
 
 
 def of_control_store(error: Exception, folder: DataFolder) -> str:
-    """Why a supervisor ends. A directory that is no copy yet may be the only one, so it is kept."""
+    """Return why a supervisor ends.
+
+    A directory that is no copy yet may be the only one, so the text does not advise deleting it.
+    """
     with contextlib.suppress(FolderRefused, OSError):
         if (damage := damage_in(error)) and folder.version >= COPY_VERSION:
             return PREFIX + explained(damage, folder.path, OF_SUPERVISOR).detail
@@ -111,7 +114,7 @@ class DamageWatch:
         self._timer: asyncio.TimerHandle | None = None
 
     def met(self, damage: Exception) -> None:
-        """Any thread may call it."""
+        """Note that a read has met damage. Any thread may call this."""
         self.files.update(_OF_DATABASE.findall(str(damage)))
         detail = explained(damage, self._folder, self._advice).detail
         with contextlib.suppress(RuntimeError):  # The process is ending, and its loop is closed.
@@ -132,7 +135,7 @@ class DamageWatch:
 
 
 def node_id_in(folder: Path) -> str | None:
-    """Two files tell it, and either may be the damaged one."""
+    """Return a directory's node id from either of two files, since one may be damaged."""
     for name, member in (("NODE", "node_id"), ("FORMAT", "folder_id")):
         with contextlib.suppress(FolderRefused, OSError, KeyError):
             return str(without_checksum(folder / name)[member])

@@ -16,7 +16,7 @@ class Features:
     """A process opens its directory through `encryption`, and gets access keys from `access`."""
 
     def __init__(self, settings: ServerSettings | None = None) -> None:
-        """With `settings` they read their files. Raises CannotStart."""
+        """Make all features, which read their files if `settings` are given. Raises CannotStart."""
         self.all: list[Feature] = []
         for name, kind in FEATURES.items():
             feature = getattr(import_module(f"stator_node.features.{name}.feature"), kind)()
@@ -32,5 +32,5 @@ class Features:
                     feature.prepare_gateway(settings)
 
     def names(self) -> list[str]:
-        """Of the operations that gateways pass on to the control role."""
+        """Return the names of the operations that gateways pass on to the control role."""
         return [name for feature in self.all for name in feature.operations]

@@ -28,7 +28,7 @@ _REMOVE: Final = 'read -r _; for pause in 1 2 0; do rm -rf -- "$0"; sleep $pause
 
 
 def new_name() -> Path:
-    """A data directory that does not exist yet.
+    """Return the path of a data directory that does not exist yet.
 
     `temporary` makes the private directory around it.
     """
@@ -41,7 +41,10 @@ def new_name() -> Path:
 
 @contextlib.contextmanager
 def temporary(folder: Path) -> Iterator[None]:
-    """`folder` is of `new_name`, and may be used within. Raises CannotStart."""
+    """Keep a `folder` from `new_name` usable in this context, then remove it.
+
+    Raises CannotStart.
+    """
     own = folder.parent
     _remove_abandoned(own.parent)
     with contextlib.ExitStack() as stack:
@@ -70,7 +73,9 @@ def temporary(folder: Path) -> Iterator[None]:
 
 
 def _remove_abandoned(parent: Path) -> None:
-    """A server locks its directory before it makes `DATA` there, so one with `DATA` and no lock is
+    """Remove the directories that servers have abandoned.
+
+    A server locks its directory before it makes `DATA` there, so one with `DATA` and no lock is
     abandoned.
     """
     for each in parent.glob(PREFIX + "[0-9a-f]" * 2 * NAME_BYTES):  # not a copy that somebody keeps

@@ -27,7 +27,7 @@ _UNSIGNED: Final = MissingAuthenticationTokenException("Request is missing Authe
 
 
 class JarReadiness:
-    """It does nothing unless the command line has `-jar`."""
+    """Shows DynamoDB Local's signs of readiness, but only if the command line has `-jar`."""
 
     def __init__(self, settings: LocalSettings) -> None:
         self._settings = settings
@@ -37,7 +37,7 @@ class JarReadiness:
         return dict.fromkeys(_PATHS, self._answer) if self._settings.has_jar else {}
 
     def operations(self) -> dict[str, ApiOperation]:
-        """DynamoDB Local lacks DescribeEndpoints. An answer would turn old C++ SDKs to https."""
+        """Hide DescribeEndpoints, as DynamoDB Local does. An answer turns old C++ SDKs to https."""
         return {"DescribeEndpoints": _unknown} if self._settings.has_jar else {}
 
     def say_ready(self, port: int) -> None:

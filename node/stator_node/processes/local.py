@@ -137,7 +137,7 @@ def local_control(
     walker: Walker | None = None,
     level: StoredLevel | None = None,
 ) -> tuple[ControlRole, LocalData]:
-    """The control role, which here also runs the background work on items."""
+    """Make the control role, which here also runs the background work on items."""
     loop, clock = asyncio.get_running_loop(), machine.clock()
     of_tables = MovableClock(clock, maintenance.skip) if settings.test_clock else clock
     catalog, commit = Catalog(store), GroupCommit(store, loop, of_tables, sync=settings.sync)

@@ -105,7 +105,9 @@ async def _serve(settings: LocalSettings) -> int:
 
 
 def _check_not_of_one_process(folder: Path) -> None:
-    """An empty cluster beside the tables of one process would look as if they were lost.
+    """Refuse a directory of one process.
+
+    An empty cluster beside its tables would look as if they were lost.
 
     A directory that has a cluster as well keeps opening. Raises CannotStart.
     """
@@ -146,7 +148,7 @@ class ClusterFileWriter:
             raise CannotStart(f"the supervisor has no port of its own: {error}") from error
 
     def note(self, zone: str, place: Place) -> None:
-        """The pod of a zone is this one."""
+        """Record that this is the pod of a zone."""
         self._nodes[zone] = place
         self._update()  # Also while nobody leads: `stator recover` finds the nodes by this file.
 
@@ -191,7 +193,7 @@ class LostNodes:
         self._news.set()
 
     async def give_up(self, membership: Membership) -> None:
-        """Until cancelled."""
+        """Give up each lost node as it is reported, until cancelled."""
         while await self._news.wait():
             with contextlib.suppress(StorageFailed):
                 while self._names:
@@ -214,7 +216,7 @@ def node_flags(settings: LocalSettings, features: Features) -> tuple[str, ...]:
 
 
 def telemetry_flags(telemetry: TelemetrySettings) -> list[str]:
-    """The flags that give a storage process these settings. It inherits the environment."""
+    """Return the flags that give a storage process these settings. It inherits the environment."""
     flags = [f"--otlp-endpoint={telemetry.endpoint}"] if telemetry.endpoint else []
     flags.append(f"--slow-request-seconds={telemetry.slow_request_seconds}")
     return [*flags, f"--trace-sample-ratio={telemetry.trace_sample_ratio}"]
@@ -253,7 +255,7 @@ class _Zones:
         self._node_ids: dict[str, str] = {}  # by zone
 
     async def run(self, store: DiskStore) -> int:
-        """Returns the exit code."""
+        """Run until told to stop, and return the exit code."""
         process.stop_on_signals(self._stopped)
         following, code = self._clock.follow(self._view, self._view.problems), 0
         try:
@@ -336,7 +338,7 @@ class _Zones:
 async def _copy_level(level: FormatLevel, control: DataFolder) -> None:
     """Mark the control directory with the cluster's format level.
 
-    An older release then ends at once. Otherwise it would restart its refusing nodes for ever.
+    An older version then ends at once. Otherwise it would restart its refusing nodes for ever.
     """
     try:
         await StoredLevel(control.level, control.mark_level).raise_to(level.number)
@@ -345,7 +347,7 @@ async def _copy_level(level: FormatLevel, control: DataFolder) -> None:
 
 
 def is_dispensable(data: ClusterData, node_id: str) -> bool:
-    """Whether every partition has a leader and a majority of good copies without this node.
+    """Return whether every partition has a leader and a majority of good copies without this node.
 
     The node must have been silent for a while, so that another which ended with it is missed too.
     """

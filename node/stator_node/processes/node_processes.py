@@ -41,7 +41,7 @@ REPLACE_LOOK_SECONDS = 0.5
 
 
 def folder_of(folder: Path, number: int) -> Path:
-    """The data directory of a zone's process, counted from 1."""
+    """Return the data directory of a zone's process, counted from 1."""
     return folder / f"node-{number}"
 
 
@@ -57,7 +57,7 @@ class NodeProcess:
 
 
 class NodeProcesses:
-    """All of them."""
+    """The storage processes of all zones."""
 
     def __init__(
         self,

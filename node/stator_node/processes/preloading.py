@@ -21,7 +21,7 @@ OF_EVERY_START: Final = (
 def must_preload(
     settings: LocalSettings, features: Features, store: ItemStore, catalog: Catalog
 ) -> bool:
-    """Raises StorageFailed."""
+    """Return whether the deferred parts are needed from the start. Raises StorageFailed."""
     # Metrics have the families of all parts from the first scrape on.
     shows_metrics = settings.metrics_port is not None or settings.telemetry.metrics is not None
     is_needed = any(each.must_preload(settings, catalog.tables.values()) for each in features.all)

@@ -103,12 +103,12 @@ def settle() -> None:
 
 
 def process_name(role: str) -> str:
-    """A name that no other process of a cluster has: the pod's, and the process' in it."""
+    """Return a name that no other process of a cluster has, made of its pod's name and its id."""
     return f"{role}-{machine.host_name()}-{machine.part(os.getpid)()}"
 
 
 def new_health(telemetry: TelemetrySettings | None, problems: Problems | None = None) -> Health:
-    """Its metrics have the lag of the running event loop, and what background work takes of it."""
+    """Make a process's health, with metrics of the event loop's lag and its background work."""
     lag, scheduler = LoopLag(), running_scheduler()
     loop = asyncio.get_running_loop()
 
@@ -125,7 +125,7 @@ def new_health(telemetry: TelemetrySettings | None, problems: Problems | None = 
 async def open_health(
     port: int | None, telemetry: TelemetrySettings | None = None
 ) -> tuple[Health, HealthServer]:
-    """The health port, where one is wanted. Raises CannotStart."""
+    """Make the health, and listen on its port if one is wanted. Raises CannotStart."""
     health = new_health(telemetry)
     server = HealthServer(health)
     if port is not None:
@@ -137,4 +137,4 @@ async def open_health(
 
 
 async def nothing_to_hand_over() -> None:
-    """What draining means to a process that leads nothing."""
+    """Do nothing, which is how a process drains that leads nothing."""

@@ -48,7 +48,7 @@ async def serving(
     router: MakeRouter,
     more: Mapping[bytes, ExtraEndpoint] | None = None,
 ) -> AsyncIterator[ClientServers]:
-    """Clients are served within. `more` are further HTTP paths. Raises CannotStart."""
+    """Serve clients in this context. `more` are further HTTP paths. Raises CannotStart."""
     async with AsyncExitStack() as stack:
         stack.push_async_callback(role.stop)
         role.assemble(router(role))
@@ -144,7 +144,7 @@ async def serve_locally(
 
 
 async def _metrics_server(settings: LocalSettings, health: Health) -> HealthServer:
-    """It listens only with `--metrics-port`. Raises CannotStart."""
+    """Return the metrics' server, which listens only with `--metrics-port`. Raises CannotStart."""
     server, host, port = HealthServer(health), settings.host, settings.metrics_port
     if port is not None:
         try:

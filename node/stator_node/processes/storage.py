@@ -213,7 +213,7 @@ def _limit_traffic(node: Node, settings: NodeSettings) -> None:
 
 
 def _exit_code(node: Node, folder: Path, identity: NodeIdentity) -> int:
-    """Raises what the last line of the process must name: damage, or that it is excluded."""
+    """Return the exit code, or raise what the last line must name: damage, or an exclusion."""
     if damage := damaged_files.damage_in(node.failure):
         raise damage
     if node.is_excluded:
@@ -222,7 +222,7 @@ def _exit_code(node: Node, folder: Path, identity: NodeIdentity) -> int:
 
 
 class _Workers:
-    """Snapshots have a worker process of their own: a count or a scrub keeps one for minutes."""
+    """The worker processes. Snapshots have their own, as a count or a scrub takes minutes."""
 
     def __init__(
         self, store: ItemStore, below: QueuedStore, budget: MemoryBudget, encryption: Encryption
@@ -370,7 +370,7 @@ async def _synced(node: Node) -> None:
 
 
 async def _has_working_disk(node: Node) -> bool:
-    """Whether one more sync ends, well or not. A disk that is known to hang gets little time."""
+    """Return whether one more sync ends, well or not. A disk known to hang gets little time."""
     synced = asyncio.Event()
     node.host.sync.append((), synced.set)
     seconds = LATE_SECONDS if Cause.DISK_HANGING in node.host.problems else LAST_SYNC_SECONDS

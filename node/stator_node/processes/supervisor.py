@@ -59,7 +59,7 @@ def run(settings: SupervisorSettings) -> int:
 
 
 def placement_of(settings: SupervisorSettings) -> Configuration:
-    """The planner's numbers."""
+    """Return the planner's configuration for these settings."""
     usual = machine.part(Configuration)().splitting_at(settings.split_operations)
     moves = settings.moves_per_pod
     return usual if moves is None else replace(usual, moves_per_node_max=moves)
@@ -106,7 +106,7 @@ class _Supervising:
         store: DiskStore,
         health: Health,
     ) -> None:
-        """Raises PoolKeyRefused."""
+        """Prepare to supervise. Raises PoolKeyRefused."""
         self._settings = settings
         self._features = features
         self._folder = folder
@@ -132,7 +132,7 @@ class _Supervising:
             self._loop.call_soon_threadsafe(self._stopped.set)
 
     async def run(self) -> None:
-        """Raises StorageDamaged once any read has met damage."""
+        """Stand by and lead until stopped. Raises StorageDamaged once any read has met damage."""
         process.stop_on_signals(self._stopped)
         # An election may take long, and is no reason to start the process again.
         self._health.catches_up(process.nothing_to_hand_over, self._families)
@@ -146,7 +146,7 @@ class _Supervising:
             raise self._damage
 
     async def _stand_by_and_lead(self) -> None:
-        """Under a new name with new links, so that nothing of an earlier epoch can go out."""
+        """Stand by and lead once. A new name and new links let nothing of an old epoch out."""
         settings, clock, chance = self._settings, self._clock, machine.chance()
         of_folder, is_first = f"-{self._folder.folder_id[:8]}", not self._has_led
         name = f"{process.process_name('supervisor')}-{machine.new_uuid().hex[:4]}{of_folder}"
@@ -223,7 +223,7 @@ class _Supervising:
 
 
 async def _listen(settings: SupervisorSettings, server: FrameServer) -> None:
-    """Raises CannotStart."""
+    """Listen, and write the address into the cluster's file. Raises CannotStart."""
     try:
         await server.start(settings.host, settings.port)
     except OSError as error:

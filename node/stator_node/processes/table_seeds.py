@@ -54,11 +54,11 @@ class Seeds:
         self._items: dict[str, list[Items]] = {}
 
     def add(self, table: str, items: Items) -> None:
-        """An item replaces one with its key that was added before."""
+        """Add items for a table. An item replaces one with its key that was added before."""
         self._items.setdefault(table, []).append(items)
 
     def read(self, seeds: Sequence[SeedFile], tables: Mapping[str, Mapping[str, Any]]) -> None:
-        """`tables` are CreateTable requests by name. Raises CannotStart."""
+        """Read the seed files. `tables` are CreateTable requests by name. Raises CannotStart."""
         for seed in seeds:
             if seed.table not in tables:
                 known = f"The templates have {', '.join(sorted(tables))}" if tables else ""
@@ -87,7 +87,7 @@ class Seeds:
         logger.warning("%s", "\n".join(map(printable, lines)))
 
     def around(self, create: Step | None) -> Step:
-        """A step that runs `create`, which leaves its tables ACTIVE, and fills the new ones."""
+        """Return a step that runs `create`, which leaves tables ACTIVE, and fills the new ones."""
 
         async def step(client: OwnClient) -> None:
             try:
@@ -105,7 +105,7 @@ class Seeds:
         return step
 
     def _mark(self, existing: set[str]) -> list[str]:
-        """Leaves marks for exactly the tables that are to be filled, and gives their names."""
+        """Leave marks for exactly the tables that are to be filled, and return their names."""
         found = set(self._marks.glob("*"))
         interrupted = {table for table in existing if self._mark_of(table) in found}
         for table in sorted(interrupted - self._items.keys()):
@@ -158,7 +158,7 @@ async def _table_names(client: OwnClient) -> set[str]:
 
 
 def _files_of(seed: SeedFile, schema: Schema) -> list[ItemFile]:
-    """Each is sound. Raises CannotStart."""
+    """Return a seed's files, each checked and sound. Raises CannotStart."""
     try:
         is_export = export_folders.is_export(seed.path)
         paths = export_folders.data_files(seed.path) if is_export else [seed.path]

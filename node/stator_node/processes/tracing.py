@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class Tracing:
-    """Of one process. Raises CannotStart."""
+    """The tracing of one process. Making it raises CannotStart."""
 
     def __init__(self, settings: TelemetrySettings) -> None:
         self._export: SpanExport | None = None

@@ -86,7 +86,7 @@ def run(
 
 
 def _data_folders(path: Path) -> list[Path]:
-    """The directory of `stator local --zones 3`, or of a supervisor, holds them."""
+    """Return the data directories in a path, such as that of `--zones 3` or of a supervisor."""
     within = [*path.glob("control/FORMAT"), *sorted(path.glob("node-*/rocksdb"))]
     return [each.parent for each in (*path.glob("rocksdb"), *within)] or [path]
 
@@ -107,7 +107,7 @@ def _run_one(path: Path, output: TextIO, source: KeySource | None) -> Findings |
 
 
 def _compare(nodes: list[Path], output: TextIO, source: KeySource | None) -> bool:
-    """Whether the replicas in these sound directories are equal."""
+    """Return whether the replicas in these sound directories are equal."""
     findings, stores = Findings(), {}
     try:
         with contextlib.ExitStack() as opened:
@@ -134,7 +134,10 @@ def _write(findings: Findings, output: TextIO) -> None:
 
 
 def _opener(folder: DataFolder, source: KeySource | None) -> Opener:
-    """Raises FolderRefused for a wrong key; so does the opener for a table's key that is away."""
+    """Return the function that opens a directory's store.
+
+    Raises FolderRefused for a wrong key, as that function does for a table's key that is away.
+    """
     if not folder.is_encrypted:
         return lambda store: store
     if source is None:
@@ -227,7 +230,7 @@ def _name_damage(path: Path, error: StorageFailed, findings: Findings) -> None:
 
 
 def _table_damages(files: Iterable[Path]) -> Iterator[str]:
-    """What the table files say of themselves, apart from their data blocks."""
+    """Yield the damage that the table files show, apart from their data blocks."""
     for table_file in sorted(files):
         damage = table_files.damage_of(table_file)
         if damage is not None:
@@ -248,7 +251,10 @@ def _check_files(store: RocksItemStore, findings: Findings) -> None:
 
 
 def _walk(store: RocksItemStore, family: Family, start: bytes, findings: Findings) -> bytes | None:
-    """Scan a family from `start`; where to go on behind a damaged file, or None at the end."""
+    """Scan a family from `start`.
+
+    Return where to go on behind a damaged file, or None at the end.
+    """
     try:
         for _ in store.cursor(family, start, KEY_END):
             pass
@@ -293,7 +299,7 @@ def _has_readable_items(store: ItemStore, table: Table, findings: Findings) -> b
 
 
 def _check_streams(store: ItemStore, findings: Findings) -> None:
-    """Every record's checksum; and, where the shards are known here, that one holds it."""
+    """Check every record's checksum, and that a shard holds it where shards are known here."""
     shards: dict[int, Shards] = {}
     try:
         # For the archive, records are kept between shards too.
@@ -315,7 +321,7 @@ def _check_streams(store: ItemStore, findings: Findings) -> None:
 
 
 def _check_transactions(store: ItemStore, findings: Findings) -> None:
-    """The checksums of locks, decisions and tokens."""
+    """Check the checksums of locks, decisions and tokens."""
     for kind, read in transaction_format.READERS.items():
         try:
             for key, stored in _unlocked(
@@ -345,14 +351,14 @@ def _unlocked(
 
 
 def _is_held(shards: Shards, stamp: int) -> bool:
-    """Whether a shard holds this timestamp, or did before it was trimmed."""
+    """Return whether a shard holds this timestamp, or did before it was trimmed."""
     return stamp < shards[0].start or any(
         shard.start <= stamp and (shard.end is None or stamp < shard.end) for shard in shards
     )
 
 
 def _check_replicas(store: ItemStore, findings: Findings) -> None:
-    """What a node of a cluster holds."""
+    """Check what a node of a cluster holds."""
     verify_replicas.check_records(store, findings.add, findings.notes.append)
     states = verify_replicas.checked_replicas(store, findings.add, findings.notes.append)
     living = [state for state in states if _has_readable_items(store, state.table, findings)]
@@ -371,7 +377,7 @@ def _check_replicas(store: ItemStore, findings: Findings) -> None:
 
 
 def _check_index_replica(store: ItemStore, state: PartitionState, findings: Findings) -> None:
-    """The entries and tombstones in a partition of a global index."""
+    """Check the entries and tombstones in a partition of a global index."""
     table, identifier = state.table, state.descriptor.table_identifier
     index = next((each for each in table.global_indexes if each.identifier == identifier), None)
     if index is None:
@@ -396,9 +402,9 @@ def _owned(state: PartitionState, family: Family) -> list[tuple[bytes, bytes]]:
 def _check_table(
     store: ItemStore, table: Table, findings: Findings, replica: PartitionState | None = None
 ) -> None:
-    """Every item's checksum and key, and the index entries that follow from it.
+    """Check every item's checksum and key, and the index entries that follow from it.
 
-    Of a `replica`: those in its range, and the local indexes alone.
+    For a `replica` it checks only the items in its range, and only the local indexes.
     """
     indexes = table.indexes if replica is None else table.local_indexes
     expected = dict.fromkeys((index.name for index in indexes), 0)
@@ -436,7 +442,7 @@ def _check_table(
 
 
 def _is_complete(table: Table, index: Index) -> bool:
-    """Whether the index must agree with the table: neither is on its way in or out."""
+    """Return whether the index must agree with the table: neither is on its way in or out."""
     return index.status == "ACTIVE" and table.status != "DELETING"
 
 
@@ -470,7 +476,7 @@ class Ends:
             self._attribute = table.expires_by
 
     def add(self, key: bytes, item: dict[str, dict[str, object]]) -> None:
-        """An item, whose entry must be there if it ends at all."""
+        """Check that an item has its entry by expiry, if it expires at all."""
         if self._attribute is None:
             return
         second = expiry.second_of(item, self._attribute)
@@ -486,7 +492,7 @@ class Ends:
             return  # Its file has been named.
 
     def end(self) -> None:
-        """No more items: nor may there be more entries. An item that is damaged keeps its own."""
+        """Check that there are no more entries than items gave. A damaged item keeps its own."""
         if self._attribute is None or not self._is_exact or self._findings.damage:
             return
         bounds = expiry.partition_bounds(self._table.identifier)
@@ -521,7 +527,7 @@ def _entries(
 def _decode(
     table: Table, index: Index | None, key: bytes, stored: bytes, findings: Findings
 ) -> dict[str, dict[str, object]] | None:
-    """The item under a key, or None if it is damaged; then it is named."""
+    """Return the item under a key. If it is damaged, report it and return None."""
     where = f"table {table.name}" + ("" if index is None else f", index {index.name}")
     try:
         attributes = keys.stored_key_attributes(table, index, key)

@@ -30,7 +30,7 @@ class Collections:
         self._counted = bool(table.local_indexes) and is_settled and not is_unfinished
 
     def add(self, item: dict[str, dict[str, object]], size: int) -> None:
-        """One more item, of that many bytes with its local entries."""
+        """Count one more item, of `size` bytes with its local entries."""
         if not self._counted:
             return
         key = keys.collection_counter_key(self._table, item)
@@ -41,7 +41,7 @@ class Collections:
         self._bytes += size
 
     def end(self) -> None:
-        """No more items of the collection under way."""
+        """End the present collection, and compare its size with the stored one."""
         if not self._counted or not self._key:
             return
         try:
@@ -55,5 +55,5 @@ class Collections:
             )
 
     def give_up(self) -> None:
-        """An item cannot be read, so no sum would be right."""
+        """Stop counting, because an item cannot be read and no sum would be right."""
         self._counted = False

@@ -40,7 +40,7 @@ class _Replica:
 
 
 def compare(stores: Mapping[str, ItemStore], damage: Say, note: Say) -> tuple[int, int]:
-    """`stores` are sound, each under its directory's name. Returns the pairs compared, and all."""
+    """Compare sound stores, given by directory. Return the number of pairs compared, and of all."""
     compared = pairs = 0
     for replicas in _by_partition(stores):
         for behind, ahead in pairwise(sorted(replicas, key=lambda each: each.log.applied)):
@@ -79,7 +79,7 @@ def _by_partition(stores: Mapping[str, ItemStore]) -> list[list[_Replica]]:
 
 
 def _written_between(behind: _Replica, ahead: _Replica) -> Written | None:
-    """The keys in which the two may rightly differ. None: any may."""
+    """Return the keys in which the two may rightly differ, or None if any may."""
     if behind.state.item_bounds() != ahead.state.item_bounds():
         return None
     # After a crash, a file that an entry names may be ingested although the entry is not applied.
@@ -90,7 +90,7 @@ def _written_between(behind: _Replica, ahead: _Replica) -> Written | None:
 
 
 def _written(log: LogStore, since: int, until: int) -> Written | None:
-    """None: the entries are gone, or one changes more than it names."""
+    """Return the keys that entries write, or None if they are gone or one changes unnamed keys."""
     if since < log.first_index() - 1:
         return None
     written: Written = set()

@@ -24,7 +24,7 @@ SLICE_BYTES = 4 * 1024 * 1024
 
 
 def check_records(store: ItemStore, damage: Say, note: Say) -> None:
-    """A node's list of its peers, and the supervisor's record."""
+    """Check a node's list of its peers, and the supervisor's record."""
     for key, name in (
         (MEMBERS_KEY, "the list of nodes"),
         (RECORD_KEY, "the supervisor's record"),
@@ -42,7 +42,7 @@ def check_records(store: ItemStore, damage: Say, note: Say) -> None:
 
 
 def checked_replicas(store: ItemStore, damage: Say, note: Say) -> Iterator[PartitionState]:
-    """The state of each replica of a table, after a look at its record and its log."""
+    """Yield the state of each replica of a table, after checking its record and its log."""
     try:
         for partition_id in stored_partitions(store):
             try:
@@ -67,7 +67,7 @@ def checked_replicas(store: ItemStore, damage: Say, note: Say) -> Iterator[Parti
 
 
 def _check_system(store: ItemStore, state: PartitionState, damage: Say) -> None:
-    """The checksum of every record of the control store."""
+    """Check the checksum of every record of the control store."""
     for key, stored in store.cursor("items", *state.item_bounds()):
         try:
             item_format.payload_of(key, stored)
@@ -76,7 +76,7 @@ def _check_system(store: ItemStore, state: PartitionState, damage: Say) -> None:
 
 
 def _check_log(store: ItemStore, partition_id: int, damage: Say) -> None:
-    """Every entry's checksum, that none is missing, and that what is applied lies within."""
+    """Check every entry's checksum, that none is missing, and that the applied one lies within."""
     where = f"the log of partition {partition_id}"
     try:
         log = LogStore(store, partition_id)

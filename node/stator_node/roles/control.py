@@ -114,7 +114,7 @@ class FormatLevel(Protocol):
 
 
 class ControlRole(Role):
-    """`store` holds the catalog and the features' records.
+    """The control role of a process. `store` holds the catalog and the features' records.
 
     Before anything goes to another system, await `leadership.confirm`. Answers and requests to
     nodes wait by themselves.

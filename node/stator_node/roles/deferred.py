@@ -29,7 +29,7 @@ NOT_LOADED: Final = "This operation could not be loaded. See the server's log, a
 
 
 class DeferredParts:
-    """`operations` are those of the role."""
+    """The parts that wait to be attached. `operations` are those of the role."""
 
     def __init__(self, role: Role, operations: dict[str, ApiOperation]) -> None:
         self._role, self._operations = role, operations
@@ -44,7 +44,7 @@ class DeferredParts:
         self._role.at_stop(self._tasks.cancel)
 
     def add(self, attach: Callable[[], object], operations: Iterable[str]) -> None:
-        """`attach` adds these operations to the role. It must not use `Role.at_start`."""
+        """Add a part, whose `attach` adds these operations. It must not use `Role.at_start`."""
         if not self._is_deferring:
             attach()
             return
@@ -53,7 +53,7 @@ class DeferredParts:
             self._operations[name] = self.before(partial(self._attached, name))
 
     def before(self, operation: ApiOperation) -> ApiOperation:
-        """The same operation, which first has all parts attached."""
+        """Wrap an operation, so that all parts are attached before it runs."""
 
         def answer(body: dict[str, Any], caller: Caller) -> bytes | Pending[bytes]:
             if self._is_deferring:

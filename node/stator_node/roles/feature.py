@@ -25,36 +25,39 @@ F = TypeVar("F", bound="Feature")
 
 
 class Feature:
-    """One of each lives as long as its process. Every method may raise CannotStart."""
+    """The base of all features.
+
+    Each lives as long as its process. Methods may raise CannotStart.
+    """
 
     operations: tuple[str, ...] = ()  # that its control role answers, and gateways pass on
     gateway_name = ""  # If it is set, a gateway calls itself so in its cluster.
     of_process: Sequence[Feature] = ()  # all features, itself among them
 
     def find(self, kind: type[F]) -> F:
-        """The feature of this kind in the same process."""
+        """Return the feature of this kind in the same process."""
         return next(each for each in self.of_process if isinstance(each, kind))
 
     def prepare(self, settings: ServerSettings) -> None:
         """Read the files that flags name, before anything is made."""
 
     def prepare_gateway(self, settings: LocalSettings | GatewaySettings) -> None:
-        """Called after `prepare`, in a process that will play the gateway role."""
+        """Prepare a process that will play the gateway role. It is called after `prepare`."""
 
     def node_flags(self, settings: LocalSettings) -> list[str]:
-        """What `stator local --zones 3` passes on to its storage processes."""
+        """Return the flags that `stator local --zones 3` passes on to its storage processes."""
         return []
 
     def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
-        """Whether one process needs its deferred parts (`deferred.py`) before it is ready."""
+        """Return whether one process needs its deferred parts (`deferred.py`) at its start."""
         return False
 
     def permissions(self) -> Readers:
-        """What its operations require. It is asked at the first request that is evaluated."""
+        """Return what its operations require. This is asked at the first evaluated request."""
         return {}
 
     def control(self, role: ControlRole) -> None:
-        """Called for each control role of the process, and before `gateway`."""
+        """Add to a control role. It is called for each one of the process, and before `gateway`."""
 
     def gateway(self, role: GatewayRole) -> None: ...
 

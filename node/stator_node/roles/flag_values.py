@@ -29,7 +29,7 @@ def seeds_of(text: str) -> tuple[Seed, ...]:
 
 
 def endpoint_of(text: str) -> str:
-    """A wrong one is not shown: it may have a password."""
+    """Check an endpoint's URL. A wrong one is not shown, because it may have a password."""
     found = re.fullmatch(r"https?://(?:[\w.-]+|\[[\da-fA-F:.]+\])(?::(\d{1,5}))?/?", text, re.ASCII)
     if found is None or not 0 < int(found[1] or 1) <= 65535:
         raise argparse.ArgumentTypeError("this is no endpoint: write https://HOST[:PORT], or http")

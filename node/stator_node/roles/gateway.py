@@ -59,13 +59,13 @@ class KnownTables(Protocol):
 
     @property
     def unconfirmed_since_start(self) -> Set[str]:
-        """Those of them that it found when it began. Their first policy may be long in force."""
+        """The unconfirmed tables that it found at its start. They may have long had a policy."""
 
     def serving(self, name: str) -> Table:
-        """The table that item operations of this name or ARN reach. Raises DynamoDBError."""
+        """Return the table that item operations reach by this name or ARN. Raises DynamoDBError."""
 
     def check_informed(self) -> None:
-        """Raises ServiceUnavailable while a table that is not among `tables` may exist."""
+        """Raise ServiceUnavailable while a table that is not among `tables` may exist."""
 
 
 class RequestQueue(Protocol):
@@ -83,12 +83,12 @@ class FurtherPorts(Protocol):
     async def open(
         self, keys: AccessKeys, make_http: Callable[..., HttpServer], tls: SSLContext | None
     ) -> None:
-        """Raises CannotStart. `close` follows either way."""
+        """Listen on the ports. Raises CannotStart. `close` follows either way."""
 
     async def close(self, grace_seconds: float) -> None: ...
 
     def where(self) -> str:
-        """A sentence that is printed with the ready line."""
+        """Return a sentence that is printed with the ready line."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -36,7 +36,7 @@ def cannot_start(*refusals: type[Exception]) -> Iterator[None]:
 
 @contextmanager
 def cannot_listen(host: str, port: int, flag: str) -> Iterator[None]:
-    """Raises CannotStart where a server within cannot have its port."""
+    """Raise CannotStart if a server in this context cannot have its port."""
     try:
         yield
     except (OSError, RuntimeError) as error:  # The latter is gRPC's.
@@ -47,7 +47,7 @@ def cannot_listen(host: str, port: int, flag: str) -> Iterator[None]:
 
 
 class Role:
-    """It runs once. To start again, a process makes a new one over the same store."""
+    """The base of all roles. One runs once: to start again, make a new one over the same store."""
 
     def __init__(self, problems: Problems | None = None) -> None:
         self.problems = problems or Problems()  # The roles of a process share them.
@@ -94,19 +94,19 @@ class Role:
             self.add_metrics(compression.families)
 
     def families(self) -> Iterator[Family]:
-        """Other work may run between two families, so each part is asked for all of its at once."""
+        """Yield the metrics. Each part is read at once, as other work may run between families."""
         for metrics in self._metrics:
             yield from list(metrics())
 
     async def start(self) -> None:
-        """Raises CannotStart. `stop` must follow either way."""
+        """Start the role. Raises CannotStart. `stop` must follow either way."""
         for open_ in self._opens:
             await open_()
         self._tasks = [periodic.start(work) for work in self._work]
         self.stop_work_first()
 
     def stop_work_first(self) -> None:
-        """The background work is cancelled before all that was given to `at_stop` so far."""
+        """Have the background work cancelled before all that was given to `at_stop` so far."""
         self.at_stop(self._cancel)
 
     async def stop(self) -> None:

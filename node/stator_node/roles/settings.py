@@ -65,7 +65,7 @@ class ServerSettings:
     features: dict[type, Any] = field(default_factory=dict)
 
     def of(self, kind: type[T]) -> T | None:
-        """A feature's settings. None: this server lacks its flags, or they leave it off."""
+        """Return a feature's settings, or None if this server lacks its flags or has it off."""
         return self.features.get(kind)
 
     def including(self, of_feature: object) -> Self:

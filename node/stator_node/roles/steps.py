@@ -45,7 +45,7 @@ class OwnClient:
             raise CannotStart(f"cannot sync the data directory: {error}") from error
 
     async def call(self, operation: str, members: Mapping[str, Any]) -> dict[str, Any]:
-        """The answer to one request. Raises DynamoDBError."""
+        """Execute one request, and return its answer. Raises DynamoDBError."""
         await asyncio.sleep(0)  # An answer may come at once, and signals need the event loop.
         body = orjson.loads(orjson.dumps(members))  # Parsers change a body in place.
         answer = self._front.execute(operation, body, self._caller)
@@ -68,7 +68,7 @@ class OwnClient:
             await asyncio.sleep(next(pauses))
 
     async def put_items(self, table: str, items: Iterable[Item]) -> int:
-        """Writes items, which have different keys, into an ACTIVE table. Gives their number.
+        """Write items, which have different keys, into an ACTIVE table. Return their number.
 
         It goes on for as long as the table is throttled, and says so once. Raises CannotStart.
         """
@@ -102,7 +102,7 @@ Step = Callable[[OwnClient], Awaitable[object]]
 
 
 async def run_steps(steps: Iterable[Step], client: OwnClient) -> None:
-    """Raises CannotStart, also for a refusal that a step has not put into words itself."""
+    """Run the steps. Raises CannotStart, also for a refusal that a step has not explained."""
     try:
         for step in steps:
             await step(client)

@@ -26,7 +26,7 @@ _ORDER: Final = (
 
 
 def group(parser: argparse.ArgumentParser, topic: str) -> argparse._ArgumentGroup:
-    """The parser's group for a topic. One that stays empty is not shown."""
+    """Return the parser's group for a topic. One that stays empty is not shown."""
     groups = {each.title: each for each in parser._action_groups}
     if topic not in groups:
         groups = {each: parser.add_argument_group(each) for each in _ORDER}

@@ -15,7 +15,7 @@ OVERRIDING: Final = (
 
 
 def for_clients(url: str, region: str) -> dict[str, str]:
-    """With a key that AWS does not know, and without the user's own files."""
+    """Return clients' variables: a key that AWS does not know, and none of the user's own files."""
     return {
         "AWS_ENDPOINT_URL": url,
         "AWS_ENDPOINT_URL_DYNAMODB": url,
@@ -31,13 +31,13 @@ def for_clients(url: str, region: str) -> dict[str, str]:
 
 
 def without_proxy(given: Mapping[str, str]) -> dict[str, str]:
-    """Adds loopback to the hosts that no proxy is asked for."""
+    """Return variables that add loopback to the hosts that no proxy is asked for."""
     hosts = given.get("no_proxy") or given.get("NO_PROXY")
     more = "*" if hosts == "*" else ",".join(filter(None, (hosts, "127.0.0.1")))
     return {"no_proxy": more, "NO_PROXY": more}
 
 
 def for_server(given: Mapping[str, str]) -> dict[str, str]:
-    """Without the keys and the collector that are meant for real servers."""
+    """Return the environment without the keys and the collector meant for real servers."""
     kept = {name: it for name, it in given.items() if not name.startswith(("STATOR_", "OTEL_"))}
     return {name: it for name, it in kept.items() if name not in OVERRIDING}

@@ -79,7 +79,7 @@ class Child:
 
 
 def _serve(words: list[str], environment: dict[str, str], log: int, parent: int) -> NoReturn:
-    """In the child, which must never return into its parent's code."""
+    """Run a server in the child, which must never return into its parent's code."""
     code = 1
     try:
         os.setpgid(0, 0)
@@ -107,7 +107,7 @@ def _end_with(parent: int) -> None:
 
 
 def _when_started(child: Child, seconds: float) -> dict[str, Any]:
-    """Its state when it is ready, has ended or is late, or when nobody waits any more."""
+    """Return a child's state once it is ready, has ended or is late, or nobody waits any more."""
     deadline = time.monotonic() + seconds
     while True:
         is_given_up = select.select([sys.stdin], [], [], LOOK_SECONDS)[0]

@@ -58,7 +58,10 @@ def stator(request: pytest.FixtureRequest, _stator_servers: Servers) -> Iterator
 
 
 def _replace_default_session(session: object) -> object:
-    """Gives the one before. It does not import boto3, which a project need not have."""
+    """Replace boto3's default session, and return the one before.
+
+    It does not import boto3, which a project need not have.
+    """
     members = vars(sys.modules["boto3"]) if "boto3" in sys.modules else {}
     before, members["DEFAULT_SESSION"] = members.get("DEFAULT_SESSION"), session
     return before

@@ -49,7 +49,7 @@ class Servers:
         self._parent: subprocess.Popen[bytes] | None = None
 
     def start(self, flags: Sequence[str]) -> Stator:
-        """Raises StatorFailed."""
+        """Start a new server with these flags. Raises StatorFailed."""
         zones, region = _read(flags)
         port, grpc_port = (each.getsockname()[1] for each in self._ports)
         words = ["--no-sync"] if zones == "1" else []  # Three zones refuse it.
@@ -68,7 +68,7 @@ class Servers:
         raise StatorFailed(f"`{command}` did not start: {why}.\n{log}")
 
     def stop(self) -> str:
-        """Gives the server's log. Raises StatorFailed if it has ended by itself."""
+        """Stop the server, and return its log. Raises StatorFailed if it has ended by itself."""
         state = self._ask()
         log: str = state["log"]
         if why := _end_of(state["code"]):
@@ -113,7 +113,7 @@ class Servers:
 
 
 def _read(flags: Sequence[str]) -> tuple[str, str]:
-    """The zones and the Region. The server judges all else."""
+    """Return the zones and the Region in the flags. The server judges all else."""
     for flag in flags:
         if (name := flag.partition("=")[0]) in OWN_FLAGS:
             raise StatorFailed(f"The fixture chooses {name} itself: leave it out of the flags.")
@@ -125,7 +125,10 @@ def _read(flags: Sequence[str]) -> tuple[str, str]:
 
 
 def _reserved_port() -> socket.socket:
-    """It never listens. A server may take its port, and the kernel gives that to nobody else."""
+    """Reserve a port without listening.
+
+    A server may take it, but the kernel gives it to no other.
+    """
     made = socket.socket()
     made.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     made.bind(("", 0))  # BSD shares a port only between different addresses.

@@ -1,7 +1,7 @@
 """Packs items of another Region's replica into a run, with their timestamps and Regions.
 
 A piece whose slice is named `NAME` has them in zstd: an object of `formats/object_format.py` with
-that name, whose entries are stored keys and stored items. Regions of two releases exchange these.
+that name, whose entries are stored keys and stored items. Regions of two versions exchange these.
 Golden bytes in tests/core/engine/ingestion/test_copied_items.py pin the layout: DO NOT CHANGE IT.
 """
 

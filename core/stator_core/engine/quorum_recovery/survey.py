@@ -98,7 +98,7 @@ def _keyspace_of(table: Table, identifier: int) -> Keyspace:
 class Condition(Enum):
     WHOLE = "whole"
     PARTIAL = "partial"  # A snapshot was replacing its items.
-    STOPPED = "stopped"  # It is whole, but lacks its table's key, disk space or a newer release.
+    STOPPED = "stopped"  # It is whole, but lacks its table's key, disk space or a newer version.
 
 
 @dataclass(frozen=True)
@@ -152,7 +152,7 @@ class Survey:
     - `catalog`: the tables and indexes in its replica of the system partition.
     - `creating`: the identifiers of those among them that are being created.
     - `members`: its list of the cluster's nodes. `running`: those that it, or a gateway, reaches.
-    - `older`: the connected gateways and supervisors whose release is too old for a recovery.
+    - `older`: the connected gateways and supervisors whose version is too old for a recovery.
     - `rewound_to`: the time of the copy from which its volume was put back, if it was.
     """
 

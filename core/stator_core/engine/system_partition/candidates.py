@@ -22,7 +22,7 @@ RETRY_SECONDS: Final = 120.0  # before a supervisor that did no better is tried 
 
 @dataclass(frozen=True, slots=True)
 class Candidate:
-    """A supervisor's health. One of an earlier release reports nothing, and counts as healthy.
+    """A supervisor's health. One of an older version reports nothing, and counts as healthy.
 
     `has_key`: its pool key opens the account. `disk`: what is wrong with its disk, if anything.
     `is_unreached`: gateways could not reach it when it last led. `nodes`: the storage nodes that it
@@ -89,7 +89,10 @@ class Candidates:
         return [candidate for _, candidate in self._heard.values()]
 
     def note_read(self, by: str | None, now: float) -> None:
-        """Note that a "gateway" or "supervisor" has read the account. Releases do not say which."""
+        """Note that a "gateway" or "supervisor" has read the account.
+
+        Older versions do not say which.
+        """
         if by == "gateway" or (by is None and all(each.name for each in self.present(now))):
             self._gateway_at = now
 

@@ -40,7 +40,7 @@ class Verdict:
     stamp: int
     answers: Sequence[dict[str, Any]] = ()
     reasons: Sequence[Reason | None] = ()
-    is_contended: bool = False  # Others may wait for these locks. Releases do not send this.
+    is_contended: bool = False  # Others may wait for these locks. Older versions do not send this.
 
 
 class Votes(NamedTuple):

@@ -12,7 +12,7 @@ its entries (index u64 | term u64 | kind u8 | length u32 | data), InstallSnapsho
 as JSON. Bytes that nobody encoded raise MessageGarbled.
 
 A batch, version 1, holds messages of many partitions. Its frame names the partition BATCH, which
-no partition can be. A new kind of frame would not pass a release that relays it on a detour.
+no partition can be. An older version that relays frames on a detour would not pass a new kind.
 
     version u8 | count u32 | count partition ids u64 | count lengths u32 | the messages
 """

@@ -1,6 +1,6 @@
 """Finds statements that are meant to deny access and never can: a Deny of `tables/Secrets`.
 
-Earlier releases accepted them. So `documents.parse` does too: a request that writes one is refused,
+Older versions accepted them. So `documents.parse` does too: a request that writes one is refused,
 and one that is stored or declared is loaded with a warning.
 """
 

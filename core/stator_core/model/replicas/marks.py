@@ -1,6 +1,6 @@
 """Marks: what a table remembers of its other Regions after their agreement has ended.
 
-They are entries of `Table.history`, where every release preserves those that it does not know.
+They are entries of `Table.history`, where every version preserves those that it does not know.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The mark of a table whose team has used up its storage quota, and the refusal that it causes.
 
 The mark is an entry of `Table.history`. So it reaches the partitions with the description, holds
-without a supervisor, and is ignored by releases that do not know it.
+without a supervisor, and is ignored by older versions that do not know it.
 """
 
 from __future__ import annotations

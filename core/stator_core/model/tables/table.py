@@ -39,10 +39,10 @@ TRIGGERS_TAG = "aws:triggers"  # likewise
 DELETION_TAG = "aws:deletion"  # likewise
 UNDELETION_TAG = "aws:undeletion"  # likewise
 VECTORS_TAG = "aws:vectors"  # likewise: by the names of the indexes
-# Likewise: the stream's label, because a release that restores the table would keep the tag.
+# Likewise: the stream's label, because an older version would keep the tag in a restored table.
 DATED_SHARDS_TAG = "aws:dated-shards"
-# The access revision is stored in front of `resource_policy`, which every release hands on unread.
-# Releases refuse a new member, and they would take a new tag for a user's.
+# The access revision is stored in front of `resource_policy`, which every version hands on unread.
+# Older versions refuse a new member, and they would take a new tag for a user's.
 _WITH_REVISION = re.compile(r"aws:access ([1-9][0-9]{0,17})(?: (.*))?", re.DOTALL)
 ALL_KEYS, THROTTLED_KEYS = "ACCESSED_AND_THROTTLED_KEYS", "THROTTLED_KEYS"  # modes of insights
 
@@ -252,7 +252,7 @@ class Table:
     time_to_live: TimeToLive | None = None
     tags: tuple[tuple[str, str], ...] = ()
     stream_tags: tuple[tuple[str, str], ...] = ()  # of the stream of `latest_stream_label`
-    resource_policy: str | None = None  # as earlier releases stored it, unchecked: never in force
+    resource_policy: str | None = None  # as older versions stored it, unchecked: never in force
     policies: tuple[ResourcePolicy, ...] = ()
     access_revision: int = 0  # counts the changes of `policies` and `tags`
     fill: Fill | None = None

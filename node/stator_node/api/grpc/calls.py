@@ -73,7 +73,7 @@ log = logging.getLogger(__name__)
 
 
 class Bearers(Protocol):
-    """Those who show a token instead of a signature: `sessions/bearers.py`."""
+    """Finds callers who show a token instead of a signature. See `sessions/bearers.py`."""
 
     def has_providers(self) -> bool: ...
     def caller(self, token: str, role: str, nobody: Caller) -> Caller: ...
@@ -97,7 +97,7 @@ class _StandardServices:
         self._handlers += handlers
 
     def add_registered_method_handlers(self, *_: object) -> None:
-        """They are the same handlers again."""
+        """Do nothing, because these are the same handlers again."""
 
     def handler_of(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler | None:
         return next(filter(None, (each.service(details) for each in self._handlers)), None)
@@ -159,7 +159,7 @@ class GrpcCalls:
         await wait_until_set(self._idle, grace_seconds)
 
     def handler_of(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler | None:
-        """None: there is no such method."""
+        """Return the handler of a call, or None if there is no such method."""
         return self._handlers.get(details.method) or self._standard.handler_of(details)
 
     def _handler(self, operation: Operation) -> grpc.RpcMethodHandler:
@@ -258,7 +258,7 @@ class GrpcCalls:
             raise RequestEntityTooLargeException(TOO_MANY_VALUES) from None
 
     def _bearer(self, metadata: Metadata, origin: Origin) -> Caller | None:
-        """None: it shows no token, or one that is meant for a proxy."""
+        """Return a bearer token's caller, or None if there is no token or it is for a proxy."""
         shown, bearers = metadata.get(AUTHORIZATION), self._bearers
         if shown is None or bearers is None or grpc_signature.ACCESS_KEY in metadata:
             return None
@@ -326,7 +326,7 @@ def _id_metadata(receipt: Receipt) -> tuple[tuple[str, str], ...]:
 
 
 def _detail_bytes_max(metadata: Metadata) -> int:
-    """How large an error's details may be: what the client says it can receive, within reason."""
+    """Return the bytes of error details that the client says it can receive, within bounds."""
     asked = metadata.get(grpc_errors.ERROR_BYTES_MAX, "")
     if not isinstance(asked, str) or not asked.isascii() or not asked.isdigit() or len(asked) > 9:
         return grpc_errors.DETAIL_BYTES_DEFAULT

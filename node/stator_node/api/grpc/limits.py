@@ -29,7 +29,7 @@ class GrpcLimits:
     age_grace_seconds: float = 120.0  # for the calls that are under way at that moment
 
     def options(self) -> list[tuple[str, int]]:
-        """The same, as gRPC's channel arguments."""
+        """Return the limits as gRPC's channel arguments."""
         return [
             ("grpc.max_receive_message_length", self.request_bytes_max),
             # An answer of 16 MB of items is larger as a message; only the core bounds it.

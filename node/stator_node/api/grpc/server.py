@@ -25,7 +25,7 @@ FLUSH_SECONDS = 0.2
 
 
 class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]  # grpc has no types.
-    """`start`, then `stop`. `make_calls` is given the address that is listened on."""
+    """The gRPC port. Call `start`, then `stop`. `make_calls` gets the address listened on."""
 
     def __init__(
         self,
@@ -43,7 +43,7 @@ class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]  # grpc has no t
         self._is_stopping = False
 
     async def start(self, host: str, port: int) -> int:
-        """Listen; port 0 takes a free one. Gives the port. Raises OSError if it is taken."""
+        """Listen, and return the port. Port 0 takes a free one. Raises OSError if it is taken."""
         assert self._server is None
         server = grpc.aio.server(
             options=self._limits.options(), maximum_concurrent_rpcs=self._limits.requests_max
@@ -63,7 +63,7 @@ class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]  # grpc has no t
         return bound
 
     def load_calls(self) -> GrpcCalls:
-        """Once, after `start`."""
+        """Return the calls, which are made at the first use. Call it only after `start`."""
         if self._calls is None:
             self._calls = self._make_calls(self._address)
             self._calls.is_stopping = self._is_stopping
@@ -72,7 +72,7 @@ class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]  # grpc has no t
         return self._calls
 
     def service(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler | None:
-        """gRPC asks this for each call."""
+        """Return the handler of a call. gRPC asks this for each one."""
         return (self._calls or self.load_calls()).handler_of(details)
 
     async def stop(self, grace_seconds: float) -> None:

@@ -108,7 +108,7 @@ class Admission:
         self._taken_back = 0  # of `_refusals`
 
     def room(self) -> UnderWay | None:
-        """Where a request that begins now is kept. None: it must be given to `enqueue`."""
+        """Return where to keep a request that begins now, or None if it must go to `enqueue`."""
         begun = self._begun
         if begun == BEGUN_PER_TURN_MAX or self._timer or len(self._under_way) >= UNDER_WAY_MAX:
             return None
@@ -163,7 +163,10 @@ class Admission:
             self._refusals.append(refuse)
 
     def _overload(self, queue: Queue, rate: float) -> None:
-        """Those who have waited longest are refused: they are the likeliest to have given up."""
+        """Shorten an overloaded queue.
+
+        Those who have waited longest are refused, because they are the likeliest to have given up.
+        """
         queue.limit(Overload.at(rate))
         while len(queue.waiting) > queue.waiting_max:
             self._refusals.append(self._take(queue)[1])
@@ -226,7 +229,11 @@ class Admission:
         self._refuse_some()
 
     def _tick(self, were_under_way: int) -> None:
-        """The queues' requests may stand behind those that began without waiting."""
+        """Notice stalls, and renew the allowance of refusals.
+
+        A queue counts as stalled only if the requests that began without waiting do not move, since
+        its own may stand behind those.
+        """
         has_moved = len(self._under_way) < were_under_way
         self._stalled_ticks = 0 if has_moved else self._stalled_ticks + 1
         if self._stalled_ticks == STALL_TICKS:

@@ -24,7 +24,7 @@ _TYPE = b"application/json"
 
 
 def extra_endpoints(clock: Clock) -> dict[bytes, ExtraEndpoint]:
-    """The endpoint beside the operations, where this clock can be moved."""
+    """Return the endpoint beside the operations, if this clock can be moved."""
     return {PATH: ClockEndpoint(clock).answer} if isinstance(clock, MovableClock) else {}
 
 
@@ -35,7 +35,7 @@ class ClockEndpoint:
         self._clock = clock
 
     def answer(self, method: bytes, body: bytes | bytearray) -> Answer:
-        """The time after what was asked for, or 400 with the reason, and nothing is moved."""
+        """Move the clock as asked, and answer with the time. A bad request moves nothing: 400."""
         if method == b"POST":
             try:
                 self._clock.advance(_seconds_of(body))
@@ -48,7 +48,7 @@ class ClockEndpoint:
 
 
 def _seconds_of(body: bytes | bytearray) -> float:
-    """What a POST asks for. Raises CannotMove."""
+    """Return the seconds that a POST asks for. Raises CannotMove."""
     asked = object_of(bytes(body)) or {}
     seconds = asked.get(MEMBER) if len(asked) == 1 else None
     if isinstance(seconds, bool) or not isinstance(seconds, int | float):

@@ -27,7 +27,7 @@ class InflatedTooLarge(Exception):
 
 
 def accepted_coding(accept_encoding: bytes | None) -> bytes | None:
-    """The coding with the greatest weight in an Accept-Encoding header (RFC 9110, 12.5.3)."""
+    """Return the coding with the greatest weight in Accept-Encoding (RFC 9110, 12.5.3)."""
     if accept_encoding is None or accept_encoding == b"identity":
         return None
     weights = {}
@@ -41,12 +41,12 @@ def accepted_coding(accept_encoding: bytes | None) -> bytes | None:
 
 
 def compress(body: bytes, coding: bytes) -> bytes:
-    """`body` in a coding that `accepted_coding` gave."""
+    """Compress `body` in a coding that `accepted_coding` returned."""
     return zlib.compress(body, GZIP_LEVEL, _WINDOW_BITS[coding])
 
 
 def inflate(body: bytes | bytearray, content_encoding: bytes, bytes_max: int) -> bytes | bytearray:
-    """A body without its Content-Encoding, never inflated beyond `bytes_max`.
+    """Undo a body's Content-Encoding, but never inflate it beyond `bytes_max`.
 
     What names no compression is passed over: clients that sign by hand send `amz-1.0` or `UTF-8`.
     Raises InflatedTooLarge, or ValueError for another compression and for what is not whole.

@@ -37,14 +37,17 @@ _WEB_PORTS: Final = {"http": 80, "https": 443}
 
 
 def origins_of(text: str) -> tuple[str, ...]:
-    """The entries of `--cors-origins`, written as browsers write origins. Raises ValueError."""
+    """Parse `--cors-origins` into origins as browsers write them. Raises ValueError."""
     if text.strip().lower() in ("", NONE):
         return ()
     return tuple([_entry(each.strip()) for each in text.split(",")])
 
 
 class Cors:
-    """One for all ports of a process. `origins` are of `origins_of`, or None without the flag."""
+    """The allowed origins of all ports of a process.
+
+    `origins` come from `origins_of`, or are None without the flag.
+    """
 
     def __init__(self, origins: Collection[str] | None = None) -> None:
         self._origins = frozenset((ANY,) if origins is None else origins)
@@ -73,7 +76,7 @@ class Cors:
         return False
 
     def headers_for(self, origin: bytes) -> bytes:
-        """The lines that let a page of this origin read an answer. Empty if it is refused."""
+        """Return the header lines that let this origin read an answer, or none if it is refused."""
         if ANY in self._origins:
             return b"Access-Control-Allow-Origin: *\r\n" + _EXPOSED
         if not self._allows(origin):
@@ -106,7 +109,7 @@ def _text(origin: bytes) -> str:
 
 
 def _is_loopback(origin: bytes) -> bool:
-    """Whether the page was served from the browser's own machine."""
+    """Return whether the page was served from the browser's own machine."""
     found = _ORIGIN.fullmatch(_text(origin))
     if found is None or found[1] not in _WEB_PORTS:
         return False

@@ -13,7 +13,7 @@ _MARKS = (b"{", b"[", b",")
 
 
 def at_most(body: bytes | bytearray, tokens_max: int) -> bool:
-    """Whether a body has at most so many tokens: strings, objects, lists, and commas.
+    """Return whether a body has at most so many tokens: strings, objects, lists, and commas.
 
     Each value of an item is about four: `{"N":"1"},`. What stands inside strings does not count. Of
     what is no JSON the answer means nothing, except that it comes quickly.

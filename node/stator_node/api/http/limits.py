@@ -47,7 +47,7 @@ _GOLDEN_RATIO: Final = (1 + 5**0.5) / 2
 
 @dataclass(frozen=True, slots=True)
 class ServerLimits:
-    """Those that the DAX port has too."""
+    """The limits that the HTTP port and the DAX port both have."""
 
     connections_max: int = 10_000
     # Over all connections: partly received, unparsed and waiting requests, and unread answers.

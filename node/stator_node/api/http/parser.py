@@ -52,7 +52,7 @@ class Refused(Exception):
 
 
 class RequestSink(Protocol):
-    """Who takes the requests."""
+    """Takes the requests that the parser has read."""
 
     def request_received(
         self, method: bytes, url: bytes, headers: Headers, body: Body, keep_alive: bool

@@ -100,7 +100,7 @@ class RequestReader:
     def read(
         self, method: bytes, url: bytes, headers: Headers, body: Body, peer: Peer = _NOBODY
     ) -> tuple[str, dict[str, Any], Caller]:
-        """Operation, JSON body and caller of a request."""
+        """Return the operation, JSON body and caller of a request."""
         operation = self._operation_of.get(headers.get(b"x-amz-target", b""))
         if operation is None and method not in (b"OPTIONS", b"HEAD"):
             if (answer := self._services(method, url, headers, bytes(body), peer)) is not None:
@@ -133,7 +133,7 @@ class RequestReader:
         return operation, document, peer.calling(caller, headers.get(b"user-agent", b""))
 
     def operation_in(self, headers: Headers) -> str:
-        """Empty if they name none."""
+        """Return the operation that the headers name, or "" if they name none."""
         return self._operation_of.get(headers.get(b"x-amz-target", b""), "")
 
     def _decoded(self, body: Body, encoding: bytes | None) -> Body:
@@ -172,7 +172,7 @@ class RequestReader:
 
 
 def noting_invocations(verify: Verify) -> Verify:
-    """The same check, whose caller has the SDK's id of the call."""
+    """Wrap a check of signatures, so that its caller has the SDK's id of the call."""
     header = INVOCATION_ID.encode()
 
     def noting(method: bytes, url: bytes, headers: Headers, body: Body) -> Caller:
@@ -187,7 +187,7 @@ def _check_content_type(content_type: bytes) -> None:
 
 
 def preflight(headers: Headers) -> Answer:
-    """The answer to a browser's question whether it may call: yes, with what it asked for.
+    """Answer a browser's question whether it may call: yes, with what it asked for.
 
     `connection.py` has judged its origin, and names that in the answer, as for every request.
     """
@@ -206,7 +206,7 @@ def preflight(headers: Headers) -> Answer:
 
 
 def coding_of_answer(headers: Headers) -> bytes | None:
-    """How a large answer to this request is compressed, if at all."""
+    """Return the coding in which a large answer to this request is compressed, or None."""
     coding = accepted_coding(headers.get(b"accept-encoding"))
     if coding and headers.get(b"x-amz-target", b"").startswith(STREAMS_TARGET_PREFIX.encode()):
         return None  # The Java SDK's check of the CRC-32 fails on compressed answers of streams.

@@ -40,7 +40,7 @@ class Answer:
 
 
 def error_body(error: DynamoDBError) -> bytes:
-    """The JSON of an error."""
+    """Return the JSON of an error."""
     return orjson.dumps(error.body())
 
 
@@ -72,17 +72,17 @@ class Answers:
             self._overloaded[content_type] = self.write(refusal, request_id=b"%b")
 
     def usual(self, body: bytes, asked_in: bytes | None = JSON_TYPE) -> bytes:
-        """A result on a connection that stays open, for a request of this content type."""
+        """Serialize a result for a request of this content type. The connection stays open."""
         form = self._usual.get(asked_in) or self._usual[json_type(asked_in)]
         return form % (len(body), self.new_request_id(), zlib.crc32(body), body)
 
     def overloaded(self, asked_in: bytes | None) -> bytes:
-        """OVERLOADED on a connection that stays open, for a request of this content type."""
+        """Serialize OVERLOADED for a connection that stays open, and a request of this type."""
         form = self._overloaded.get(asked_in) or self._overloaded[json_type(asked_in)]
         return form % self.new_request_id()
 
     def write(self, answer: Answer, request_id: bytes | None = None) -> bytes:
-        """Any other answer."""
+        """Serialize any other answer."""
         body = answer.body
         head = (
             b"HTTP/1.1 %d %b\r\nServer: Server\r\nDate: %b\r\n%b"
@@ -103,6 +103,6 @@ class Answers:
 
 
 def json_type(asked_in: bytes | None) -> bytes:
-    """The content type of a JSON answer: that of its request."""
+    """Return the content type of a JSON answer, which is that of its request."""
     is_plain = asked_in is not None and asked_in.lower().startswith(PLAIN_JSON_TYPE)
     return PLAIN_JSON_TYPE if is_plain else JSON_TYPE

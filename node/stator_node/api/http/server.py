@@ -73,5 +73,5 @@ class HttpServer(ConnectionServer[HttpConnection]):
         super().sweep()
 
     def make_room(self) -> None:
-        """All connections hold too much together: the one that holds most gives way."""
+        """Make the connection that holds most give way, because all together hold too much."""
         max(self._connections, key=lambda connection: connection.held_bytes).give_way()

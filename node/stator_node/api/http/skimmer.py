@@ -22,7 +22,7 @@ _USUAL_TYPE: Final = b"\r\ncontent-type: " + JSON_TYPE
 
 
 class Skimmer:
-    """One per HTTP server."""
+    """Skims requests. Each HTTP server has one."""
 
     __slots__ = ("_begun", "_parser", "_stays_open")
 

@@ -63,7 +63,7 @@ class TlsStream(asyncio.Protocol, asyncio.Transport):
             self.eof_received()
 
     def eof_received(self) -> bool:
-        """The client has closed, by TLS or by TCP. Close the socket once all is sent."""
+        """Close the socket once all is sent, because the client has closed by TLS or by TCP."""
         if self._is_established and not self._is_closing:
             self._protocol.eof_received()
             self.close()

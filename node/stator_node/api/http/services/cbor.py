@@ -81,7 +81,7 @@ def _refuse(*_: Any) -> None:
 
 
 def without_tags(body: bytes) -> bytes:
-    """The body with each time as its seconds. Raises ValueError for any other tag.
+    """Return the body with each time as its seconds. Raises ValueError for any other tag.
 
     It does the work of `_Tags` for version 5 of cbor2, which Intel Macs have and which takes no
     decoders of ours. Whatever else is wrong with the body is left for cbor2 to find.
@@ -106,7 +106,7 @@ def without_tags(body: bytes) -> bytes:
 
 
 def _typed(name: str, value: Any, shapes: Shapes, tag: Any) -> Any:
-    """Clients refuse a whole number where they expect a double or a time."""
+    """Mark doubles and times as such, because clients refuse a whole number in their place."""
     if isinstance(value, list):
         return [_typed(name, each, shapes, tag) for each in value]
     if isinstance(value, dict):

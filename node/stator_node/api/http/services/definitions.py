@@ -24,7 +24,10 @@ class Shapes:
 
 @dataclass(frozen=True, slots=True)
 class Service:
-    """`name` is that of signatures. A protocol whose member is empty is not spoken."""
+    """One AWS service.
+
+    `name` is as in signatures. A protocol with an empty member is not spoken.
+    """
 
     name: str
     # DynamoDB's name of an error -> shape, code and status here. Others keep name and status.
@@ -39,7 +42,7 @@ class Service:
     shapes: Shapes = field(default_factory=Shapes)
 
     def error(self, error: DynamoDBError) -> ServiceError:
-        """As this service says it."""
+        """Return an error as this service names it."""
         if isinstance(error, ServiceError):
             return error
         name = error.name()

@@ -19,13 +19,16 @@ class Dialect(Protocol):
     service: Service
 
     def is_spoken(self, path: bytes, headers: Headers, body: bytes) -> bool:
-        """Whether this request is for the service, in this protocol. It is not verified yet."""
+        """Return whether an unverified request is for the service, in this protocol."""
 
     def read(self, path: bytes, headers: Headers, body: bytes) -> tuple[str, Any]:
-        """The operation and its members, with times in epoch seconds. Raises DynamoDBError."""
+        """Return the operation and its members, with times in epoch seconds.
+
+        Raises DynamoDBError.
+        """
 
     def result(self, operation: str, answer: bytes, request_id: bytes) -> Answer:
-        """Of the executor's JSON."""
+        """Convert the executor's JSON into this protocol's answer."""
 
     def failure(self, error: ServiceError, request_id: bytes) -> Answer: ...
 
@@ -35,7 +38,7 @@ def fault(error: ServiceError) -> str:
 
 
 def code_header(service: Service, error: ServiceError) -> bytes:
-    """Where a service began with forms, clients take the code of an error from this header."""
+    """Return the header with an error's code, which clients of a former form service read."""
     if not service.version:
         return b""
     return f"x-amzn-query-error: {error.code};{fault(error)}\r\n".encode()

@@ -68,7 +68,7 @@ class ServiceDispatcher:
     def take(
         self, method: bytes, url: bytes, headers: Headers, body: Body, peer: Peer
     ) -> Pending[Answer] | None:
-        """The answer, which never fails. None: it is for no service here."""
+        """Return the pending answer, which never fails, or None if it is for no service here."""
         path, beginning = split_target(url)[0], bytes(body[: BODY_BYTES_MAX + 1])
         for dialect in (RestDialect(method, url), *(self._dialects if method == b"POST" else ())):
             if dialect.is_spoken(path, headers, beginning):
@@ -126,7 +126,7 @@ class ServiceDispatcher:
 
 
 def _plain(members: Any) -> dict[str, Any]:
-    """As a supervisor or another Region would get them, inside the messages that carry them."""
+    """Return the members as a supervisor or another Region would get them inside a message."""
     try:
         [[plain]] = orjson.loads(orjson.dumps([[members]]))
     except orjson.JSONEncodeError as error:

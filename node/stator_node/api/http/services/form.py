@@ -64,7 +64,7 @@ class FormDialect:
 
 
 def _tree(fields: dict[str, str]) -> dict[str, Any]:
-    """The fields' texts, nested by the steps of their names."""
+    """Return the fields' texts, nested by the steps of their names."""
     root: dict[str, Any] = {}
     for name, value in fields.items():
         *steps, last = name.split(".", STEPS_MAX)
@@ -108,7 +108,7 @@ def _scalar(name: str, text: str, shapes: Shapes) -> Any:
 
 
 def _element(tag: str, name: str, value: Any, shapes: Shapes) -> str:
-    """`name` is the member that it is, or whose list it is in."""
+    """Write a value as an XML element. `name` is its member, or that of the list it is in."""
     if isinstance(value, list):
         content = "".join(_element("member", name, each, shapes) for each in value)
     elif isinstance(value, dict) and name in shapes.maps:

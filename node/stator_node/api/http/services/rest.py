@@ -27,7 +27,7 @@ _TAGS: Final = "/2017-03-31/tags/(?P<Resource>[^/]+)"
 
 
 class Route(NamedTuple):
-    """`query` names the members that stand there."""
+    """One of Lambda's operations. `query` names the members that are in the query string."""
 
     operation: str
     method: bytes
@@ -58,7 +58,7 @@ ROUTES: Final = (
 
 
 class RestDialect:
-    """Of one request."""
+    """The dialect of Lambda's REST API, made for one request."""
 
     service = LAMBDA_SERVICE
 
@@ -75,7 +75,7 @@ class RestDialect:
         return _DATED.match(path) is not None
 
     def route(self) -> Route:
-        """Raises UnknownOperationException."""
+        """Return the request's route. Raises UnknownOperationException."""
         if self._route is None:
             raise UnknownOperationException(NOT_SERVED)
         return self._route
