@@ -161,7 +161,10 @@ def is_aws_id(word: str) -> bool:
 
 
 def why_no_key(first: str, second: str, *, heads_keys: bool = False) -> str | None:
-    """Return what two words are if not a key. `heads_keys` means they stand where a title would."""
+    """Return what two words are instead of a key, or None if they may be one.
+
+    `heads_keys` means that they stand where a title would.
+    """
     name = first.removesuffix(":")
     if is_quoted(first) or is_aws_id(name) or (name == second and name[0].isalnum()):
         return None

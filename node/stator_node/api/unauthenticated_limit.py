@@ -22,7 +22,10 @@ NOBODY: Final = Principal(PrincipalType.FEDERATED, "anonymous", "", "")
 
 
 class UnauthenticatedLimit:
-    """Limits each address, and all together. An allowance is kept as when it is spent until."""
+    """Limits the work for each address, and for all together.
+
+    Each allowance is kept as the monotonic time until which it is spent.
+    """
 
     def __init__(self, monotonic: Callable[[], float]) -> None:
         self._monotonic = monotonic

@@ -38,7 +38,10 @@ _LINES_NAMED_MAX: Final = 5
 
 
 class CsvItems:
-    """Reads a CSV file's items. `untyped` names the columns where "" is an empty cell."""
+    """Reads the items of a CSV file.
+
+    `untyped` has the names of the columns in which an empty string is an empty cell.
+    """
 
     def __init__(
         self, text: str, schema: Schema, numbers: Collection[str], dialogue: Dialogue

@@ -37,7 +37,10 @@ class JarReadiness:
         return dict.fromkeys(_PATHS, self._answer) if self._settings.has_jar else {}
 
     def operations(self) -> dict[str, ApiOperation]:
-        """Hide DescribeEndpoints, as DynamoDB Local does. An answer turns old C++ SDKs to https."""
+        """Hide DescribeEndpoints, as DynamoDB Local does.
+
+        An answer would turn old C++ SDKs to https.
+        """
         return {"DescribeEndpoints": _unknown} if self._settings.has_jar else {}
 
     def say_ready(self, port: int) -> None:

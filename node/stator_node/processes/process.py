@@ -137,4 +137,4 @@ async def open_health(
 
 
 async def nothing_to_hand_over() -> None:
-    """Do nothing, which is how a process drains that leads nothing."""
+    """Do nothing, because a process that leads nothing has nothing to drain."""

@@ -162,7 +162,10 @@ class Sends(outcomes.Requests):
             self._note_results(places, {str(place): found for place in places})
 
     def _in_rounds(self, places: list[int]) -> list[int]:
-        """Order places so that requests fill up: each item's first change, then its second, etc."""
+        """Order places in rounds, which fills the requests.
+
+        Each item's first change comes first, then each item's second, and so on.
+        """
         seen, rounds = Counter[str](), {}
         for place in places:
             seen[group := self._messages[place].group] += 1

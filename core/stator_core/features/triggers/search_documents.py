@@ -42,9 +42,9 @@ def id_of(keys: Item) -> str:
 
 
 def document_of(item: Item) -> Json:
-    """Return an item's document for orjson.
+    """Return an item's document, for orjson.
 
-    A name like the index's own gets one more underscore.
+    A name like one of the index's own fields gets one more underscore.
     """
     return {
         "_" + name if name[:1] == "_" and _LIKE_OWN_FIELD.fullmatch(name) else name: _plain(value)

@@ -122,7 +122,10 @@ class Operator:
 
 
 def _within(networks: list[Any], negated: bool) -> Matcher:
-    """Return a matcher of IP ranges. An address of an unlisted family is neither in nor out."""
+    """Return a matcher of IP ranges.
+
+    An address of a family of which no range is listed is neither inside nor outside.
+    """
     families = {version: [n for n in networks if n.version == version] for version in (4, 6)}
 
     def matches(text: str) -> bool:

@@ -35,7 +35,10 @@ class ClockEndpoint:
         self._clock = clock
 
     def answer(self, method: bytes, body: bytes | bytearray) -> Answer:
-        """Move the clock as asked, and answer with the time. A bad request moves nothing: 400."""
+        """Move the clock as asked, and answer with the time.
+
+        A bad request is answered 400 with the reason, and moves nothing.
+        """
         if method == b"POST":
             try:
                 self._clock.advance(_seconds_of(body))

@@ -244,6 +244,6 @@ def _fitted(members: Body, omitted: list[str]) -> Body | None:
 
 def _size(value: Any) -> int:
     try:
-        return len(orjson.dumps([[value]]))  # As deep as it will lie.
+        return len(orjson.dumps([[value]]))  # It is nested as deeply as in the record.
     except orjson.JSONEncodeError:
         return MEMBERS_BYTES_MAX + 1

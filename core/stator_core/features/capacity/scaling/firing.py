@@ -49,7 +49,7 @@ def fired(target: Target, given: Given) -> tuple[Target, list[Activity]]:
         first = min(action.first, now) if plan.start is None else plan.start
         try:
             schedule = schedules.parse(plan.schedule, plan.zone, given.zones, first)
-        except ValidationException:  # Its time zone is known no more.
+        except ValidationException:  # Its time zone is no longer known.
             schedule = schedules.parse(plan.schedule, None, given.zones, first)
         if action.due is not None and is_due:
             newest = schedule.newest(now if plan.end is None else min(now, plan.end))

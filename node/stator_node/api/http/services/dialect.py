@@ -38,7 +38,10 @@ def fault(error: ServiceError) -> str:
 
 
 def code_header(service: Service, error: ServiceError) -> bytes:
-    """Return the header with an error's code, which clients of a former form service read."""
+    """Return the header with an error's code.
+
+    The clients of a service that began with the query protocol take the code from it.
+    """
     if not service.version:
         return b""
     return f"x-amzn-query-error: {error.code};{fault(error)}\r\n".encode()

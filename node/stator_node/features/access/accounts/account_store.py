@@ -117,7 +117,7 @@ class AccountStore:
         while _SECRET not in self._records:
             try:
                 self._save({})
-            except StorageFailed:  # It has been told.
+            except StorageFailed:  # The failure has been reported.
                 await asyncio.sleep(AGAIN_SECONDS)
 
     def problems(self) -> list[Problem]:
@@ -171,7 +171,7 @@ class AccountStore:
         }
         for key in self.directory.uses.keys() & self.account.keys.keys():
             uses[_USES + key] = self._last_use(key)
-        with suppress(StorageFailed):  # It has been told, and the next round tries again.
+        with suppress(StorageFailed):  # It is reported, and the next round tries again.
             self._records.save(uses)
             self.directory.uses.clear()
 
@@ -207,7 +207,7 @@ class AccountStore:
         }
         if ids != self._role_ids:
             self._role_ids = ids
-            with suppress(StorageFailed):  # It has been told, and the change must hold anyway.
+            with suppress(StorageFailed):  # It is reported, and the change must hold anyway.
                 self._save({_ROLE_IDS: ids})
         return [replace(each, id=ids[each.id]) if each.id in ids else each for each in entities]
 

@@ -106,7 +106,10 @@ class Authorizer:
         return fast_path
 
     def _full_evaluation(self) -> FullEvaluation:
-        """Return the full evaluation, loaded at first use since most laptops have no policy."""
+        """Return the full evaluation.
+
+        It is loaded at its first use, because most servers on a laptop have no policy.
+        """
         if self._loaded is None:
             from stator_node.features.access.authorization.full_evaluation import FullEvaluation
 

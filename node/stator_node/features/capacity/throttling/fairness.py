@@ -175,7 +175,10 @@ class FairExecutor:
 
 
 def table_of(body: dict[str, Any]) -> str:
-    """Return the first table of an unchecked request, whose turn it takes. Statements share ""."""
+    """Return the table whose turn an unchecked request takes, which is its first.
+
+    All statements share one turn.
+    """
     name = body.get("TableName")
     if type(name) is str:
         return name

@@ -184,7 +184,10 @@ def _edited_name(visit: Visit, schema: Schema) -> str:
 
 
 def _json_field(visit: Visit, field: str) -> Any:
-    """Read a field as JSON. Keys and names travel so because browsers change line ends."""
+    """Read a field as JSON.
+
+    Keys and names travel as JSON, because a browser changes the line ends of fields.
+    """
     try:
         return json_text.read(visit.text(field))
     except WrongText:

@@ -17,7 +17,7 @@ from stator_node.features.console.web.visit import BadInput, Routes, Visit, url
 
 routes = Routes()
 
-HOT_MINUTES_MAX: Final = 1440  # So long the server keeps them.
+HOT_MINUTES_MAX: Final = 1440  # The server keeps hot keys for this long.
 OF_SCALING: Final = "TargetTracking-table/"  # Such alarms can be neither changed nor deleted.
 # What an alarm may watch, by its metric and perhaps an operation.
 WATCHABLE: Final = {

@@ -103,7 +103,7 @@ class Deliverer(Consumer):
 
     def progress(self) -> Progress:
         lag = 0.0
-        with suppress(StorageFailed):  # Its next step says so.
+        with suppress(StorageFailed):  # The next step reports the failure.
             if oldest := self.reader.first_stamp(self._sent):
                 lag = max(0.0, self._context.clock.now() - milliseconds_of(oldest) / 1000)
         return Progress(

@@ -34,9 +34,9 @@ class Answer(NamedTuple):
         return False if LOCAL_HEADER in self.headers else None
 
     def failure(self, done: int = 0) -> Outcome:
-        """Return the outcome of a failing status.
+        """Return the outcome of a status that is no success.
 
-        A denial's text may quote a secret, so is hidden.
+        The text of a denial is not shown, because it may quote the secret.
         """
         members = outcomes.members_of(self.body)
         name, message = error_of(members)
