@@ -13,7 +13,7 @@ EXTRA_MODULES = ("aiohttp", "cryptography", "kopf", "kubernetes", "yaml")
 
 
 def main() -> None:
-    """Run the operator; exits with its code."""
+    """Run the operator, and exit with its code."""
     missing = [name for name in EXTRA_MODULES if find_spec(name) is None]
     if missing:
         sys.exit(
@@ -29,7 +29,7 @@ def main() -> None:
     logging.basicConfig(
         level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s"
     )
-    # What kopf does is what `watches.py` has it do: its own account of it is for debugging.
+    # kopf does only what `watches.py` has it do, so its own log is only for debugging.
     logging.getLogger("kopf").setLevel(logging.WARNING)
     sys.exit(run(parse(sys.argv[1:], os.environ)))
 

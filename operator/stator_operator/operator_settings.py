@@ -29,7 +29,7 @@ _NAMESPACE = re.compile("[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
 
 @dataclass(frozen=True, slots=True)
 class OperatorSettings:
-    """What the operator runs with. `namespaces`: those it serves; None: all of the cluster."""
+    """The operator's settings. `namespaces` are those that it serves, or None for all."""
 
     namespaces: tuple[str, ...] | None
     own_namespace: str
@@ -42,7 +42,7 @@ class OperatorSettings:
 
 
 def parse(arguments: list[str], environment: Mapping[str, str]) -> OperatorSettings:
-    """The settings. Exits with 2 and the reason where the arguments are wrong."""
+    """Parse the command line. Exits with 2 and the reason if the arguments are wrong."""
     parser = _parser(environment)
     read = parser.parse_args(arguments)
     if not read.own_namespace:

@@ -22,7 +22,7 @@ logger = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Resync:
-    """`namespaces`: those that are served; None: all."""
+    """The loop that lists and queues all objects in `namespaces`, or in all if that is None."""
 
     api: KubernetesApi
     kinds: tuple[str, ...]
@@ -32,7 +32,7 @@ class Resync:
     seconds: float
 
     async def run(self) -> None:
-        """Go on until cancelled. The first time the watches list by themselves."""
+        """List the kinds periodically until cancelled. At the start, the watches do the listing."""
         while True:
             await asyncio.sleep(self.seconds)
             for kind in self.kinds:

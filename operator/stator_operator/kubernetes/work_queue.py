@@ -53,11 +53,11 @@ class Backlog:
         self._worked_on: set[Key] = set()
 
     def __len__(self) -> int:
-        """How many wait, those too whose time has not come."""
+        """Return how many keys wait, including those that are not due yet."""
         return len(self._due)
 
     def add(self, key: Key, due: float) -> None:
-        """Have it looked at from `due` on; the earlier, if it waits already."""
+        """Queue a key from `due` on. If it waits already, the earlier time counts."""
         known = self._due.get(key)
         if known is None or due < known:
             self._due[key] = due
@@ -65,7 +65,7 @@ class Backlog:
                 heapq.heappush(self._order, (due, next(self._numbers), key))
 
     def take(self, now: float) -> Key | None:
-        """The key that is due and has waited longest; it is worked on until `done`."""
+        """Take the key that is due and has waited longest. It is being worked on until `done`."""
         self._drop_outdated()
         if not self._order or self._order[0][0] > now:
             return None
@@ -75,18 +75,18 @@ class Backlog:
         return key
 
     def next_due(self) -> float | None:
-        """When there is something to take again; None: nothing waits."""
+        """Return when the next key is due, or None if none waits."""
         self._drop_outdated()
         return self._order[0][0] if self._order else None
 
     def done(self, key: Key) -> None:
-        """Nobody works on it any longer."""
+        """Note that the work on a key has ended, so that it can be taken again."""
         self._worked_on.remove(key)
         if key in self._due:
             heapq.heappush(self._order, (self._due[key], next(self._numbers), key))
 
     def _drop_outdated(self) -> None:
-        """Entries whose key has come earlier, or is being worked on, stand for nothing."""
+        """Drop the heap's first entries while their key was moved up, or is being worked on."""
         while self._order:
             due, _, key = self._order[0]
             if self._due.get(key) == due and key not in self._worked_on:
@@ -95,14 +95,14 @@ class Backlog:
 
 
 def retry_seconds(failures: int, asked_for: float = 0.0) -> float:
-    """How long to wait after so many failures in a row, at least what the API server asked for."""
+    """Return the wait after so many failures in a row, at least what the API server asked for."""
     assert failures >= 1
     backoff = min(FIRST_RETRY_SECONDS * 2.0 ** min(failures - 1, 16), RETRY_SECONDS_MAX)
     return max(backoff, asked_for)
 
 
 def again_seconds(asked_for: float, quiet: float) -> float:
-    """When to look again, though nothing has happened for `quiet` seconds: ever more seldom."""
+    """Return the seconds until the next look, which grow with the `quiet` seconds so far."""
     return max(asked_for, min(quiet / QUIET_SHARE, QUIET_SECONDS_MAX))
 
 
@@ -111,7 +111,7 @@ Reconcile = Callable[[Key], Awaitable[float | None]]
 
 
 class WorkQueue:
-    """Calls reconciles. `reconcile_of`: by kind."""
+    """Calls the reconciles, which `reconcile_of` has by kind."""
 
     def __init__(self, reconcile_of: dict[str, Reconcile], workers: int, metrics: Metrics) -> None:
         self._reconcile_of = reconcile_of
@@ -123,12 +123,12 @@ class WorkQueue:
         self._woken = asyncio.Event()
 
     def wake(self, key: Key) -> None:
-        """Something has happened to an object: have it looked at."""
+        """Queue an object because something has happened to it."""
         self._quiet_since[key] = self._now()
         self._add(key, 0.0)
 
     def look(self, key: Key) -> None:
-        """Have an object looked at, though nothing has happened that anybody knows of."""
+        """Queue an object although nothing is known to have happened to it."""
         self._add(key, 0.0)
 
     def _add(self, key: Key, after_seconds: float) -> None:
@@ -138,7 +138,7 @@ class WorkQueue:
         self._woken.set()
 
     async def run(self) -> None:
-        """Work, until it is cancelled."""
+        """Run the workers until cancelled."""
         async with asyncio.TaskGroup() as group:
             for _ in range(self._workers):
                 group.create_task(self._work())
@@ -156,7 +156,7 @@ class WorkQueue:
                 self._woken.set()
 
     async def _wait(self) -> None:
-        """Until something is due, or has been added."""
+        """Wait until a key is due, or has been added."""
         self._woken.clear()
         with suppress(TimeoutError):
             async with asyncio.timeout_at(self._backlog.next_due()):

@@ -34,7 +34,7 @@ TRUST_VARIABLES = {"SSL_CERT_FILE": f"{CA_BUNDLE_PATH}/ca.crt", "SSL_CERT_DIR": 
 
 
 def container(pool: Pool, name: str, arguments: list[str], ports: dict[str, int]) -> Object:
-    """A container of the pool's image, without what only one kind of pod has."""
+    """Return a container of the pool's image, without what only one kind of pod has."""
     # What is written beside the data: nothing that must last.
     mounts: list[Object] = [{"name": "tmp", "mountPath": "/tmp"}]
     if pool.tls.is_wanted:
@@ -73,7 +73,7 @@ def container(pool: Pool, name: str, arguments: list[str], ports: dict[str, int]
 
 
 def pod_spec(pool: Pool, containers: list[Object], grace_seconds: int) -> Object:
-    """A pod's spec. It asks nothing of the Kubernetes API, so it has no token for it."""
+    """Return a pod's spec. The pod asks nothing of the Kubernetes API, so it has no token."""
     security: Object = {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
     if pool.settings.group is not None:
         security["fsGroup"] = pool.settings.group
@@ -103,7 +103,10 @@ def pod_spec(pool: Pool, containers: list[Object], grace_seconds: int) -> Object
 
 
 def pod_template(pool: Pool, labels: dict[str, str], peers: dict[str, str], spec: Object) -> Object:
-    """A workload's template. `labels`: the operator's own. `peers` selects its component's pods."""
+    """Return a workload's template.
+
+    `labels` are the operator's own, and `peers` selects the pods of its component.
+    """
     serves_clients = labels[naming.COMPONENT_LABEL] in (naming.GATEWAY, naming.CACHE)
     options = pool.gateway_pod_options if serves_clients else pool.pod_options
     local = [each["name"] for each in spec["volumes"] if each.keys() & {"emptyDir", "hostPath"}]
@@ -113,7 +116,7 @@ def pod_template(pool: Pool, labels: dict[str, str], peers: dict[str, str], spec
 
 
 def deployment(pool: Pool, own: Object, selector: dict[str, str], pod: Object, pods: int) -> Object:
-    """A Deployment with the metadata `own`. It stops no pod before another is ready."""
+    """Return a Deployment with the metadata `own`. It stops no pod before another is ready."""
     # These pods hold no data, and Kubernetes 1.34 refuses the copy of a pod with matchLabelKeys.
     labels = own["labels"] | {"velero.io/exclude-from-backup": "true"}
     spec = {
@@ -127,13 +130,16 @@ def deployment(pool: Pool, own: Object, selector: dict[str, str], pod: Object, p
 
 
 def host_flag(pool: Pool) -> str:
-    """Where peers are listened for. A Service's first family need not be that of its pods."""
+    """Return the flag for where to listen for peers.
+
+    A Service's first IP family need not be that of its pods.
+    """
     is_dual = pool.ip_family_policy not in (None, "SingleStack")
     return "--host=0.0.0.0" if is_dual else "--host=$(POD_IP)"
 
 
 def secret_volume(name: str, secret: str) -> Object:
-    """A Secret as files, for the pod's group and nobody else."""
+    """Return a volume with a Secret's files, which only the pod's group may read."""
     return {"name": name, "secret": {"secretName": secret, "defaultMode": SECRET_MODE}}
 
 
@@ -149,7 +155,7 @@ def mount_secret(spec: Object, secret: str, path: str, *, optional: bool = False
 
 
 def _tls_arguments(pool: Pool) -> list[str]:
-    """What every command of a pod takes; the names of files are those of `kubernetes.io/tls`.
+    """Return the TLS flags of every pod. The files are named as in `kubernetes.io/tls`.
 
     An issuer of cert-manager signs for others as well: pods look whose name is in a certificate.
     """
@@ -162,7 +168,7 @@ def _tls_arguments(pool: Pool) -> list[str]:
 
 
 def _ca_bundle_volume(bundle: CaBundle) -> Object:
-    """Optional, as the archive's Secrets are: a pod serves without it."""
+    """Return the CA bundle's volume. It is optional, because a pod can serve without it."""
     source = {"items": [{"key": bundle["key"], "path": "ca.crt"}], "optional": True}
     if "secretName" not in bundle:
         return {"name": CA_BUNDLE, "configMap": {"name": bundle["configMapName"], **source}}
@@ -172,7 +178,10 @@ def _ca_bundle_volume(bundle: CaBundle) -> Object:
 
 
 def _variables(pool: Pool, container_name: str) -> list[Object]:
-    """Those of the spec come last, and take the place of others of their name."""
+    """Return a container's variables.
+
+    Those of the spec come last, and replace others of their name.
+    """
     trust = TRUST_VARIABLES if pool.ca_bundle else {}
     own: list[Object] = [
         {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
@@ -185,7 +194,7 @@ def _variables(pool: Pool, container_name: str) -> list[Object]:
 
 
 def _setting_variables(pool: Pool, container_name: str) -> list[Object]:
-    """These settings are variables, because an older image would refuse their flags."""
+    """Return the settings that are variables, because an older image would refuse their flags."""
     values: dict[str, object] = {"STATOR_SLOW_REQUEST_SECONDS": pool.slow_request_seconds}
     if not pool.compresses_links:
         values["STATOR_LINK_COMPRESSION"] = "off"
@@ -195,7 +204,7 @@ def _setting_variables(pool: Pool, container_name: str) -> list[Object]:
 
 
 def _telemetry_variables(pool: Pool) -> list[Object]:
-    """Variables and not flags: a pool that keeps an older image passes over them."""
+    """Return the telemetry's settings as variables, which an older image can ignore."""
     if pool.telemetry is None:
         return []
     whose = f"k8s.namespace.name={pool.namespace},k8s.pod.name=$(POD_NAME),stator.pool={pool.name}"
@@ -211,7 +220,7 @@ def _telemetry_variables(pool: Pool) -> list[Object]:
 
 
 def spread_over(key: str, labels: dict[str, str]) -> Object:
-    """Pods of these labels are spread over this label of nodes, as far as there is room."""
+    """Return a constraint that spreads these pods over a node label, as far as there is room."""
     return {
         "maxSkew": 1,
         "topologyKey": key,

@@ -127,7 +127,10 @@ def with_present_template(body: Object, present: Present) -> Object:
 
 
 def _release(pool: Pool) -> str:
-    """The operator's image counts even where a pool names its own: it writes the templates."""
+    """Return a digest of the images and pod settings that a pool is to run.
+
+    The operator's image counts even where a pool names its own: it writes the templates.
+    """
     settings = pool.settings
     pulling = settings.image_pull_policy, settings.image_pull_secrets
     parts = {"images": (pool.image, settings.image), "pulling": pulling, "group": settings.group}

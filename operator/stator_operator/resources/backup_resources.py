@@ -124,7 +124,7 @@ SCHEDULED_BACKUP = Resource(
     status=_status({**_RUNS, "lastBackup": object_name("The newest good Backup.")}),
     columns=_SCHEDULE_COLUMNS,
     selectable=(".spec.tableName",),
-    # Its Backups carry it in a label.
+    # A schedule's Backups carry its name in a label.
     rules=(Rule("self.metadata.name.size() <= 63", "a schedule's name has at most 63 characters"),),
 )
 
@@ -213,7 +213,7 @@ _SOURCE = Structure(
 
 _CAPS = replace(ON_DEMAND_THROUGHPUT, description="Caps in place of the source's.")
 _KEPT = "Those of the source's {} indexes that are restored. An empty list: none."
-# Whether they fit the source, and each other, the dry run says.
+# The dry run tells whether the overrides fit the source and each other.
 _OVERRIDES = Structure(
     "Where the new table differs from its source, in the words of a Table.",
     {

@@ -45,9 +45,9 @@ class ObservedCertificate:
 
 @dataclass(frozen=True, slots=True)
 class ObservedCertificates:
-    """The authorities, and the certificate; None: there is none, or nobody can read it.
+    """A pool's authorities, and its certificate, which is None if missing or unreadable.
 
-    `rotation`: the word by which a person asked for the newest authority; empty without one.
+    `rotation` is the word with which a person asked for the newest authority, or empty.
     """
 
     authorities: tuple[KeptAuthority, ...] = ()
@@ -60,7 +60,7 @@ class ObservedCertificates:
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """What the pool wants. `rotation`: a word; another one than before asks for a new authority."""
+    """The certificates that the pool wants. A changed `rotation` word asks for a new authority."""
 
     lifetime_seconds: float
     spread_seconds: float
@@ -105,7 +105,7 @@ Step = AddAuthority | Issue | Trust | ForgetAuthorities
 
 
 def next_step(wanted: Wanted, observed: ObservedCertificates, now: float) -> Step | None:
-    """What is due. `now` in epoch seconds."""
+    """Return the step that is due, or None. `now` is in epoch seconds."""
     newest, certificate = observed.newest(), observed.certificate
     if newest is None:
         return AddAuthority(wanted.rotation)
@@ -130,7 +130,10 @@ def next_step(wanted: Wanted, observed: ObservedCertificates, now: float) -> Ste
 
 
 def _with(observed: ObservedCertificates, authority: str) -> tuple[str, ...]:
-    """This authority, and what pods may trust already: if nobody can read it, all that is kept."""
+    """Return this authority, followed by those that pods may trust already.
+
+    If the certificate cannot be read, pods may trust any authority that is kept.
+    """
     if observed.certificate is not None:
         before = observed.certificate.trusted
     else:
@@ -141,7 +144,10 @@ def _with(observed: ObservedCertificates, authority: str) -> tuple[str, ...]:
 def _renewal(
     wanted: Wanted, observed: ObservedCertificates, certificate: ObservedCertificate, now: float
 ) -> Issue | None:
-    """The same authority signs again, if it is time or other names are wanted, and it can."""
+    """Return a renewal by the same authority, if it is due or a wanted name is missing.
+
+    Returns None too if that authority is no longer kept.
+    """
     if now < _certificate_due_at(wanted, certificate):
         if set(wanted.names) <= set(certificate.names):
             return None
@@ -159,7 +165,7 @@ def _authority_is_due(
 
 
 def _certificate_due_at(wanted: Wanted, certificate: ObservedCertificate) -> float:
-    """As its own end has it, or a lifetime that has been made shorter since."""
+    """Return when to renew the certificate: sooner, if the wanted lifetime was shortened."""
     ends_at = min(certificate.ends_at, certificate.made_at + wanted.lifetime_seconds)
     return _renewal_at(certificate.made_at, ends_at)
 

@@ -19,7 +19,7 @@ CATEGORY = "stator"  # `kubectl get stator` lists them all
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """What `kubectl get` prints. `wide`: with `-o wide` only."""
+    """A column that `kubectl get` prints; if `wide`, only with `-o wide`."""
 
     name: str
     path: str
@@ -33,7 +33,7 @@ class Column:
 
 @dataclass(frozen=True, slots=True)
 class Scale:
-    """Where `kubectl scale` and autoscalers find numbers and pods."""
+    """The paths at which `kubectl scale` and autoscalers find the counts and the pods."""
 
     wanted: str
     present: str
@@ -56,7 +56,7 @@ class Resource:
     rules: tuple[Rule, ...] = ()
 
     def definition(self) -> dict[str, Any]:
-        """The CustomResourceDefinition."""
+        """Return the CustomResourceDefinition."""
         return {
             "apiVersion": "apiextensions.k8s.io/v1",
             "kind": "CustomResourceDefinition",
@@ -124,15 +124,15 @@ class Resource:
 
 
 def condition(about: str, member: str) -> str:
-    """The path of a member of the condition about this."""
+    """Return the JSONPath of a member of the condition of the type `about`."""
     return f'.status.conditions[?(@.type=="{about}")].{member}'
 
 
 def owner_reference(kind: str, name: str, uid: str) -> dict[str, Any]:
-    """The entry of ownerReferences by which an object is deleted together with this one."""
+    """Return the entry of ownerReferences by which an object is deleted with this one."""
     return {"apiVersion": API_VERSION, "kind": kind, "name": name, "uid": uid}
 
 
 def controller_reference(kind: str, name: str, uid: str) -> dict[str, Any]:
-    """The entry of ownerReferences that makes an object a child of this one."""
+    """Return the entry of ownerReferences that makes an object a child of this one."""
     return owner_reference(kind, name, uid) | {"controller": True, "blockOwnerDeletion": True}

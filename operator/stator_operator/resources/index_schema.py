@@ -56,7 +56,7 @@ SIMPLE_KEY_RULES = (
 )
 _GLOBAL_KEY_RULES = (
     Rule("self[0].keyType == 'HASH'", "the first attribute of a key is HASH"),
-    # By numbers: of words the API server does not know how long they may be.
+    # The rule compares numbers, since the API server does not know how long strings may be.
     Rule(
         "self.map(one, one.keyType == 'HASH' ? 0 : 1).isSorted()",
         "HASH attributes stand before RANGE attributes",
@@ -78,7 +78,7 @@ def table_name(description: str, *rules: Rule) -> Text:
 
 
 def key_schema(attributes_max: int, rules: tuple[Rule, ...], what: str) -> ListOf:
-    """A key: its attributes in order. It cannot be changed."""
+    """Return the schema of a key: its attributes in order, which cannot be changed."""
     return ListOf(
         "The attributes of the key, in order.",
         Structure(
@@ -163,7 +163,7 @@ LOCAL_INDEXES = ListOf(
 
 
 def global_indexes(more: Mapping[str, Field]) -> ListOf:
-    """`more`: the fields that only a Table's indexes have, and not those of a Restore."""
+    """Return the schema of global indexes. `more` has the fields that a Table or Restore adds."""
     return ListOf(
         "Global secondary indexes. They can be added and given up.",
         Structure(
@@ -216,7 +216,7 @@ def named_count(index: str) -> str:
 
 
 def vector_count(index: str) -> str:
-    """How many attributes a vector index projects."""
+    """Return a CEL expression for how many attributes a vector index projects."""
     filters = f"{index}.searchSchema.filter(one, one.searchSchemaElementType != 'HASH').size()"
     return f"1 + (has({index}.searchSchema) ? {filters} : 0) + {named_count(index)}"
 

@@ -16,7 +16,7 @@ from stator_operator.resources.custom_resources import RESOURCES
 
 
 def invalid_names(body: dict[str, Any]) -> list[str]:
-    """A sentence for each."""
+    """Return a sentence for each name in the object that its schema would refuse."""
     return list(_invalid("spec", body.get("spec"), _spec_schema(body["kind"])))
 
 

@@ -21,7 +21,7 @@ _UNITS: Final = {
 
 @lru_cache(maxsize=256)  # A plan compares the same few sizes for every claim.
 def amount(text: str) -> Fraction:
-    """The number. Raises ValueError for what is no quantity."""
+    """Return the number that a quantity stands for. Raises ValueError if it is no quantity."""
     form = _FORM.fullmatch(text)
     if form is None or (form[3] or "") not in _UNITS:
         raise ValueError(f"{text!r} is no quantity")
@@ -30,5 +30,5 @@ def amount(text: str) -> Fraction:
 
 
 def bytes_text(count: int) -> str:
-    """A number of bytes as a quantity."""
+    """Write a number of bytes as a quantity."""
     return str(count) if count % 2**20 else f"{count >> 20}Mi"

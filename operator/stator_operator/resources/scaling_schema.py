@@ -87,7 +87,7 @@ AUTO_SCALING = Structure(
 
 
 def has_fitting_units(part: str) -> str:
-    """CEL, at a Table's spec: this table or index has the units that the billing mode needs."""
+    """Return CEL, for a Table's spec, that this table or index has its billing mode's units."""
     scaled = " && ".join(f"has({part}.autoScaling{each})" for each in ("", ".read", ".write"))
     units = f"has({part}.provisionedThroughput)"
     return f"(self.billingMode == 'PROVISIONED' ? {units} || ({scaled}) : !{units})"

@@ -40,7 +40,7 @@ class Field(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Text:
-    """A string. `values`: the only ones that are allowed."""
+    """A string. If `values` are given, only they are allowed."""
 
     description: str
     length_max: int = 0
@@ -115,7 +115,7 @@ class Boolean:
 
 @dataclass(frozen=True, slots=True)
 class ListOf:
-    """A list. `keys`: the members that name an item; then lists of several writers are merged."""
+    """A list. `keys` are the members that identify an item, by which writers' lists are merged."""
 
     description: str
     items: Field
@@ -197,12 +197,15 @@ class Structure:
 
 
 def unchangeable(what: str) -> Rule:
-    """The value stays what it was. For an optional field, its owner has `stays_or_stays_away`."""
+    """Return the rule that a value cannot change.
+
+    The owner of an optional field needs `stays_or_stays_away` too.
+    """
     return Rule("self == oldSelf", f"{what} cannot be changed")
 
 
 def stays_or_stays_away(member: str, what: str) -> Rule:
-    """An optional field is there from the beginning or never.
+    """Return the rule that an optional field is there from the beginning or never.
 
     A transition rule of the field itself is not looked at while the field comes or goes.
     """
@@ -215,7 +218,7 @@ QUANTITY_CHARACTERS_MAX = 20
 
 
 def quantity(description: str, *rules: Rule, default: str | None = None) -> Text:
-    """An amount, such as `500m` or `10Gi`."""
+    """Return the schema of an amount, such as `500m` or `10Gi`."""
     is_one = Rule("isQuantity(self)", "must be a quantity such as 500m or 10Gi")
     return Text(description, QUANTITY_CHARACTERS_MAX, 1, default=default, rules=(is_one, *rules))
 
@@ -224,12 +227,12 @@ OBJECT_NAME = "[a-z0-9]([-a-z0-9.]*[a-z0-9])?"
 
 
 def object_name(description: str, *rules: Rule) -> Text:
-    """The name of another object."""
+    """Return the schema of another object's name."""
     return Text(description, 253, 1, f"^{OBJECT_NAME}$", rules=rules)
 
 
 def pool_name(description: str, *rules: Rule, default: str | None = None) -> Text:
-    """The name of a StoragePool."""
+    """Return the schema of a StoragePool's name."""
     return Text(
         description, POOL_NAME_CHARACTERS_MAX, 1, POOL_NAME_PATTERN, default=default, rules=rules
     )
@@ -239,7 +242,7 @@ POOL_REFERENCE_CHARACTERS_MAX = 64 + POOL_NAME_CHARACTERS_MAX
 
 
 def pool_reference(description: str, *rules: Rule, default: str | None = None) -> Text:
-    """A StoragePool of this namespace or of another.
+    """Return the schema of a reference to a StoragePool of this namespace or of another.
 
     Both parts are in one field, so that an earlier operator finds no pool. It would ignore a
     separate field, and use the pool of that name in the object's own namespace.
@@ -277,7 +280,7 @@ OBSERVED_GENERATION = Integer("The newest generation of the spec that the operat
 
 
 def status_schema(description: str, fields: Mapping[str, Field]) -> Structure:
-    """A status: these fields, between the two that every status has.
+    """Return the schema of a status: these fields, between the two that every status has.
 
     Without the default, kstatus would take an object that the operator has not seen yet for done.
     """
@@ -291,7 +294,7 @@ def status_schema(description: str, fields: Mapping[str, Field]) -> Structure:
 def _with_options(
     schema: dict[str, Any], *, rules: tuple[Rule, ...] = (), **options: Any
 ) -> dict[str, Any]:
-    """The schema with what is set of its options. A zero or False that somebody gave counts."""
+    """Add the options that are set to the schema. A zero or False that was given counts as set."""
     meaningless = {"minLength": 0, "maxLength": 0, "minItems": 0}
     for name, value in options.items():
         if value in (None, "", []) or (name in meaningless and value == 0):

@@ -32,7 +32,7 @@ SETTLED_SECONDS = 20.0
 
 @dataclass(frozen=True, slots=True)
 class PodSettings:
-    """What the operator was told of pods: the same for all pools.
+    """The operator's settings for pods, which are the same for all pools.
 
     `group`: the group that owns volumes; None where the cluster gives one, as OpenShift does.
     """
@@ -90,7 +90,7 @@ class Encryption(TypedDict, total=False):
 
 
 class Region(TypedDict):
-    """What the pool is to global tables."""
+    """The pool's settings as a Region of global tables."""
 
     name: str
     tlsSecretName: str
@@ -114,14 +114,14 @@ class Audit(TypedDict, total=False):
 
 
 class Kinesis(TypedDict):
-    """Where tables' destinations send."""
+    """The Kinesis endpoint that tables' destinations send to."""
 
     endpoint: str
     credentialsSecretName: str
 
 
 class Function(TypedDict):
-    """What mappings and alarms may call. A queue or a topic has credentials."""
+    """A function that mappings and alarms may call. A queue or a topic has credentials."""
 
     name: str
     url: str
@@ -241,7 +241,7 @@ class Pool:
         return tuple(dict.fromkeys((*own, *self.gateway_service.get("dnsNames", ()))))
 
     def pods_in(self, zone: str) -> int:
-        """How many storage pods a zone is to have."""
+        """Return how many storage pods a zone is to have."""
         return self.pods_by_zone.get(zone, self.pods_per_zone)
 
     @property
@@ -250,11 +250,11 @@ class Pool:
         return sum(map(self.pods_in, self.zones))
 
     def owner(self) -> dict[str, Any]:
-        """The reference by which its children are its own."""
+        """Return the owner reference that makes an object a child of the pool."""
         return controller_reference("StoragePool", self.name, self.uid)
 
     def metadata(self, name: str, component: str) -> dict[str, Any]:
-        """The metadata of one of its children."""
+        """Return the metadata of one of the pool's children."""
         return {
             "name": name,
             "namespace": self.namespace,
@@ -264,7 +264,7 @@ class Pool:
 
 
 def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str | None) -> Pool:
-    """The pool of an object.
+    """Parse a StoragePool object into a `Pool`.
 
     `found_cluster_id` is what running pods of that name say: they and their volumes may be older
     than the object. Without them it is the one in the status, and for a new pool the object's uid.
@@ -354,14 +354,17 @@ def _gateway_scaling(gateway: dict[str, Any]) -> GatewayScaling:
 
 
 def _target_cores(part: dict[str, Any]) -> float:
-    """A process serves on one core, however many it requests. Requesting none, it may have one."""
+    """Return how many cores a pod should use.
+
+    A process serves on one core, however many it requests. If it requests none, one is assumed.
+    """
     requested = amount(part["resources"]["requests"]["cpu"])
     cores = requested if 0 < requested < 1 else 1
     return float(cores * part["autoScaling"]["targetCpuPercent"] / 100)
 
 
 def audit_sink(audit: Audit) -> str:
-    """Where a pool's audit goes, as `--audit` says it."""
+    """Return where a pool's audit goes, in the form of the `--audit` option."""
     return f"table:{audit['table']}" if "table" in audit else "-"
 
 

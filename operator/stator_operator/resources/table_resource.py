@@ -152,7 +152,7 @@ def _of_each(indexes: str, name: str, holds: str) -> str:
 
 
 def _vector_rule(holds: str, message: str) -> Rule:
-    """`holds` of each vector index, which it calls `vector`."""
+    """Return the rule that the CEL in `holds` is true of each vector index, called `vector`."""
     return Rule(_of_each("vectorIndexes", "vector", holds), message, at=".vectorIndexes")
 
 
@@ -349,7 +349,7 @@ STATUS = status_schema(
     },
 )
 
-# The pool of its own has the table object's name.
+# A table's own pool is named after the Table object.
 NAME_RULE = Rule(
     "!has(self.spec.storage)"
     f" || (self.metadata.name.size() <= {POOL_NAME_CHARACTERS_MAX}"

@@ -32,12 +32,15 @@ SCRATCH_PREFIX = "stator-rehearsal-"
 
 @dataclass(frozen=True, slots=True)
 class TableAdoption:
-    """What tables are adopted with."""
+    """Creates Table objects for the tables that have none."""
 
     observer: TableObserver
 
     async def once(self, namespace: str, pool: str) -> float:
-        """One round for a pool. Raises ApiError, SupervisorAway and SupervisorRefused."""
+        """Adopt the pool's tables that have no object, and return the seconds to the next round.
+
+        Raises ApiError, SupervisorAway and SupervisorRefused.
+        """
         body = await self.observer.api.get("StoragePool", namespace, pool)
         supervisor = await self.observer.pools.supervisor(namespace, pool)
         if body is not None and owning_table(body) is None and supervisor is not None:
@@ -50,7 +53,9 @@ class TableAdoption:
         return ROUND_SECONDS
 
     async def adopt(self, pool: Object, entry: Members, asked_by: str = "") -> None:
-        """Only a table that is there to stay: its object would make one that goes again, empty.
+        """Create the object of a table that is there to stay.
+
+        The object of a table that is about to go would create it again, empty.
 
         `asked_by` is the namespace whose Restore has created the table.
         """

@@ -62,13 +62,13 @@ CONFLICTS_MAX = 5
 
 @dataclass(frozen=True, slots=True)
 class ChangeListener:
-    """Run by `each_pool.py`. `wake`: have a Table looked at."""
+    """Takes up a pool's change requests. `each_pool.py` runs it, and `wake` queues a Table."""
 
     observer: TableObserver
     wake: Callable[[Key], None]
 
     async def once(self, namespace: str, pool: str) -> float:
-        """Wait for requests and take them up in turn. The seconds until it is to be done again.
+        """Wait for requests and take them up in turn. Return the seconds to the next round.
 
         Raises ApiError, SupervisorAway and SupervisorRefused.
         """
@@ -96,7 +96,10 @@ class _Change:
         self._namespace, self._pool = supervisor.pool
 
     async def take_up(self) -> None:
-        """Raises ApiError and SupervisorAway: then it is to be taken up again."""
+        """Write the request into an object, or refuse it.
+
+        Raises ApiError and SupervisorAway, after which the request is to be taken up again.
+        """
         try:
             await self._take_up()
         except (Refused, SupervisorRefused, NotAllowed) as refused:
@@ -148,7 +151,10 @@ class _Change:
     async def _namespace_of_table(
         self, pool: Object | None, found: list[Object], entry: SupervisorEntry
     ) -> str:
-        """`found` are the Tables of that name beside the pool. Raises NotAllowed."""
+        """Return the namespace that the table's object belongs in. Raises NotAllowed.
+
+        `found` are the Tables of that name in the pool's namespace.
+        """
         sharing, name = self._observer.sharing, self._ask["name"]
         owner = entry.object_uid
         if pool is None or any(each["metadata"]["uid"] == owner for each in found):
@@ -169,14 +175,20 @@ class _Change:
     def _admitting(
         self, pool: Object | None, body: Object, entry: SupervisorEntry
     ) -> AbstractAsyncContextManager[None]:
-        """The supervisor gets the whole spec, so a team's refused edit would pass with it."""
+        """Return a context that checks the Table's spec against its team's limits, if unsent.
+
+        The supervisor gets the whole spec, so a team's refused edit would pass with it.
+        """
         table = table_object(body)
         if pool is None or is_sent(table, entry):
             return nullcontext()
         return self._observer.sharing.admitting(pool, table.namespace, table.body)
 
     async def _placed(self, pool: Object | None, bodies: tuple[Object, ...]) -> tuple[Object, ...]:
-        """In a table's own pool they go with that table. Raises SupervisorRefused for others."""
+        """Return the bodies, which in a table's own pool get that table as their owner.
+
+        Raises SupervisorRefused if that pool does not take the table.
+        """
         if pool is None or owning_table(pool) is None:
             return bodies
         if not await self._observer.takes(pool, self._ask["name"]):
@@ -186,7 +198,7 @@ class _Change:
         return tuple(each | {"metadata": each["metadata"] | owners} for each in bodies)
 
     async def _delete(self, body: Object, entry: SupervisorEntry) -> None:
-        """DeleteTable takes the items along, whatever the object's policy says of kubectl."""
+        """Delete the object and its table's items, whatever the object's deletion policy is."""
         table = table_object(body)
         self._observer.deleting.add(table.uid)
         try:
@@ -197,7 +209,10 @@ class _Change:
             self._observer.deleting.discard(table.uid)
 
     async def _delete_object(self, body: Object, entry: SupervisorEntry) -> None:
-        """The policy changes last, so that no object lives on with one that nobody gave it."""
+        """Delete the Table object, and then set its deletion policy to Delete.
+
+        The policy changes last, so that no object lives on with one that nobody gave it.
+        """
         table = table_object(body)
         if not table.is_ending:
             held = {"metadata": {"finalizers": [*table.other_finalizers, FINALIZER]}}
@@ -205,7 +220,7 @@ class _Change:
             try:
                 await self._api.delete("Table", table.namespace, table.name, table.uid)
             except Refused:
-                # Somebody does not let it go: it is to be as it was.
+                # The deletion was refused, so put the object back as it was.
                 back = {"metadata": {"finalizers": list(table.finalizers)}}
                 await self._api.merge_if_unchanged(changed, back)
                 raise
@@ -227,7 +242,7 @@ class _Change:
         await self._accept(body, entry, replace(claim, digest=table_object(body).digest))
 
     async def _accept(self, body: Object, entry: SupervisorEntry, claim: Claim) -> None:
-        """The object says it: so does the supervisor now."""
+        """Send the object's spec to the supervisor, and queue the Table."""
         table = table_object(body)
         members = desired_state(table)
         if entry.object_uid not in (None, table.uid):
@@ -246,7 +261,10 @@ class _Change:
 
 
 def _owner_uid(found: list[Object], entry: SupervisorEntry, pool: str) -> str | None:
-    """The holder may have been restored with a uid that the supervisor does not know yet."""
+    """Return the uid of the Table that holds the table.
+
+    The holder may have been restored with a uid that the supervisor does not know yet.
+    """
     holder = entry.holder.name if entry.holder else None
     named = (it.uid for it in map(table_object, found) if (it.name, it.pool) == (holder, pool))
     return next(named, entry.object_uid)

@@ -25,7 +25,7 @@ from stator_operator.tables.spec_merging import spec_patch
 
 
 class ChangeRequest(TypedDict):
-    """A client's request. `before` None: there is no table; `after` None: it is to go."""
+    """A client's request. `before` is None if there is no table, `after` if it is to be deleted."""
 
     id: str
     operation: str
@@ -43,7 +43,7 @@ class MakeObject:
 
 @dataclass(frozen=True, slots=True)
 class PatchObject:
-    """Have the object say it. An empty patch: it says it already."""
+    """Patch the object with the change. The patch is empty if the object has it already."""
 
     found: Object
     patch: Object
@@ -51,7 +51,7 @@ class PatchObject:
 
 @dataclass(frozen=True, slots=True)
 class DeleteObject:
-    """Have the object go, and with it the items."""
+    """Delete the object, and with it the items."""
 
     found: Object
 
@@ -73,7 +73,7 @@ class RemoveObject:
 
 @dataclass(frozen=True, slots=True)
 class DeleteBare:
-    """Have a table go that no object speaks for. `object_uid`: of the last that did."""
+    """Delete a table that has no object. `object_uid` is that of its last object."""
 
     object_uid: str
 
@@ -100,7 +100,10 @@ Decision = (
 def decide(
     ask: ChangeRequest, found: list[Object], owner_uid: str | None, namespace: str, pool: str
 ) -> Decision:
-    """What to do. `found`: objects of this table name; `owner_uid`: of whose the table is."""
+    """Decide what to do for a request.
+
+    `found` are the objects with this table name, and `owner_uid` is that of the table's owner.
+    """
     if ask["before"] is None:
         return _creation(ask, found, namespace, pool)
     # An object in another pool stands for another table, whose items would go with it.
@@ -123,7 +126,7 @@ def decide(
 
 
 def table_bodies(table: Object, namespace: str, pool: str, ask_id: str = "") -> tuple[Object, ...]:
-    """The object for a table that has none, under each of the names that it may have."""
+    """Return the object for a table that has none, under each name that it may have."""
     spec = {**spec_of_body(table), "pool": pool}
     metadata: Object = {"namespace": namespace, "labels": dict(OWN_LABELS)}
     if ask_id:
@@ -154,7 +157,7 @@ def _creation(ask: ChangeRequest, found: list[Object], namespace: str, pool: str
 
 
 def _owner(found: list[Object], uid: str | None) -> Object | None:
-    """The object that the table belongs to; where that is gone, the oldest that wants it."""
+    """Return the object that owns the table or, if that is gone, the oldest that wants it."""
     for each in found:
         if each["metadata"]["uid"] == uid:
             return each

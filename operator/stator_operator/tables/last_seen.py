@@ -29,7 +29,7 @@ class LastSeen:
 
 
 def last_seen(body: Object) -> LastSeen:
-    """An annotation that is malformed, or was copied from another object, says nothing."""
+    """Parse the annotation. One that is malformed or copied from another object counts as none."""
     try:
         members = json.loads(body["metadata"]["annotations"][LAST_SEEN_ANNOTATION])
     except (KeyError, ValueError, RecursionError):

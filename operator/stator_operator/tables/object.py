@@ -77,9 +77,9 @@ class TableObject:
         return self.must_exist or bool(self.seen.table_id or self.table_id)
 
     def is_known_to_supervisor(self, entry: SupervisorEntry) -> bool:
-        """Whether it is this object's table that a supervisor speaks of.
+        """Return whether the table that a supervisor speaks of is this object's.
 
-        One whose record was lost knows the table, and of no object.
+        A supervisor whose record was lost knows the table, but no object.
         """
         if entry.object_uid is not None or entry.description is None:
             return entry.object_uid == self.uid
@@ -104,10 +104,11 @@ class TableObject:
 
 @dataclass(frozen=True, slots=True)
 class SupervisorEntry:
-    """What a supervisor says of a table name. `description`: DynamoDB's, None: no such table.
+    """What a supervisor says of a table name.
 
-    `object_uid` and `generation`: whose spec it knows, and which; None, 0: nobody's. `refused`:
-    DynamoDB's error and text. `scaling`: a reason and a message, of a table with auto scaling.
+    `description` is DynamoDB's, or None if there is no such table. `object_uid` and `generation`
+    tell whose spec it knows and which, and are None and 0 if it knows none. `refused` has
+    DynamoDB's error and text. `scaling` has a reason and a message, for a table with auto scaling.
     """
 
     description: Object | None
@@ -137,7 +138,7 @@ class SupervisorEntry:
 
 
 def table_object(found: Object) -> TableObject:
-    """The Table of an object."""
+    """Parse a Table object."""
     metadata, spec = found["metadata"], found["spec"]
     annotations, seen = metadata.get("annotations", {}), last_seen(found)
     pool = spec.get("pool", seen.pool or metadata["name"])
@@ -167,7 +168,10 @@ def table_object(found: Object) -> TableObject:
 
 
 def _has_manifest(metadata: Object) -> bool:
-    """kubectl, Helm, Argo CD and Flux each add an annotation or a label to what they apply."""
+    """Return whether somebody has applied a manifest to the object.
+
+    kubectl, Helm, Argo CD and Flux each add an annotation or a label to what they apply.
+    """
     are_ours = all(each.startswith(f"{GROUP}/") for each in metadata.get("annotations", ()))
     return not are_ours or metadata.get("labels") != OWN_LABELS
 
@@ -180,7 +184,7 @@ def _is_placeholder(metadata: Object) -> bool:
 
 
 def supervisor_entry(members: Object) -> SupervisorEntry:
-    """What the supervisor's members say."""
+    """Parse the supervisor's answer about a table."""
     known, refused = members["object"] or {}, members["refused"]
     scaling = members.get("scaling")
     return SupervisorEntry(
@@ -200,7 +204,7 @@ def supervisor_entry(members: Object) -> SupervisorEntry:
 
 
 def desired_state(table: TableObject) -> Object:
-    """What a supervisor is told of an object."""
+    """Return what a supervisor is told of an object."""
     return {"uid": table.uid, "generation": table.generation, "table": table.body}
 
 
@@ -216,7 +220,7 @@ def deletion_query(entry: SupervisorEntry | None, namespace: str = "") -> str:
 
 
 def owning_table(pool: Object) -> str | None:
-    """The uid of the Table whose own a pool is; None: tables share it."""
+    """Return the uid of the Table that owns a pool, or None if tables share the pool."""
     for owner in pool["metadata"].get("ownerReferences", ()):
         if owner["kind"] == "Table" and owner.get("controller"):
             uid: str = owner["uid"]

@@ -61,7 +61,7 @@ class _Pool:
 
 
 class TableObserver:
-    """What is looked with. One for the process.
+    """Reads the state of Tables. The process has one.
 
     A pool and where its supervisor answers are remembered for `remembered_seconds`: many tables of
     one pool are looked at side by side.
@@ -85,7 +85,7 @@ class TableObserver:
         self._of_teams: dict[Key, tuple[PoolName, int]] = {}
 
     def of_pool(self, body: Object) -> list[Key]:
-        """For the watches: return the teams' Tables that have not seen this spec of their pool."""
+        """Return the teams' Tables that have not seen this spec of their pool. Watches call it."""
         name, generation = (
             (body["metadata"]["namespace"], body["metadata"]["name"]),
             _generation(body),
@@ -100,7 +100,7 @@ class TableObserver:
         return [pool for pool, teams in self.sharing.credentials.items() if namespace in teams]
 
     async def table(self, key: Key) -> TableObservation | None:
-        """The table; None: there is no such object. Raises ApiError."""
+        """Observe a Table, or return None if there is no such object. Raises ApiError."""
         body = await self.api.get("Table", key.namespace, key.name)
         if body is None:
             self.sole.forget(key)
@@ -157,7 +157,7 @@ class TableObserver:
         return earlier_pool(table, pools + await self.api.items(CLAIM, *ours))
 
     async def takes(self, pool: Object, table_name: str) -> bool:
-        """Whether a table may lie in a pool that is not its own. Raises ApiError.
+        """Return whether a table may lie in a pool that is not its own. Raises ApiError.
 
         A table's own pool takes only that table's dead letters.
         """
@@ -171,14 +171,15 @@ class TableObserver:
         return table_name == dead_letters.table_name(owner["spec"]["tableName"])
 
     async def supervisor(self, namespace: str, pool: str) -> SupervisorAddress | None:
-        """Where a pool's leading supervisor answers; None: none does. Raises ApiError."""
+        """Return where a pool's leading supervisor answers, or None. Raises ApiError."""
         return (await self._pool(namespace, pool)).supervisor
 
     async def _pool(self, namespace: str, pool: str, *, anew: bool = False) -> _Pool:
-        """A table's own pool is read `anew` each time, because the table may be changing it.
+        """Return a pool and its supervisor's address, from memory if that is fresh.
 
-        So is that of a team's deleted Table, whose permission may just have been withdrawn.
-        That no supervisor answers is remembered too: all tables ask again every few seconds then.
+        A table's own pool is read `anew` each time, because the table may be changing it. So is
+        that of a team's deleted Table, whose permission may just have been withdrawn. That no
+        supervisor answers is remembered too, since all tables then ask again every few seconds.
         """
         name, now = (namespace, pool), asyncio.get_running_loop().time()
         known = self._known.get(name)
@@ -194,11 +195,11 @@ class TableObserver:
         return self._known[name]
 
     async def objects(self, namespace: str, table_name: str) -> list[Object]:
-        """The Tables of a namespace with this tableName. Raises ApiError."""
+        """Return the Tables of a namespace with this tableName. Raises ApiError."""
         return await self.sole.listed("Table", namespace, table_name)
 
     async def _others(self, supervisor: SupervisorAddress, table_name: str) -> tuple[str, ...]:
-        """The tables of a pool but for this one and its dead letters. Raises ApiError."""
+        """Return a pool's tables except this one and its dead letters. Raises ApiError."""
         try:
             said = await self.supervisors.ask(supervisor, "GET", "/v1/tables")
         except (SupervisorAway, SupervisorRefused) as error:
@@ -208,7 +209,7 @@ class TableObserver:
         return tuple(name for name in names if name not in own)
 
     async def entry(self, supervisor: SupervisorAddress, table_name: str) -> SupervisorEntry | None:
-        """What the supervisor says of a table; None: it does not answer."""
+        """Return what the supervisor says of a table, or None if it does not answer."""
         try:
             said = await self.supervisors.ask(supervisor, "GET", path_of("tables", table_name))
         except (SupervisorAway, SupervisorRefused) as error:
@@ -218,7 +219,10 @@ class TableObserver:
 
 
 def _may_be_anothers(table: TableObject, pool: Object, entry: SupervisorEntry | None) -> bool:
-    """A pool without teams may still have the tables of a team that it no longer allows."""
+    """Return whether the table's name may belong to another namespace.
+
+    A pool without teams may still have the tables of a team that it no longer allows.
+    """
     if table.is_of_team:
         return True
     if entry is None or table.is_known_to_supervisor(entry):

@@ -19,7 +19,7 @@ CLAIM: Final = "PersistentVolumeClaim"
 
 
 def own_pool(table: TableObject) -> Object:
-    """The pool of a table with storage of its own."""
+    """Return the StoragePool object for a table with storage of its own."""
     metadata = {
         "name": table.pool,
         "namespace": table.namespace,

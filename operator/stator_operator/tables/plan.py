@@ -33,13 +33,14 @@ from stator_operator.tables.revisions import (
 
 @dataclass(frozen=True, slots=True)
 class ObservedTable:
-    """What there is. `namesakes`: other objects of the namespace with the same table name.
+    """The observed state of a Table.
 
-    `pool_uid`: of the pool, None: there is none; `pool_owner`: of the object whose own pool it is,
-    empty for a pool that tables share. `entry`: what the pool's supervisor says; None: nobody
-    answers. `lodgers`: other tables in a pool of its own, of a table that is to go.
-    `refusal`: why the pool does not give this name to the namespace. `credentials`: the state of
-    a team's Secret, if it is known.
+    `namesakes` are the other objects of the namespace with the same table name. `pool_uid` is None
+    if there is no pool. `pool_owner` is the uid of the Table that owns the pool, or empty if tables
+    share it. `entry` is what the pool's supervisor says, or None if nobody answers. `lodgers` are
+    the other tables in the own pool of a table that is being deleted. `refusal` is why the pool
+    does not give this name to the namespace. `credentials` is the state of a team's Secret, if it
+    is known.
     """
 
     table: TableObject
@@ -59,14 +60,14 @@ class ObservedTable:
 
 @dataclass(frozen=True, slots=True)
 class SetFinalizers:
-    """Have the object have these, and no others."""
+    """Set the object's finalizers to exactly these."""
 
     finalizers: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class PutTable:
-    """Tell the supervisor what is wanted. `replaces`: the object before, which is gone."""
+    """Send the spec to the supervisor. `replaces` is the uid of an earlier object that is gone."""
 
     replaces: str | None = None
 
@@ -138,7 +139,7 @@ class TablePlan:
 
 
 def plan(observed: ObservedTable) -> TablePlan:
-    """What to do now."""
+    """Return what to do now for a Table."""
     if observed.refusal is not None:  # Whatever becomes of the object, the items stay.
         return TablePlan(_without_finalizer(observed.table), observed.refusal)
     if observed.table.is_ending:
@@ -173,7 +174,7 @@ def plan(observed: ObservedTable) -> TablePlan:
 
 
 def _sending(observed: ObservedTable, entry: SupervisorEntry) -> TablePlan:
-    """What to do for an object that has its pool and the table's name."""
+    """Plan the sending of the spec, for an object that has its pool and the table's name."""
     table = observed.table
     # Before the table is made: so no object with this policy goes without its items.
     is_held = table.deletes_items or observed.has_foreign_prefix
@@ -193,12 +194,12 @@ def _sending(observed: ObservedTable, entry: SupervisorEntry) -> TablePlan:
 
 
 def supervisor_away(pool: str) -> Waiting:
-    """Nobody steers the pool at this moment."""
+    """Return the reason to wait while the pool's supervisor does not answer."""
     return Waiting("SupervisorAway", f"the supervisor of pool {pool} does not answer")
 
 
 def _ending(observed: ObservedTable) -> TablePlan:
-    """What is left to do before the object may go."""
+    """Plan what is left to do before a deleted object may go."""
     table, entry = observed.table, observed.entry
     if not table.has_finalizer:
         return TablePlan()
@@ -281,7 +282,7 @@ def _retained(table: TableObject, why: str) -> Waiting:
 
 
 def _first(observed: ObservedTable) -> TableObject | None:
-    """The object that has the name before this one; None: this one has it."""
+    """Return the object that has a prior claim to the table's name, or None if this one has it."""
     table, entry = observed.table, observed.entry
     owner = observed.pool_owner if entry is None else entry.object_uid
     holder = entry.holder.name if entry is not None and entry.holder is not None else None

@@ -25,8 +25,8 @@ from stator_operator.tables.status import PASSING, storage_condition, table_stat
 from stator_operator.tables.writing import carry_out, mark_claims
 from stator_operator.teams.sharing import CREDENTIALS_READY
 
-# How soon to look again, though no object changes: at a table on its way; where nobody answers, or
-# something else must come first; at one whose partitions lack something.
+# How soon to look again though no object changes: the first for a table that is changing, the
+# second if nobody answers, something else must come first, or partitions lack something.
 CHANGING_SECONDS = 1.0
 WAITING_SECONDS = 5.0
 # These may end without any change of the Table itself.
@@ -38,7 +38,7 @@ _POLLED = PASSING | {
 
 @dataclass(frozen=True, slots=True)
 class TableReconcile:
-    """`wall`: the time of day, as statuses have it."""
+    """The reconcile of Tables. `wall` returns the time of day for their statuses."""
 
     observer: TableObserver
     writer: Writer

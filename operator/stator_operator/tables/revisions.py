@@ -73,7 +73,10 @@ def next_claim(
 
 
 def _is_old_copy(table: TableObject, entry: SupervisorEntry, holder: Holder) -> bool:
-    """A bare manifest is what somebody wants now. A new table's revisions may begin again."""
+    """Return whether the object is an old copy of the one that the pool knows.
+
+    A bare manifest is not: it is what somebody wants now. A new table's revisions may begin again.
+    """
     if not (holder.name and holder.uid):
         return False
     if (table.seen.table_id or table.table_id) not in (None, entry.table_id):

@@ -28,7 +28,7 @@ class _Identity(NamedTuple):
 
 
 class SoleObjects:
-    """One for the process. Its coroutines raise ApiError."""
+    """Finds objects by their tableName. The process has one. Its coroutines raise ApiError."""
 
     def __init__(self, api: KubernetesApi) -> None:
         self._api = api
@@ -39,7 +39,7 @@ class SoleObjects:
         self._ending_since: dict[Key, tuple[str, float]] = {}  # with the uid
 
     async def listed(self, kind: str, namespace: str, table_name: str) -> list[Object]:
-        """The objects with this tableName, as they are now."""
+        """List the objects with this tableName, as they are now."""
         found = await self._api.items(kind, namespace, fields=f"spec.tableName={table_name}")
         if (sole := self._sole.get((kind, namespace))) is not None:
             sole.pop(table_name, None)
@@ -48,7 +48,7 @@ class SoleObjects:
         return found
 
     async def known(self, kind: str, namespace: str, table_name: str) -> list[Object]:
-        """Like `listed`, but the result may lack a namesake that was just made."""
+        """Return what `listed` does, though perhaps without a namesake that was just made."""
         if known := (await self._of(kind, namespace)).get(table_name):
             body = await self._api.get(kind, namespace, known.name)
             if body is not None and _identity(body) == known:
@@ -56,7 +56,7 @@ class SoleObjects:
         return await self.listed(kind, namespace, table_name)
 
     async def namesakes(self, body: Object) -> list[Object]:
-        """The other objects of its kind and tableName. For a deletion they are always listed."""
+        """Return the other objects of its kind and tableName. A deletion always lists them."""
         kind, namespace = body["kind"], body["metadata"]["namespace"]
         table_name, own = body["spec"]["tableName"], _identity(body)
         is_sole = (await self._of(kind, namespace)).get(table_name) == own
@@ -70,7 +70,10 @@ class SoleObjects:
         return self._is_deleted_within(body, self.rename_seconds)
 
     def may_be_unprotected(self, body: Object) -> bool:
-        """This wait is longer, because somebody must first read the refusal."""
+        """Return whether it was deleted so lately that its protection may yet be ended.
+
+        This wait is longer than that for a rename, because somebody must first read the refusal.
+        """
         return self._is_deleted_within(body, 3 * self.rename_seconds)
 
     def _is_deleted_within(self, body: Object, seconds: float) -> bool:
@@ -83,14 +86,14 @@ class SoleObjects:
         return now - self._ending_since[key][1] < seconds
 
     def forget(self, key: Key) -> None:
-        """The object is gone."""
+        """Forget an object that is gone."""
         self._ending_since.pop(key, None)
         sole = self._sole.get((key.kind, key.namespace), {})
         for table_name in [name for name, each in sole.items() if each.name == key.name]:
             del sole[table_name]
 
     async def _of(self, kind: str, namespace: str) -> dict[str, _Identity]:
-        """One listing tells a new operator of all the objects of a namespace."""
+        """Return a namespace's sole objects by tableName. The first call lists them all at once."""
         if (kind, namespace) not in self._sole:
             async with self._first_listing:
                 if (kind, namespace) not in self._sole:

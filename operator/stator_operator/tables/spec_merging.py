@@ -20,7 +20,7 @@ _DEFINITIONS = "attributeDefinitions"
 
 
 def spec_patch(spec: Spec, before: Spec, after: Spec) -> Spec:
-    """What to change of `spec` for the step from `before` to `after`; empty: nothing."""
+    """Return the patch of `spec` for the step from `before` to `after`, which may be empty."""
     patch: Spec = {}
     for name in sorted({*before, *after} - {_DEFINITIONS}):
         if before.get(name) == after.get(name):
@@ -39,14 +39,17 @@ def spec_patch(spec: Spec, before: Spec, after: Spec) -> Spec:
 
 
 def _replacing(present: Any, wanted: Any) -> Any:
-    """A merge patch keeps the members of an object that it does not name."""
+    """Return the merge patch that replaces `present` with `wanted`.
+
+    A merge patch keeps the members of an object that it does not name, so these are set to None.
+    """
     if isinstance(present, dict) and isinstance(wanted, dict):
         return dict.fromkeys(present) | wanted
     return wanted
 
 
 def _changed(present: Spec, before: Spec, after: Spec) -> Spec:
-    """An element with those of its members changed that the client has changed."""
+    """Return an element with the client's changes to its members applied."""
     changes = {
         name: after.get(name) for name in before | after if before.get(name) != after.get(name)
     }
@@ -54,7 +57,7 @@ def _changed(present: Spec, before: Spec, after: Spec) -> Spec:
 
 
 def _merged(name: str, present: list[Spec], before: list[Spec], after: list[Spec]) -> list[Spec]:
-    """The present elements, with the client's ones taken away, changed and added."""
+    """Return the present elements, with the client's removals, changes and additions applied."""
     old = {each[name]: each for each in before}
     new = {each[name]: each for each in after}
     kept = []
@@ -69,7 +72,7 @@ def _merged(name: str, present: list[Spec], before: list[Spec], after: list[Spec
 
 
 def _definitions(spec: Spec, patch: Spec, after: Spec) -> list[Spec]:
-    """The definitions that the keys of the patched spec need: those that it uses already first."""
+    """Return the definitions that the patched spec's keys need. The spec's own take precedence."""
     known = {each["attributeName"]: each for each in used_definitions(spec)}
     for each in after[_DEFINITIONS]:
         known.setdefault(each["attributeName"], each)

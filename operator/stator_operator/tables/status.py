@@ -20,7 +20,7 @@ from stator_operator.tables.object import SupervisorEntry
 from stator_operator.tables.plan import ObservedTable
 from stator_operator.teams.sharing import CREDENTIALS_READY
 
-# What ends by itself; what else is waited for, a person must change.
+# The reasons for waiting that end by themselves. Any other needs a person to act.
 PASSING = frozenset({"SupervisorAway", "PoolStarts", "ItemsGo", "Deleting", "Postponed"})
 NOT_REPORTED = "no storage pod has reported a partition of it to the supervisor yet"
 _INDEXES = {"globalSecondaryIndexes": "GlobalSecondaryIndexes", "vectorIndexes": "VectorIndexes"}
@@ -29,7 +29,7 @@ _INDEXES = {"globalSecondaryIndexes": "GlobalSecondaryIndexes", "vectorIndexes":
 def table_status(
     observed: ObservedTable, waiting: Waiting | None, before: Object, now: str
 ) -> Object:
-    """The status. `before` is the present one, `now` a time in RFC 3339."""
+    """Return a Table's status. `before` is the present one, and `now` a time in RFC 3339."""
     table, entry = observed.table, observed.entry
     own = entry if entry is not None and entry.object_uid == table.uid else None
     conditions = (
@@ -56,7 +56,9 @@ def table_status(
 
 
 def storage_condition(table: Object, pool: Object) -> Condition:
-    """Whether a Table's own pool is as `spec.storage` says. Flux and Argo CD see only the Table.
+    """Return the condition that tells whether a Table's own pool is as `spec.storage` says.
+
+    The Table needs it because Flux and Argo CD see only the Table.
 
     `pool` was read before this reconcile applied the Table's spec to it.
     """
@@ -78,7 +80,7 @@ def storage_condition(table: Object, pool: Object) -> Condition:
 
 
 def _described(entry: SupervisorEntry, before: Object) -> Object:
-    """What DynamoDB says of the table."""
+    """Return the members of the status that come from the table's description."""
     shown = entry.description
     if shown is None:
         return {}
@@ -112,7 +114,7 @@ def _index(shown: Object) -> Object:
 
 
 def _accepted(waiting: Waiting | None) -> Condition:
-    """Whether what the object wants is what its table is being made to be."""
+    """Return the condition that tells whether the object's spec is being carried out."""
     if waiting is None or waiting.reason in ("ItemsGo", "Deleting"):
         return Condition("Accepted", True, "Accepted")
     if waiting.reason in PASSING:
@@ -121,7 +123,7 @@ def _accepted(waiting: Waiting | None) -> Condition:
 
 
 def _progressing(own: SupervisorEntry | None, waiting: Waiting | None) -> Condition:
-    """Whether something is on its way to what is wanted; and what DynamoDB refuses on it."""
+    """Return the condition that tells whether the table is changing, or what DynamoDB refuses."""
     if own is not None and own.refused is not None:
         error, message = own.refused
         return Condition("Progressing", False, "StepRefused", f"{error}: {message}")
@@ -136,7 +138,7 @@ def _progressing(own: SupervisorEntry | None, waiting: Waiting | None) -> Condit
 
 
 def _replicated(own: SupervisorEntry | None, waiting: Waiting | None) -> Condition:
-    """Whether every partition has all its replicas."""
+    """Return the condition that tells whether every partition has all its replicas."""
     if own is None or own.description is None:
         return _unknown("FullyReplicated", waiting)
     lacking = own.partitions["lacking"]
@@ -149,7 +151,7 @@ def _replicated(own: SupervisorEntry | None, waiting: Waiting | None) -> Conditi
 
 
 def _ready(own: SupervisorEntry | None, waiting: Waiting | None) -> Condition:
-    """Whether clients can read and write every item."""
+    """Return the condition that tells whether clients can read and write every item."""
     if own is None or own.description is None:
         unknown = _unknown("Ready", waiting)
         is_so = None if unknown.reason == "SupervisorAway" else False
@@ -166,7 +168,7 @@ def _ready(own: SupervisorEntry | None, waiting: Waiting | None) -> Condition:
 
 
 def _scaling(own: SupervisorEntry | None, before: Object) -> list[Condition]:
-    """Whether auto scaling is as it is wanted. A table without any has no such condition."""
+    """Return the condition that tells whether auto scaling is as wanted, if the table has any."""
     if own is None:
         had = any(each["type"] == "AutoScaling" for each in before.get("conditions", ()))
         return [Condition("AutoScaling", None, "NotSeen", "see Accepted")] if had else []
@@ -176,14 +178,17 @@ def _scaling(own: SupervisorEntry | None, before: Object) -> list[Condition]:
 
 
 def _storage_quota(own: SupervisorEntry | None, table_name: str) -> list[Condition]:
-    """A team cannot read its pool's conditions, so its Tables say it too."""
+    """Return the condition of an exceeded storage quota, if it is exceeded.
+
+    A team cannot read its pool's conditions, so its Tables say it too.
+    """
     if own is None or not own.is_over_quota:
         return []
     return [Condition(WITHIN_QUOTA, False, "StorageQuotaExceeded", quota_message(table_name))]
 
 
 def _credentials(observed: ObservedTable, before: Object) -> list[Condition]:
-    """Whether the Secret of a team's Table has a key that the pool accepts."""
+    """Return the condition that tells whether the pool accepts the key in a team's Secret."""
     if not observed.table.is_of_team or observed.refusal is not None:
         return []
     if observed.credentials is not None:

@@ -68,7 +68,7 @@ logger = logging.getLogger(__name__)
 async def carry_out(
     writer: Writer, sharing: Sharing, key: Key, plan: TablePlan, found: TableObservation
 ) -> tuple[SupervisorEntry | None, Waiting | None]:
-    """Do all of it, up to what is refused. Raises ApiError."""
+    """Carry out the plan's actions until one is refused. Raises ApiError."""
     api, body, table, entry = writer.api, found.body, found.observed.table, found.observed.entry
     try:
         for action in plan.actions:
@@ -141,7 +141,7 @@ async def _put(
 
 
 async def _carry_out(writer: Writer, action: Action, found: TableObservation) -> Object | None:
-    """Return what the supervisor then says of the table, if anything."""
+    """Carry out one action, and return what the supervisor then says of the table, if anything."""
     api, table = writer.api, found.observed.table
     match action:
         case RetainTable(releases):

@@ -31,17 +31,18 @@ class Usage(TypedDict):
 
 
 def check_quota(team: Team, body: Object, tables: Mapping[str, Usage]) -> None:
-    """`body` is the table that is asked for, and `tables` are the team's. Raises NotAllowed."""
+    """Raise NotAllowed unless the table in `body` fits the quota beside the team's `tables`."""
     _check_tables(team, body["TableName"], tables)
     for direction, asked in reserved_units(body).items():
         _check_units(team, body["TableName"], direction, asked, tables)
 
 
 def check_restore(team: Team, body: Object, tables: Mapping[str, Usage], source: str) -> None:
-    """A restored table may borrow the units of its source, which it usually replaces.
+    """Raise NotAllowed unless a restored table fits into the team's quota.
 
-    That takes the team above its quota, so it borrows nothing more until one of the two is gone.
-    Bytes count only as they arrive, so under a storage quota restores take turns.
+    It may borrow the units of its source, which it usually replaces. That takes the team above its
+    quota, so it borrows nothing more until one of the two is gone. Bytes count only as they arrive,
+    so under a storage quota restores take turns.
     """
     name, quota = body["TableName"], team.spec.get("quota", {})
     filling = [other for other, each in tables.items() if each.get("is_filling") and other != name]
@@ -57,7 +58,7 @@ def check_restore(team: Team, body: Object, tables: Mapping[str, Usage], source:
 
 def _check_tables(team: Team, name: str, tables: Mapping[str, Usage]) -> None:
     def counts(each: str) -> bool:
-        """A table and its dead letters count as one."""
+        """Return whether this table counts. A table and its dead letters count as one."""
         source = each.removesuffix(dead_letters.SUFFIX)
         return source == each or source not in tables or source.endswith(dead_letters.SUFFIX)
 

@@ -16,7 +16,8 @@ from stator_operator.kubernetes.kinds import Object, PoolName
 
 # The reasons of `Shares.check`. A deleted object that gets one goes, and leaves its data behind.
 NO_ACCESS = ("NamespaceNotAllowed", "PrefixMismatch", "NameInUse")
-# Of a StoragePool: the tables that go with their prefixes once their Tables are gone.
+# This annotation of a StoragePool lists the tables that go with their prefixes once their Tables
+# are gone.
 RELEASED_ANNOTATION = "stator.dev/released-tables"
 
 
@@ -31,7 +32,7 @@ class NotAllowed(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Team:
-    """`spec` is its entry in the `spec.teams` of `pool`."""
+    """A namespace that shares a pool. `spec` is its entry in the `spec.teams` of `pool`."""
 
     pool: PoolName
     spec: Object
@@ -49,13 +50,19 @@ class Team:
         return f"{name} of {self.namespace} in spec.teams of StoragePool {'/'.join(self.pool)}"
 
     def check_key(self, key: str | None) -> None:
-        """The pool uses a KMS key with its own rights. Raises NotAllowed."""
+        """Raise NotAllowed unless the team may name this KMS key.
+
+        The pool uses a key with its own rights.
+        """
         if key is not None and key not in self.spec.get("allowedKmsKeys", ()):
             text = f"name no KMS key, or have {key} added to {self.setting('allowedKmsKeys')}"
             raise NotAllowed("KeyNotAllowed", text)
 
     def check_regions(self, regions: Iterable[Object]) -> None:
-        """A Region's endpoint applies to all tables of the pool. Raises NotAllowed."""
+        """Raise NotAllowed unless the team may list these Regions at these endpoints.
+
+        A Region's endpoint applies to all tables of the pool.
+        """
         allowed = {it["name"]: it["endpoint"] for it in self.spec.get("allowedRegions", ())}
         for region in regions:
             name, endpoint = region["name"], region["endpoint"]
@@ -69,7 +76,7 @@ class Team:
 
 @dataclass(frozen=True, slots=True)
 class Shares:
-    """`teams` are by namespace.
+    """The division of a pool's table names among namespaces. `teams` are by namespace.
 
     `holders` has the namespace of each table that belongs to another than its prefix says.
     """
@@ -80,7 +87,7 @@ class Shares:
     released: frozenset[str] = frozenset()  # each is NAMESPACE or NAMESPACE/TABLE
 
     def team(self, namespace: str) -> Team | None:
-        """Return None for the pool's own namespace. Raises NotAllowed."""
+        """Return a namespace's team, or None for the pool's own namespace. Raises NotAllowed."""
         if namespace != self.pool[0] and namespace not in self.teams:
             raise NotAllowed(
                 "NamespaceNotAllowed",

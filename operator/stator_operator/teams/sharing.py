@@ -39,7 +39,9 @@ class _Remembered:
 
 
 class Sharing:
-    """One for the process. `namespaces` are those that it serves, or None for all.
+    """Checks what teams may do with pools. The process has one.
+
+    `namespaces` are those that it serves, or None for all.
 
     Its coroutines raise ApiError and SupervisorAway.
     """
@@ -145,18 +147,21 @@ class Sharing:
         return {name: it for name, it in holders.items() if not shares.is_released(it, name)}
 
     async def _holders(self, pool: PoolName, claims: list[Object]) -> dict[str, str]:
-        """Find holders by their uids, which is all that releases up to 0.4.0 have recorded."""
+        """Find holders by their uids, which is all that 0.4.0 and earlier have recorded."""
         home = pool[0]
         if not claims:
             return {}
         prefix = commonprefix([each["name"] for each in claims])  # noqa: RUF071 - they are no paths
         try:
             usage = await self._usage(pool, prefix)
-        except NotAllowed:  # A pool of an earlier release admits only its own namespace's Tables.
+        except NotAllowed:  # An older version's pool admits only its own namespace's Tables.
             return {each["name"]: home for each in claims if each["namespace"] == home}
 
         def holds(claim: Object) -> bool:
-            """A restored pool knows no Table yet. Its own namespace's then have priority."""
+            """Return whether the claiming Table holds its table.
+
+            A restored pool knows no Table yet. Those of its own namespace then have priority.
+            """
             uid = usage[claim["name"]]["uid"]
             return bool(claim["namespace"] == home if uid is None else claim["uid"] == uid)
 
@@ -167,7 +172,10 @@ class Sharing:
         return await self._pools.api.items("Table", namespace, fields=fields, kept=_claim)
 
     async def _usage(self, pool: PoolName, prefix: str) -> dict[str, Usage]:
-        """Raises NotAllowed if the supervisor is of a release without teams."""
+        """Return the usage of the tables with this prefix.
+
+        Raises NotAllowed if the supervisor runs an older version without teams.
+        """
         if (said := await self._ask(pool, f"/v1/usage?prefix={prefix}")) is None:
             text = f"StoragePool {'/'.join(pool)} runs a release without teams: upgrade its image"
             raise NotAllowed("PoolTooOld", text)
@@ -175,7 +183,7 @@ class Sharing:
         return tables
 
     async def _ask(self, pool: PoolName, path: str) -> Object | None:
-        """Return None if the supervisor's release lacks this route."""
+        """GET a path from the supervisor. Return None if its version lacks this route."""
         if (address := await self._pools.supervisor(*pool)) is None:
             raise SupervisorAway(f"pool {'/'.join(pool)} has no leading supervisor")
         try:

@@ -32,7 +32,10 @@ class SecretUse(NamedTuple):
 
 
 def uses_of(spec: Object) -> Iterator[SecretUse]:
-    """`authoritySecretName` is left out, because it reads only a public certificate."""
+    """Yield the Secrets that a Trigger's spec uses.
+
+    `authoritySecretName` is left out, because it reads only a public certificate.
+    """
     if "header" in spec:
         reference = spec["header"]["secretKeyRef"]
         yield SecretUse(_HEADER_FIELD, reference["name"], (reference["key"],))
@@ -42,7 +45,10 @@ def uses_of(spec: Object) -> Iterator[SecretUse]:
 
 
 def check(use: SecretUse, secret: Object | None, pools: Sequence[Object]) -> None:
-    """`pools` are all those of the namespace, not only the table's. Raises Blocked."""
+    """Raise Blocked if the Secret is a pool's own, or the entry is a key that is never sent.
+
+    `pools` are all those of the namespace, not only the table's.
+    """
     if owner := _owner_of(use, secret, pools):
         why = f"Secret {use.name} has the pool's own credentials (StoragePool {owner})"
     elif use.field == _HEADER_FIELD and use.entries[0] in _PRIVATE_ENTRIES:

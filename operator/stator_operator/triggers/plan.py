@@ -43,7 +43,7 @@ _SETTINGS: Final = (
     "bisectBatchOnFunctionError",
     "tumblingWindowInSeconds",
 )
-# The members of the request that release 0.2.0 refuses, and the fields of the spec that cause them.
+# The members of the request that 0.2.0 refuses, and the fields of the spec that cause them.
 _OF_LATER_RELEASES: Final = {
     "limit": "maximumConcurrency",
     "secrets": "spec.target",
@@ -53,7 +53,7 @@ _REASONS: Final = frozenset({"TableUnknown", "NoStream", "InvalidSpec"})  # of t
 
 
 def subject(spec: Object) -> str:
-    """A Trigger that differs in these is another, and continues no position."""
+    """Return the fields that identify a Trigger. One that differs in them continues no position."""
     fields = "tableName", "startingPosition", "startingPositionTimestamp"
     return " ".join(spec.get(each, "") for each in fields)
 
@@ -70,13 +70,16 @@ def as_first_created(body: Object, record: ObjectRecord) -> Object:
 
 
 def query(record: ObjectRecord) -> str:
-    """A Trigger keeps the mapping of its name, unless it follows a Trigger that was deleted."""
+    """Return the query that tells the supervisor whether to continue an existing mapping.
+
+    A Trigger keeps the mapping of its name, unless it follows a Trigger that was deleted.
+    """
     is_first = record.state is not None and record.earlier is None
     return "?continues=true" if is_first or record.is_copy or HAS_MAPPING in record.facts else ""
 
 
 def request(body: Object, targets: Object) -> Object:
-    """Without `targets` nothing is called, and the records wait."""
+    """Return the request to the supervisor. Without `targets` nothing is called; records wait."""
     spec = body["spec"]
     mapping = {
         **{name[0].upper() + name[1:]: spec[name] for name in _SETTINGS},
@@ -94,7 +97,10 @@ def request(body: Object, targets: Object) -> Object:
 
 
 def _start(body: Object) -> Object:
-    """Latest is a time too, so nothing is lost while the mapping is not there yet, or not again."""
+    """Return the mapping's starting position.
+
+    Latest is sent as a time too, so nothing is lost while the mapping does not exist.
+    """
     spec = body["spec"]
     if spec["startingPosition"] == "TrimHorizon":
         return {"StartingPosition": "TRIM_HORIZON"}
@@ -120,14 +126,20 @@ def refusal(pool: str, held: Blocked) -> Blocked:
 
 
 def blocked(held: Blocked, outcome: Outcome | None = None) -> Outcome:
-    """An earlier mapping may go on meanwhile, so the figures stay."""
+    """Return the outcome of a blocked Trigger.
+
+    An earlier mapping may go on, so the figures stay.
+    """
     ready = replace(held.condition("Ready"), reason=NOT_ACCEPTED)
     fields = (outcome.fields if outcome else {}) | {"state": held.reason}
     return Outcome((held.condition("Accepted"), ready), fields, HELD_SECONDS)
 
 
 def outcome(body: Object, pool: str, said: Object, flaw: Blocked | None, now: datetime) -> Outcome:
-    """`said`: the supervisor's answer. `flaw`: why the request had no target."""
+    """Return a Trigger's outcome from the supervisor's answer, `said`.
+
+    `flaw` is why the request had no target.
+    """
     before, ready = body.get("status", {}), _ready(body["spec"], said)
     counts = {field: said["counts"].get(count, 0) for field, count in _COUNTS.items()}
     fields = {"pool": pool, "uuid": said["uuid"], "lagSeconds": lag_step(said["lag_seconds"])}
@@ -167,7 +179,7 @@ def _ready(spec: Object, said: Object) -> Condition:
 
 
 def _seconds_since(time: str | None, now: datetime) -> float:
-    """A clock that was set back counts as one that went on."""
+    """Return the seconds since `time`. A clock that was set back counts as one that went on."""
     if time is None:
         return FIGURES_SECONDS
     return abs((now - datetime.fromisoformat(time)).total_seconds())

@@ -63,7 +63,7 @@ class TriggerReconcile(ObjectReconcile):
         return plan.outcome(body, pool, said, flaw, self.wall())
 
     async def _pool_of(self, context: ReconcileContext, body: Object) -> str:
-        """With neither a Table nor a status, it is the pool that has the Trigger's record."""
+        """Return the Trigger's pool. With no Table and no status, it is that with its record."""
         try:
             return await context.last_pool_of(body)
         except Blocked as held:
@@ -82,9 +82,12 @@ class TriggerReconcile(ObjectReconcile):
         return plan.blocked(held)
 
     async def remove_orphans(self, namespace: str, pool: str) -> float:
-        """The mappings and functions whose objects are gone, or another pool's. Raises ApiError."""
+        """Remove the mappings and functions whose Triggers are gone or belong to another pool.
+
+        Returns the seconds to the next round. Raises ApiError.
+        """
         context = ReconcileContext(self.observer, namespace)
-        with suppress(Blocked, SupervisorAway):  # or it is of a release without triggers
+        with suppress(Blocked, SupervisorAway):  # or its version has no triggers
             said = await context.ask(pool, "GET", "/v1/triggers", None)
             for owner in said["owners"]:
                 path, table_name = f"/v1/triggers/{owner}", said.get("tables", {}).get(owner, "")
@@ -110,7 +113,7 @@ class TriggerReconcile(ObjectReconcile):
     async def _must_pause(
         self, context: ReconcileContext, pool: str, owner: str, body: Object | None
     ) -> bool:
-        """Whether the mapping's object is forgotten, or replaced by one that is not at work yet."""
+        """Return whether the mapping's object is forgotten, or replaced by one not yet at work."""
         if body is not None and (is_ending(body) or "pool" in body.get("status", {})):
             return False
         its_pool, (namespace, _, name) = await context.any_pool(pool), owner.partition("/")
@@ -118,7 +121,7 @@ class TriggerReconcile(ObjectReconcile):
         return was_deleted is False if body is None else was_deleted is True
 
     async def _is_withdrawn(self, namespace: str, pool: str, table_name: str) -> bool:
-        """Whether the pool no longer lets a team's Trigger read its table."""
+        """Return whether the pool no longer lets a team's Trigger read its table."""
         context = ReconcileContext(self.observer, namespace, table_name)
         try:
             if context.is_shared(pool):
@@ -133,7 +136,7 @@ def _belongs(body: Object, pool: str) -> bool:
 
 
 async def _targets(context: ReconcileContext, body: Object, pool: Object) -> Object:
-    """The members of the request that say where records go. Raises Blocked."""
+    """Return the members of the request that say where records go. Raises Blocked."""
     check_names(body)
     spec, secret, targets = body["spec"], None, {}
     team = context.team(pool)

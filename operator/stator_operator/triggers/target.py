@@ -25,7 +25,7 @@ _RESERVED_HEADER: Final = re.compile(
 
 
 def target_of(body: Object, service: Object | None, secret: Object | None) -> Object:
-    """As the supervisor takes it. Raises Blocked."""
+    """Return a Trigger's Service as a target in the supervisor's form. Raises Blocked."""
     spec = body["spec"]
     check_names(body)
     name, port = spec["service"]["name"], spec["service"]["port"]
@@ -40,13 +40,16 @@ def target_of(body: Object, service: Object | None, secret: Object | None) -> Ob
 
 
 def check_names(body: Object) -> None:
-    """Raises Blocked."""
+    """Raise Blocked if the object has a name that its schema would refuse today."""
     if invalid := invalid_names(body):
         raise Blocked("InvalidSpec", "; ".join(invalid))
 
 
 def check_service(name: str, port: int, service: Object | None, where: str) -> None:
-    """`where` the port was given. Raises Blocked."""
+    """Raise Blocked unless a Trigger may call this port of the Service.
+
+    `where` names the field that gave the port.
+    """
     if service is None:
         raise Blocked("ServiceUnknown", f"this namespace has no Service {name}: make it")
     spec = service["spec"]

@@ -25,14 +25,17 @@ _ENTRIES: Final = {"credentialsSecretName": CREDENTIALS, "authoritySecretName": 
 
 
 def secret_names(named: Object) -> list[str]:
-    """`named` is always `spec.target` or `spec.onFailure`."""
+    """Return the names of the Secrets in `named`, which is `spec.target` or `spec.onFailure`."""
     return [named[member] for member in _ENTRIES if member in named]
 
 
 def service_name(
     named: Object, namespace: str, pool: Object, team: Team | None = None
 ) -> str | None:
-    """That of the Service which must be checked. None: the pool allows the URL. Raises Blocked."""
+    """Return the name of the Service that must be checked, or None if the pool allows the URL.
+
+    Raises Blocked.
+    """
     place = named["url"].partition("?")[0].rstrip("/")
     try:
         url = urlsplit(place)
@@ -57,7 +60,10 @@ def target_of(
     found: Mapping[tuple[str, str], Object | None],
     team: Team | None = None,
 ) -> Object:
-    """As the supervisor takes it. `found` has objects by kind and name. Raises Blocked."""
+    """Return a Trigger's URL as a target in the supervisor's form. Raises Blocked.
+
+    `found` has objects by kind and name.
+    """
     service = service_name(named, body["metadata"]["namespace"], pool, team)
     url = urlsplit(named["url"])
     if service is not None:

@@ -6,7 +6,7 @@ from stator_operator.resources.schema import Structure, quantity
 
 
 def resources(description: str, cpu: str, memory: str) -> Structure:
-    """Requests and limits of a container. `cpu` and `memory` are what it asks for by default."""
+    """Return the schema of a container's resources. `cpu` and `memory` are the default requests."""
 
     def amounts(what: str, cpu: str | None, memory: str | None) -> Structure:
         fields = {

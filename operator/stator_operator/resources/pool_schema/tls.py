@@ -57,7 +57,7 @@ TLS = Structure(
             CERTIFICATE_DAYS_DEFAULT,
         ),
     },
-    # The API server holds a default itself against the rules, before it fills in what is within.
+    # The API server checks a default against the rules before it fills in the defaults within.
     default={"issuedBy": "Operator"},
     rules=(
         Rule(
