@@ -32,6 +32,7 @@ from harness.workloads import ITEMS, create_table, fill, item, put_item, request
 from stator_node.cli import cluster as cluster_command
 from stator_node.cli import commands
 from stator_node.cli.settings import ClusterSettings
+from stator_node.cli.supervisor_link import NotDone
 from stator_node.processes import cluster_file
 
 TABLE = "items"
@@ -102,7 +103,7 @@ class Zones:
         """Look until it is so. Raises TimeoutError."""
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
-            with contextlib.suppress(cluster_command.NotDone, cluster_file.ClusterFileRefused):
+            with contextlib.suppress(NotDone, cluster_file.ClusterFileRefused):
                 if found := reached():
                     return found
             time.sleep(LOOK_SECONDS)

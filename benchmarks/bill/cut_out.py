@@ -37,7 +37,7 @@ from harness.pools import Pod, Pool
 from harness.processor_time import given_to
 from harness.servers import SIGNER, link_or_copy
 from harness.workloads import SEED, Request, create_table
-from stator_node.cli.cluster import NotDone
+from stator_node.cli.supervisor_link import NotDone
 
 OWN, OTHER, LOST = "zone-1", "zone-2", "zone-3"
 SMALL_CACHE = "--memory=160Mi"  # The block cache then has 8 MiB.

@@ -20,6 +20,7 @@ from stator_core.model.keys.key_format import HASH_SPACE, Layout, hash_of
 from stator_core.model.tables.table import KeyAttribute
 from stator_node.cli import cluster as cluster_command
 from stator_node.cli.settings import ClusterSettings
+from stator_node.cli.supervisor_link import NotDone
 
 AT_ONCE = 32
 ROUNDS_MAX = 30
@@ -104,7 +105,7 @@ def _transfers(zones: Zones, partitions: list[dict[str, Any]]) -> list[ClusterSe
 
 def _ask_all(commands: Iterable[ClusterSettings]) -> None:
     def ask(command: ClusterSettings) -> None:
-        with contextlib.suppress(cluster_command.NotDone):  # The next round sees it undone.
+        with contextlib.suppress(NotDone):  # The next round sees it undone.
             cluster_command.ask(command)
 
     with ThreadPoolExecutor(AT_ONCE) as pool:

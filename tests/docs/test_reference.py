@@ -44,7 +44,7 @@ def number(cell: str) -> float:
 
 
 def test_the_page_names_only_options_that_exist() -> None:
-    commands = ("local", "gateway", "console", "archive restore")
+    commands = ("local", "gateway", "console", "archive restore", "status")
     offered = {name for each in commands for name in options_in_help(cli.parse, each)}
 
     assert set(re.findall(r"`(--[a-z-]+)[` ]", CLI_PAGE)) - offered == {"--help"}

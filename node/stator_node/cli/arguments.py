@@ -26,7 +26,8 @@ from stator_node.cli.deleted_tables.arguments import (
     add_undelete,
 )
 from stator_node.cli.local_regions import arguments_of_regions
-from stator_node.cli.settings import VerifySettings
+from stator_node.cli.server_flags import ENDPOINT_HELP, default_endpoint
+from stator_node.cli.settings import ClusterSettings, VerifySettings
 from stator_node.cli.templates import arguments as template_flags
 from stator_node.cli.upgrade.arguments import FINALIZE_PURPOSE
 from stator_node.cli.usage import arguments as usage
@@ -34,7 +35,7 @@ from stator_node.engine.storage.memory_budget import PROCESS_BYTES
 from stator_node.features.encryption import flags as key_flags
 from stator_node.processes import in_memory
 from stator_node.roles import topics
-from stator_node.roles.flag_values import seeds_of, size_of
+from stator_node.roles.flag_values import endpoint_of, seeds_of, size_of
 from stator_node.roles.settings import (
     GatewaySettings,
     LocalSettings,
@@ -46,6 +47,8 @@ from stator_node.roles.topics import add_port, group
 
 NODE_NAMES = "a node's id, a prefix of its id, or its zone"
 PARTITION_NAMES = "a partition's number, as `status` shows it"
+CLUSTER_FOLDER = Path("data")
+BY_ENDPOINT = ("status", "backups", "hot")  # the actions of `stator cluster` that only read
 S = TypeVar("S", bound=ServerSettings)
 
 
@@ -351,13 +354,45 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
     transfer.add_argument("node", metavar="NODE", help=NODE_NAMES)
     add_check(actions.add_parser("check", help="start a check of a table, without waiting for it"))
     _add_audited_actions(actions.add_parser)
-    for action in actions.choices.values():
-        action.add_argument(
-            "--folder", type=Path, default=Path("data"), help="the cluster's directory (./data)"
+    for name, action in actions.choices.items():
+        server = action.add_mutually_exclusive_group()
+        server.add_argument(
+            "--folder", type=Path, default=CLUSTER_FOLDER, help="the cluster's directory (./data)"
+        )
+        said = f"{ENDPOINT_HELP}; without either flag, it is asked if ./data has no cluster"
+        server.add_argument(
+            "--endpoint-url",
+            type=endpoint_of,
+            metavar="URL",
+            help=said if name in BY_ENDPOINT else argparse.SUPPRESS,
         )
         action.add_argument(
             "--output", choices=("table", "json"), default="table", help="the output format (table)"
         )
+
+
+def cluster_settings(
+    parser: argparse.ArgumentParser, parsed: argparse.Namespace
+) -> ClusterSettings:
+    """A cluster in ./data comes before the environment's endpoint, as earlier releases have it."""
+    if parsed.action not in BY_ENDPOINT:
+        if parsed.endpoint_url is not None:
+            parser.error(_without_endpoint(parsed.action))
+    elif parsed.endpoint_url is None and parsed.folder is CLUSTER_FOLDER:
+        try:
+            has_cluster = (CLUSTER_FOLDER / "control").exists()
+            parsed.endpoint_url = None if has_cluster else endpoint_of(default_endpoint())
+        except (argparse.ArgumentTypeError, OSError) as error:
+            parser.error(f"give --folder or --endpoint-url: {error}")
+    return settings_from(ClusterSettings, parsed)
+
+
+def _without_endpoint(action: str) -> str:
+    said = f"`stator cluster {action}` acts without an access key, so it takes --folder"
+    if action in ("drain", "remove", "split", "merge", "transfer"):
+        return f"{said}. For a pool, see `kubectl stator --help`"
+    command = "upgrade finalize" if action == "finalize" else action
+    return f"{said}. With --endpoint-url, use `stator {command}`"
 
 
 def _add_audited_actions(add_action: Callable[..., argparse.ArgumentParser]) -> None:

@@ -1,9 +1,7 @@
-"""`stator cluster status|drain|remove|split|merge|transfer`: one question to the supervisor.
+"""Runs `stator cluster`: asks the supervisor one question, and prints its answer.
 
-In: settings of the command line, from `commands.py`. It finds the supervisor by `cluster.json` in
-the cluster's directory and asks it by one frame (`supervisor/requests.py`). Out: tables for people,
-or JSON for programs. Returns 0, or 1 where the cluster cannot be reached or says no; the reason is
-on standard error.
+`supervisor_link.py` reaches it by the cluster's directory, and `cluster_by_endpoint.py` through a
+gateway. The exit code is 1 if the cluster cannot be reached or refuses; standard error says why.
 """
 
 from __future__ import annotations
@@ -20,30 +18,21 @@ import orjson
 
 from stator_core.format_level import summary
 from stator_core.problems import PartProblem
-from stator_node import machine
+from stator_node.cli import cluster_by_endpoint
 from stator_node.cli.backups.listing import full_listing
 from stator_node.cli.checks.actions import checks_listing
 from stator_node.cli.deleted_tables.listing import answer_text
+from stator_node.cli.endpoint import OWN_REGION, Endpoint, Refused
 from stator_node.cli.quorum_recovery import dialogue
 from stator_node.cli.settings import ClusterSettings
+from stator_node.cli.supervisor_link import ANSWER_SECONDS_MAX, NotDone, request
 from stator_node.cli.upgrade.actions import finalized
 from stator_node.cli.usage.listing import hot_listing
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.transport.frame_format import Hello, Status
-from stator_node.engine.transport.links import Address, Answer, Links
-from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
-from stator_node.printing import aligned, duration, host_and_port, size
-from stator_node.processes import cluster_file
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.links import Answer
+from stator_node.printing import aligned, duration, size
 from stator_node.processes.cluster_file import ClusterFileRefused
-
-CONNECT_SECONDS_MAX = 3.0
-CONNECT_LOOK_SECONDS = 0.01
-ANSWER_SECONDS_MAX = 10.0
-_STANDBY = " Of several supervisors, only the one that leads answers."
-
-
-class NotDone(Exception):
-    """The cluster could not be asked, or said no; the text is for the person who asked."""
 
 
 def run(settings: ClusterSettings) -> int:
@@ -51,7 +40,7 @@ def run(settings: ClusterSettings) -> int:
     logging.disable(logging.ERROR)  # What a link says of its trying is not for this person.
     try:
         answer = ask(settings)
-    except (ClusterFileRefused, NotDone) as error:
+    except (ClusterFileRefused, NotDone, Refused) as error:
         print(f"stator: {error}", file=sys.stderr)
         return 1
     if settings.output == "json":
@@ -62,61 +51,29 @@ def run(settings: ClusterSettings) -> int:
 
 
 def ask(settings: ClusterSettings) -> Any:
-    """The supervisor's answer. Raises NotDone, ClusterFileRefused."""
+    """The supervisor's answer. Raises NotDone, ClusterFileRefused, or an endpoint's Refused."""
+    if settings.endpoint_url is not None:
+        environment = {**OWN_REGION, **os.environ}
+        endpoint = Endpoint(settings.endpoint_url, environment, seconds=ANSWER_SECONDS_MAX)
+        return cluster_by_endpoint.ask(endpoint.call, settings)
     return asyncio.run(_ask(settings))
 
 
 async def _ask(settings: ClusterSettings) -> Any:
-    content = cluster_file.read(settings.folder / "control")
-    hello = Hello(content.cluster_id, f"command-{machine.part(os.getpid)()}", "gateway", "")
-    try:
-        tls = for_connecting(content.tls)
-    except TlsRefused as error:
-        raise NotDone(str(error)) from None
-    links = Links(hello, machine.clock(), machine.chance().random, tls=tls)
-    place = content.supervisor
-    links.connect(place.name, Address(place.host, place.port))
-    try:
-        await _connected(links, place.name, host_and_port(place.host, place.port))
-        members = {
-            "node": settings.node,
-            "subject": settings.subject,
-            "at": settings.at,
-            "cancel": settings.cancel,
-            "status": settings.status,
-            "minutes": settings.minutes,
-            "top": settings.top,
-            "audit": settings.audit,
-            "user": settings.user,
-            "table_id": settings.table_id,
-            "new_name": settings.new_name,
-        }
-        answer = await links.request(
-            place.name,
-            0,
-            ACTIONS[settings.action].code,
-            0,
-            orjson.dumps(members),
-            ANSWER_SECONDS_MAX,
-        )
-    finally:
-        links.abort()
-    return _result(answer)
-
-
-async def _connected(links: Links, name: str, where: str) -> None:
-    """Wait until the supervisor has said HELLO. Raises NotDone."""
-    refused: str | None = None
-    try:
-        async with asyncio.timeout(CONNECT_SECONDS_MAX):
-            while not links.is_up(name):  # A link tells only those who listen.
-                link = links.link(name)
-                refused = refused or (None if link is None else link.refused)
-                if refused is not None:
-                    raise NotDone(f"the supervisor at {where} refuses: {refused}")
-                await asyncio.sleep(CONNECT_LOOK_SECONDS)
-    except TimeoutError:
-        raise NotDone(f"nobody answers at {where}: is the cluster running?{_STANDBY}") from None
+    members = {
+        "node": settings.node,
+        "subject": settings.subject,
+        "at": settings.at,
+        "cancel": settings.cancel,
+        "status": settings.status,
+        "minutes": settings.minutes,
+        "top": settings.top,
+        "audit": settings.audit,
+        "user": settings.user,
+        "table_id": settings.table_id,
+        "new_name": settings.new_name,
+    }
+    return _result(await request(settings.folder, ACTIONS[settings.action].code, members))
 
 
 def _result(answer: Answer) -> Any:
@@ -149,8 +106,16 @@ def _drained(settings: ClusterSettings, answer: Any) -> str:
     return f"Node {answer['node_id']} is being drained: see `stator cluster status`.\n"
 
 
+def _status(settings: ClusterSettings, answer: Any) -> str:
+    if settings.endpoint_url is None:
+        return status_tables(answer)
+    nodes = [{**each, "address": each["pod"]} for each in answer["nodes"]]
+    named = {"cluster_id": f"at {settings.endpoint_url}", "nodes": nodes}
+    return status_tables(answer | named, place="POD")
+
+
 ACTIONS = {
-    "status": Action(OperationCode.CLUSTER_STATUS, lambda _, answer: status_tables(answer)),
+    "status": Action(OperationCode.CLUSTER_STATUS, _status),
     "backups": Action(OperationCode.CLUSTER_BACKUPS, lambda _, answer: full_listing(answer)),
     "hot": Action(OperationCode.CLUSTER_HOT, lambda _, answer: hot_listing(answer)),
     "finalize": Action(OperationCode.CLUSTER_FINALIZE, lambda _, answer: finalized(answer)),
@@ -318,7 +283,7 @@ def _indexes(partitions: Any) -> str:
             f"{index['filled']:.0%}",
         )
         for partition in partitions
-        for name, index in partition["indexes"].items()
+        for name, index in partition.get("indexes", {}).items()
     ]
     if not rows:
         return ""
@@ -336,7 +301,7 @@ def _streams(partitions: Any) -> str:
             _seconds(None if age is None else age / 1000, "not read"),
         )
         for partition in partitions
-        if (stream := partition["stream"])["shards"]
+        if (stream := partition.get("stream")) and stream["shards"]
         for age in (stream["iterator_age_milliseconds"],)
     ]
     if not rows:

@@ -17,7 +17,7 @@ from stator_node import build
 from stator_node.cli import arguments, dynamodb_local
 from stator_node.cli.abbreviations import Parser
 from stator_node.cli.command import Command, run_of, unchecked
-from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
+from stator_node.cli.settings import DrainSettings, VerifySettings
 from stator_node.features.encryption.opening import key_source
 from stator_node.roles.settings import LocalSettings
 
@@ -119,6 +119,7 @@ TASKS: dict[str, dict[str, Command | str]] = {
         "console": "stator_node.cli.console_flags:CONSOLE",
     },
     "see whether it is well, and find out why not": {
+        "status": "stator_node.cli.status.arguments:STATUS",
         "hot": "stator_node.cli.usage.arguments:HOT",
         "access": "stator_node.cli.access.arguments:ACCESS",
         "triggers": "stator_node.cli.triggers.arguments:TRIGGERS",
@@ -143,7 +144,7 @@ TASKS: dict[str, dict[str, Command | str]] = {
         "cluster": Command(
             "inspect a running cluster, drain its nodes, or split and merge its partitions",
             arguments.add_cluster,
-            unchecked(ClusterSettings),
+            arguments.cluster_settings,
             run_of("stator_node.cli.cluster"),
         ),
         "upgrade": "stator_node.cli.upgrade.arguments:UPGRADE",

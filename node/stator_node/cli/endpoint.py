@@ -80,6 +80,14 @@ class Endpoint:
             raise kind(f"{self._url} answers {status}, and not as Stator does")
         raise kind(f"{name}: {message or operation}", name)
 
+    def is_up(self) -> bool:
+        """Return whether the server answers at all. This needs no key and no supervisor."""
+        try:
+            url, tls = f"{self._parts.scheme}://{self._parts.netloc}/", self._trust or self._tls()
+            return fetch("HEAD", url, self._seconds, tls=tls).status == 200
+        except (OSError, ValueError, Refused):
+            return False
+
     def _tls(self) -> ssl.SSLContext | None:
         if self._parts.scheme == "http":
             return None

@@ -87,9 +87,12 @@ def checks_listing(tables: list[Json]) -> str:
     return table_text("TABLE CHECKED RESULT REPAIRED NOW", rows).removesuffix("\n")
 
 
+def regions_differ(table: Json) -> bool:
+    return bool(table.get("LastCheck", {}).get("Result") == "REGIONS_DIFFER")
+
+
 def _needs_attention(table: Json) -> bool:
-    differs = table.get("LastCheck", {}).get("Result") == "REGIONS_DIFFER"
-    return bool(differs or table["State"] == "UNDECIDED" or table["Overdue"])
+    return bool(regions_differ(table) or table["State"] == "UNDECIDED" or table["Overdue"])
 
 
 def _wrong(check: Json) -> int:

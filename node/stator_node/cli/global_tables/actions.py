@@ -38,7 +38,7 @@ def carry_out(settings: ReplicationSettings, call: Call) -> int:
         print(json.dumps(answer))
     else:
         print((_conflicts if action == "conflicts" else _status)(answer).rstrip())
-    problems = list(_troubles(answer)) if action in ("status", "give-up") else []
+    problems = list(troubles(answer)) if action in ("status", "give-up") else []
     for each in problems:
         print(each, file=sys.stderr)
     return 1 if problems and action == "status" else 0
@@ -69,7 +69,7 @@ def _status(answer: Json) -> str:
     return text or f"{answer['Region']} has no global table."
 
 
-def _troubles(answer: Json) -> Iterator[str]:
+def troubles(answer: Json) -> Iterator[str]:
     for table in answer["Tables"]:
         for each in (table, *table["Regions"]):
             if trouble := each.get("Trouble"):

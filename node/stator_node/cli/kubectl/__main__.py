@@ -11,6 +11,7 @@ import os
 import sys
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from importlib.metadata import version
 from pathlib import Path
 from typing import Any, TextIO
@@ -20,7 +21,14 @@ from stator_node.cli.checks.actions import follow, show
 from stator_node.cli.kubectl.command_line import PluginSettings, parse
 from stator_node.cli.kubectl.deleted_tables import undelete_or_purge
 from stator_node.cli.kubectl.kubectl import Kubectl, KubectlFailed
-from stator_node.cli.kubectl.pool_view import NoSuchPod, describe, describe_partitions, of_table
+from stator_node.cli.kubectl.pool_verdict import verdict_of
+from stator_node.cli.kubectl.pool_view import (
+    NoSuchPod,
+    PoolView,
+    describe,
+    describe_partitions,
+    of_table,
+)
 from stator_node.cli.kubectl.pools import (
     NoSuchPool,
     ask,
@@ -31,11 +39,13 @@ from stator_node.cli.kubectl.pools import (
 )
 from stator_node.cli.kubectl.recover import recover
 from stator_node.cli.kubectl.report import write_report
+from stator_node.cli.status.verdict import Verdict
 from stator_node.cli.upgrade.actions import finalized
 from stator_node.cli.usage.listing import hot_listing
 from stator_node.printing import escape_what_cannot_be_printed
 
 REPLACE_ANNOTATION = "stator.dev/replace"
+STATUS_CALL_SECONDS = 15.0  # A command in a pod gives up sooner, and says why.
 AUDITING_LEVEL = 3  # Releases from before this format level refuse `finalize --audit`.
 
 
@@ -73,11 +83,20 @@ def run(settings: PluginSettings, out: TextIO) -> int:
 
 
 def _status(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
-    views = [with_cluster(kubectl, each) for each in find_pools(kubectl, settings.pool)]
+    """The verdict does not change the exit code, because scripts of earlier releases rely on 0."""
+    kubectl = kubectl.within(STATUS_CALL_SECONDS)
+
+    def judged(found: PoolView) -> tuple[PoolView, Verdict]:
+        view = with_cluster(kubectl, found)
+        return view, verdict_of(kubectl, view)
+
+    with ThreadPoolExecutor() as threads:  # A silent pool must not delay the others.
+        pools = list(threads.map(judged, find_pools(kubectl, settings.pool)))
     if settings.output == "json":
-        out.write(json.dumps([each.to_json() for each in views], indent=2) + "\n")
-    elif views:
-        out.write("\n".join(describe(each) for each in views))
+        told = [view.to_json() | {"verdict": verdict.to_json()} for view, verdict in pools]
+        out.write(json.dumps(told, indent=2) + "\n")
+    elif pools:
+        out.write("\n".join(f"{describe(view)}\n{verdict.to_text()}" for view, verdict in pools))
     else:
         out.write("There is no StoragePool in this namespace.\n")
 

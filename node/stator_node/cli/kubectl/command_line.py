@@ -59,7 +59,7 @@ def parse(words: list[str]) -> PluginSettings:
     )
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
     status = actions.add_parser(
-        "status", help="show pools, nodes and partitions: leaders, zones, lag"
+        "status", help="show pools, nodes and partitions, whether each pool is well, and what to do"
     )
     partitions = actions.add_parser("partitions", help="list only the partitions")
     partitions.add_argument("subject", nargs="?", metavar="TABLE", help="show only this table")

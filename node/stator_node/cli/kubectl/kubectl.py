@@ -26,6 +26,10 @@ _SECRETS = frozenset({"secret", "secrets", "all"})
 class KubectlFailed(Exception):
     """kubectl could not be run, or said no; the text is for the person who asked."""
 
+    def __init__(self, text: str, printed: str = "") -> None:
+        super().__init__(text)
+        self.printed = printed  # its standard output
+
 
 class Forward(NamedTuple):
     port: int  # on 127.0.0.1
@@ -35,13 +39,21 @@ class Forward(NamedTuple):
 class Kubectl:
     """kubectl with the options that say which cluster and namespace is meant."""
 
-    def __init__(self, options: tuple[str, ...], program: str | None = None) -> None:
+    def __init__(
+        self, options: tuple[str, ...], program: str | None = None, seconds: float = COMMAND_SECONDS
+    ) -> None:
+        """`seconds` is how long each call may take."""
+        self._seconds = seconds
         self._program = program or os.environ.get("KUBECTL", "kubectl")
         self._options = options
 
+    def within(self, seconds: float) -> Kubectl:
+        """Return the same kubectl, but give up each of its calls after this time."""
+        return Kubectl(self._options, self._program, seconds)
+
     def __call__(self, *words: str) -> str:
         """What it prints. Raises KubectlFailed."""
-        return _output(self._start(*words), words[0])
+        return _output(self._start(*words), words[0], self._seconds)
 
     def _start(self, *words: str, stderr: int | None = PIPE) -> subprocess.Popen[str]:
         command = [self._program, *self._options, *words]
@@ -76,7 +88,10 @@ class Kubectl:
             for pod in pods
         }
         with ThreadPoolExecutor(len(pods)) as threads:
-            outputs = {threads.submit(_output, each, "exec"): pod for pod, each in running.items()}
+            outputs = {
+                threads.submit(_output, each, "exec", self._seconds): pod
+                for pod, each in running.items()
+            }
             try:
                 if any(each.exception() is None for each in as_completed(outputs)):
                     wait(outputs, SECOND_ANSWER_SECONDS)
@@ -116,14 +131,14 @@ class Kubectl:
         return shown.strip() or "default"
 
 
-def _output(process: subprocess.Popen[str], verb: str) -> str:
+def _output(process: subprocess.Popen[str], verb: str, seconds: float) -> str:
     """What it has printed at its end. Raises KubectlFailed."""
     with process:
         try:
-            printed, complaint = process.communicate(timeout=COMMAND_SECONDS)
+            printed, complaint = process.communicate(timeout=seconds)
         except subprocess.TimeoutExpired:
             process.kill()
             raise KubectlFailed(f"kubectl {verb} did not end in time") from None
     if process.returncode:
-        raise KubectlFailed(complaint.strip() or f"kubectl {verb} failed")
+        raise KubectlFailed(complaint.strip() or f"kubectl {verb} failed", printed)
     return printed

@@ -68,6 +68,12 @@ def ask(kubectl: Kubectl, view: PoolView, *words: str, last: str | None = None) 
     return json.loads(kubectl.execute(leader, SUPERVISOR, "stator", "cluster", *words, *options))
 
 
+def status_in_leader(kubectl: Kubectl, view: PoolView) -> str:
+    """Return the JSON that `stator status` prints in `view.leader`. Raises KubectlFailed."""
+    assert view.leader is not None
+    return kubectl.execute(view.leader, SUPERVISOR, "stator", "status", *_supervisors(view)[1])
+
+
 def audit_flags(kubectl: Kubectl, view: PoolView) -> list[str]:
     """Return the flags that record a command in the person's name, if the pool has an audit."""
     if (audit := view.pool.get("spec", {}).get("audit")) is None:

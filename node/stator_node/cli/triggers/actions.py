@@ -52,10 +52,15 @@ def _pages(call: Call, operation: str, asked: Json) -> Iterator[Json]:
         more = {"Marker": page["NextMarker"]}
 
 
-def _list(settings: TriggersSettings, call: Call) -> None:
-    pages = _pages(call, "StatorListTriggers", {"TableName": settings.table})
+def all_triggers(call: Call, table: str | None = None) -> list[Json]:
+    """Return the triggers of one table or of all, by table. Raises Refused."""
+    pages = _pages(call, "StatorListTriggers", {"TableName": table})
     triggers = [each for page in pages for each in page["Triggers"]]
-    triggers.sort(key=lambda each: each["TableName"])
+    return sorted(triggers, key=lambda each: each["TableName"])
+
+
+def _list(settings: TriggersSettings, call: Call) -> None:
+    triggers = all_triggers(call, settings.table)
     if settings.output == "json":
         print(json.dumps({"Triggers": triggers}))
         return

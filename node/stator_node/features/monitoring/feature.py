@@ -63,7 +63,7 @@ class Monitoring(Feature):
 
     def local_control(self, role: ControlRole, data: LocalData) -> None:
         self.control(role)
-        role.operations["StatorDescribePool"] = _describe_one_process
+        role.operations["StatorDescribePool"] = partial(_describe_one_process, role)
         meters, tables = data.meters, role.catalog.tables
         role.sources.add_samples(lambda: meters.samples({it.identifier for it in tables.values()}))
         role.add_metrics(meters.families)
@@ -141,7 +141,7 @@ class Monitoring(Feature):
         role.at_stop(timings.tasks.cancel)
 
 
-def _describe_one_process(body: dict[str, Any], caller: Caller) -> bytes:
+def _describe_one_process(role: ControlRole, body: dict[str, Any], _: Caller) -> bytes:
     from stator_node.features.monitoring.pool_overview import of_one_process
 
-    return of_one_process(body, caller)
+    return of_one_process(role.problems, body)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import heapq
 import math
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
@@ -21,9 +21,10 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.json_types import Members
 from stator_core.model.tables.status import DELETED, DELETED_MARK, table_in
-from stator_core.problems import PartProblem
+from stator_core.problems import PartProblem, Problem
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, INTEGER, STRING, Structure, check
+from stator_node.engine.cluster_client.problem_notes import of_process
 from stator_node.engine.cluster_client.reports import ReportedReplica, entries_behind
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import status
@@ -70,9 +71,10 @@ class Survey:
     zones: dict[str, str]  # by node
 
 
-def of_one_process(body: Members, _: Caller) -> bytes:
+def of_one_process(problems: Iterable[Problem], body: Members) -> bytes:
     _parse(body)
-    return b'{"Replicated":false}'
+    told = [_problem(each) for each in of_process("local", "", problems)]
+    return orjson.dumps({"Replicated": False, "Problems": told})
 
 
 def _parse(body: Members) -> tuple[str | None, int]:

@@ -39,6 +39,8 @@ def test_status_for_people_and_for_programs(told: ScriptedKubectl) -> None:
     assert "Pool default" in text
     (pool,) = json.loads(read)
     assert pool["cluster"]["nodes"][0]["pod"] == "default-a-0"
+    assert pool["verdict"]["health"] == "not well"
+    assert "Pool default is NOT WELL.\n\nPROBLEM: NotAccepted" in text
 
 
 def test_partitions_of_a_table(told: ScriptedKubectl) -> None:

@@ -125,7 +125,8 @@ def test_it_is_on_record_like_other_reads(start_stator, tmp_path):
 
     with closing(Connection(server.url)) as connection:
         assert connection.call("StatorDescribePool", {"TableName": "Art"}).body == {
-            "Replicated": False
+            "Replicated": False,
+            "Problems": [],
         }
     server.stop()
 

@@ -1,0 +1,72 @@
+"""The verdict of `kubectl stator status`: that of `stator status`, with the pool's conditions.
+
+The conditions add what only Kubernetes knows. They also stand in for a supervisor that gives no
+verdict, because the operator has made them of the same problems.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import Final
+
+from stator_node.cli.kubectl.kubectl import Kubectl, KubectlFailed
+from stator_node.cli.kubectl.pool_view import PoolView
+from stator_node.cli.kubectl.pools import status_in_leader
+from stator_node.cli.status.remedies import finding
+from stator_node.cli.status.verdict import Finding, Verdict
+
+# The finding that each of these conditions is, if it is false.
+OF_KUBERNETES: Final = {
+    "Accepted": "NotAccepted",
+    "Ready": "PoolNotReady",
+    "StandbyReady": "NoStandby",
+    "KeysAvailable": "KeyAway",
+    "WithinStorageQuota": "TeamAtQuota",
+}
+OF_SUPERVISOR: Final = {"FullyReplicated": "ReplicasLacking", "Archiving": "ArchiveFails"}
+STOPPED_UPGRADES: Final = "RollStalled", "UpgradePaused"
+
+
+def verdict_of(kubectl: Kubectl, view: PoolView) -> Verdict:
+    """`view` is the result of `with_cluster`."""
+    server, conditions = f"pool {view.name}", _conditions(view)
+    if conditions.get("Suspended", {}).get("status") == "True":
+        return Verdict.of(server, {}, [finding("Suspended", "its spec has ended all its pods")])
+    told = _of_supervisor(kubectl, view)
+    found = [*told.findings, *_of_conditions(conditions, is_told="storage" in told.parts)]
+    return Verdict.of(server, told.parts, found)
+
+
+def _conditions(view: PoolView) -> dict[str, dict[str, str]]:
+    return {each["type"]: each for each in view.pool.get("status", {}).get("conditions", ())}
+
+
+def _of_supervisor(kubectl: Kubectl, view: PoolView) -> Verdict:
+    if view.leader is None:
+        return Verdict("", {}, (finding("SupervisorSilent", view.reason),))
+    try:
+        printed, reason = status_in_leader(kubectl, view), "its answer cannot be read"
+    except KubectlFailed as error:
+        printed, reason = error.printed, str(error)  # Only a pool that is well exits with 0.
+    try:
+        return Verdict.from_json(json.loads(printed))
+    except (KeyError, TypeError, ValueError):
+        if "invalid choice" in reason:
+            lacking = finding("OlderRelease", "the pool's release has no `stator status`")
+        else:
+            lacking = finding("SupervisorSilent", f"{view.leader}: {reason}")
+        return Verdict("", {}, (lacking,))
+
+
+def _of_conditions(conditions: dict[str, dict[str, str]], *, is_told: bool) -> Iterator[Finding]:
+    """With `is_told`, the supervisor has said what it knows, and its word is the newer one."""
+    names = OF_KUBERNETES if is_told else OF_KUBERNETES | OF_SUPERVISOR
+    for kind, each in conditions.items():
+        detail = f"{each['reason']}: {each['message']}".removesuffix(": ")
+        if kind == "Upgrading" and each["reason"] in STOPPED_UPGRADES:
+            yield finding("UpgradeStopped", detail)
+        elif each["status"] == "False" and kind in names:
+            yield finding(names[kind], detail)
+        elif each["status"] == "False" and kind == "Healthy" and not is_told:
+            yield finding(each["reason"], each["message"])

@@ -1,0 +1,100 @@
+"""Each fault that another status command shows is a finding, with the same weight."""
+
+import pytest
+
+from node.cli.status.sample_answers import NODES, STATES, WELL, problem
+from stator_core.features.triggers.progress import DEAD_LETTERS
+from stator_node.cli.status.findings import Missing, judge
+
+TROUBLE = {"Trouble": {"Reason": "StoreAway", "Message": "no route"}}
+TRIGGER = {"UUID": "u", "TableName": "Music", "LagSeconds": 9, "Counts": {DEAD_LETTERS: 0}}
+DEAD = {"State": "DEAD", "Answers": False, "SilentSeconds": 75}
+LEADERLESS = [{"Name": "", "State": "NO_LEADER"}, {"Name": "Music", "State": "NO_LEADER"}]
+DIFFERING = {"TableName": "Music", "LastCheck": {"Result": "REGIONS_DIFFER"}}
+
+
+def test_a_pool_that_is_well_has_a_line_for_each_part_and_no_finding():
+    verdict = judge("it", WELL)
+
+    assert (verdict.health, verdict.findings, [*verdict.parts]) == ("well", (), [*WELL])
+    assert verdict.parts["storage"] == "3 of 3 nodes up in 3 zones; 1 table, 2 partitions, 2.0 KB"
+
+
+@pytest.mark.parametrize(
+    "part, members, name, words",
+    [
+        ("storage", {"Problems": [problem("DiskSlow")]}, "DiskSlow", "pod-a in a: a sync takes"),
+        ("storage", {"Problems": [problem("OfLaterRelease")]}, "OfLaterRelease", "a sync"),
+        ("storage", {"Nodes": [*NODES, NODES[0] | DEAD]}, "NodeSilent", "1 min 15 s ago"),
+        ("storage", {"Nodes": NODES[:2]}, "ReplicasLacking", "2 of 3 zones"),
+        ("storage", {"States": STATES | {"LACKS_COPY": 70}}, "ReplicasLacking", "70 partitions"),
+        (
+            "storage",
+            {"States": STATES | {"NO_LEADER": 2}, "Troubled": LEADERLESS},
+            "NoLeader",
+            "2 partitions, of the control store, Music",
+        ),
+        ("archive", TROUBLE, "ArchiveFails", "StoreAway: no route"),
+        (
+            "regions",
+            {"Tables": [{"TableName": "Music", "Regions": [{"Name": "us-east-1"} | TROUBLE]}]},
+            "GlobalTableFails",
+            "Music in us-east-1",
+        ),
+        (
+            "triggers",
+            {"Triggers": [TRIGGER | {"WaitsFor": "boom", "LastError": "boom"}]},
+            "TriggerFails",
+            "u of Music: boom",
+        ),
+        ("checks", {"Tables": [DIFFERING]}, "RegionsDiffer", "Music"),
+    ],
+)
+def test_a_problem_makes_it_not_well(part, members, name, words):
+    verdict = judge("it", WELL | {part: WELL[part] | members})
+
+    (found,) = verdict.findings
+    assert (verdict.health, found.name) == ("not well", name)
+    assert words in found.details[0]
+
+
+@pytest.mark.parametrize(
+    "part, members, name",
+    [
+        ("storage", {"Nodes": [*NODES, NODES[0] | {"State": "DRAINING"}]}, "NodeDraining"),
+        ("storage", {"MoveCount": 2}, "ReplicasMoving"),
+        ("storage", {"Reasons": ["Music: no room"]}, "SupervisorWaits"),
+        ("archive", {"FailedBackups": [{"BackupArn": "a", "Message": "m"}]}, "BackupFails"),
+        ("triggers", {"Triggers": [TRIGGER | {"WaitsFor": "its parent"}]}, "TriggerLags"),
+        (
+            "triggers",
+            {"Triggers": [TRIGGER | {"Counts": {DEAD_LETTERS: 1}}]},
+            "TriggerHasDeadLetters",
+        ),
+        ("upgrade", {"FormatLevel": 2}, "UpgradeNotFinalized"),
+    ],
+)
+def test_a_note_leaves_it_well(part, members, name):
+    verdict = judge("it", WELL | {part: WELL[part] | members})
+
+    assert (verdict.health, [each.name for each in verdict.findings]) == ("well", [name])
+
+
+def test_a_removed_node_is_no_finding():
+    nodes = [*NODES, NODES[0] | DEAD | {"State": "REMOVED"}]
+
+    assert judge("it", WELL | {"storage": WELL["storage"] | {"Nodes": nodes}}).findings == ()
+
+
+@pytest.mark.parametrize(
+    "answers, words",
+    [
+        (dict.fromkeys(("archive", "upgrade"), Missing("Denied", "no")), "archive, upgrade: no"),
+        ({"storage": {"Replicated": False}}, "storage: this release does not report its problems"),
+        ({"checks": {"Tables": 7}}, "checks: the answer does not have the form of Stator's"),
+    ],
+)
+def test_what_is_missing_is_named_and_nothing_is_called_well(answers, words):
+    verdict = judge("it", WELL | answers)
+
+    assert (verdict.health, verdict.findings[0].details) == ("unknown", (words,))
