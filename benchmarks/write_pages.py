@@ -10,20 +10,12 @@ from __future__ import annotations
 
 import argparse
 import json
-import statistics
 from pathlib import Path
 
 from bill.sizing import EXAMPLE, sized
 from pages import bill_tables, copy_times
-from pages.performance_page import (
-    Figures,
-    builds_table,
-    milliseconds,
-    origin_of,
-    page,
-    text_table,
-    whole,
-)
+from pages.account import account
+from pages.performance_page import Figures, builds_table, origin_of, page
 from pages.shapes_table import shapes_table
 from pages.soak_table import soak_table
 from pages.speed_picture import picture
@@ -49,9 +41,9 @@ def write(figures: Figures, folder: Path) -> None:
     shapes, soaks = shapes_table(read_shapes(ROOT / SHAPES)), soak_table(results_in(ROOT / SOAKS))
     texts = {
         FIGURES: "{\n" + ",\n".join(parts) + "\n}\n",
-        "docs/performance.md": page(figures, shapes, soaks),
+        "docs/performance.md": page(figures, account(figures, ""), shapes, soaks),
         "docs/performance.svg": picture(figures["speed"]["servers"], figures["origin"]["clients"]),
-        README: with_blocks(README, {"summary": summary(figures)}),
+        README: with_blocks(README, {"summary": account(figures, "docs/")}),
         SIZING: with_blocks(SIZING, sizing(figures)),
         BILL: with_blocks(BILL, bill(figures)),
         BUILDS: with_blocks(BUILDS, builds(figures)),
@@ -88,41 +80,11 @@ def bill(figures: Figures) -> dict[str, str]:
 
 
 def builds(figures: Figures) -> dict[str, str]:
+    over_release = {name: f"{name} over 0.3.0 (spread)" for name in ("compiled", "interpreted")}
     return {
-        "compiled": builds_table(figures, "compiled", ("compiled", "0.3.0")),
-        "interpreted": builds_table(figures, "interpreted", ("interpreted", "0.3.0")),
-        "builds": builds_table(figures, "builds", ("compiled", "interpreted")),
+        "compiled": builds_table(figures, over_release),
+        "builds": builds_table(figures, {"builds": "compiled over interpreted (spread)"}),
     }
-
-
-def summary(figures: Figures) -> str:
-    origin = figures["origin"]
-    columns = "server", "synced writes a second", "strong reads a second", "write, ms", "read, ms"
-    rows = [
-        [
-            name,
-            *(whole(each["many"]["rate"]) for each in server.values()),
-            *(milliseconds(each["one"]["p50"]) for each in server.values()),
-        ]
-        for name, server in figures["speed"]["servers"].items()
-    ]
-
-    def ratio(part: str, case: str) -> str:
-        return f"{figures[part]['lines'][f'three zones, {case}']['ratio']:.2f}"
-
-    spread = ratio("partitions-100", "puts over 100 partitions, compared with one")
-    writes = ratio("production-3", "production compared with bare: PutItem")
-    reads = ratio("production-3", "production compared with bare: strong GetItem")
-    return (
-        f"Servers and clients share {origin['cores']} cores ({origin['processor']}), and items "
-        f"have 1 KB. Rates are of {origin['clients']} clients,\nand latencies one client's median. "
-        "[The measurements](docs/performance.md) have the method and the cost of features.\n\n"
-        f"{text_table(columns, rows)}\n\n"
-        f"That is one partition. Over 100, three zones serve {spread} times the writes. With a "
-        f"user's policy, encryption, recovery and enforced units\nthey serve {writes} times the "
-        f"writes and {reads} times the reads. After a leader is killed, writes resume in "
-        f"{statistics.median(figures['failover']):.1f} s."
-    )
 
 
 if __name__ == "__main__":

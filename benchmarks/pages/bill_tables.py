@@ -10,6 +10,7 @@ from bill.sizing import (
     EXAMPLE,
     ZONES,
     Load,
+    Pool,
     Tier,
     disk_operations,
     for_a_request,
@@ -17,7 +18,7 @@ from bill.sizing import (
     sound_turns,
 )
 from harness.commits import RELEASE_NAME
-from pages.performance_page import Figures, text_table, whole
+from pages.performance_page import Figures, milliseconds, text_table, whole
 
 THIS = "this version"
 RULES: dict[str, archive.Rule] = {THIS: archive.of_this_version, RELEASE_NAME: archive.of_release}
@@ -35,20 +36,20 @@ def text(figures: Figures) -> str:
 
 
 def of_sizing(figures: Figures) -> dict[str, str]:
-    versions = _versions(figures)
+    versions = versions_of(figures)
     return {"loads": loads(versions), "bill": bill(versions), "example": example(figures[THIS])}
 
 
 def of_method(figures: Figures) -> dict[str, str]:
     rows = [[name, *row] for name, of in DYNAMODB.items() for row in _priced(of(EXAMPLE))]
     return {
-        "costs": costs(_versions(figures)),
+        "costs": costs(versions_of(figures)),
         "turns": turns(figures),
-        "dynamodb": text_table(("", "", "$ for each", "in a month", "$"), rows),
+        "dynamodb": text_table(("billing", "line", "$ for each", "in a month", "$"), rows),
     }
 
 
-def _versions(figures: Figures) -> dict[str, Version]:
+def versions_of(figures: Figures) -> dict[str, Version]:
     return {name: Version(measured, RULES[name]) for name, measured in figures.items()}
 
 
@@ -76,10 +77,14 @@ def loads(versions: dict[str, Version]) -> str:
 
     columns = [column(each) for each in LOADS.values()]
     rows = [[name, *(each[name] for each in columns)] for name in columns[0]]
-    provisioned, on_demand = (_below(charges.break_even(own, of)) for of in DYNAMODB.values())
+    return "\n\n".join([text_table(("", *LOADS), rows), break_even(own, "the example's")])
+
+
+def break_even(version: Version, whose: str) -> str:
+    provisioned, on_demand = (_below(charges.break_even(version, of)) for of in DYNAMODB.values())
     return (
-        f"{text_table(('', *LOADS), rows)}\n\nIn the example's proportions, provisioned DynamoDB "
-        f"is cheaper {provisioned}.\nOn demand it is cheaper {on_demand}."
+        f"In {whose} proportions, provisioned DynamoDB is cheaper {provisioned}.\n"
+        f"On demand it is cheaper {on_demand}."
     )
 
 
@@ -92,7 +97,7 @@ def _below(load: Load | None) -> str:
 def bill(versions: dict[str, Version]) -> str:
     bills = [of_stator(each, EXAMPLE) for each in versions.values()]
     sums = [cell for each in bills for cell in ("", f"**{whole(total(each))}**")]
-    columns = [cell for name in versions for cell in (name, "$")]
+    columns = [cell for name in versions for cell in (f"{name} uses", f"{name}, $")]
     return text_table(("", "$ for each", *columns), [*_priced(*bills), ["**a month**", "", *sums]])
 
 
@@ -127,7 +132,18 @@ def example(measured: Figures) -> str:
         row("gateways", pool.gateways, "512Mi"),
     ]
     columns = "", "each has", "writes", "cold reads", "scrubs", "archive", "at rest", "in a second"
-    return text_table(columns, rows)
+    write, read = map(milliseconds, request_milliseconds(pool))
+    return (
+        f"{text_table(columns, rows)}\n\nA write passes a gateway and two storage pods, so it "
+        f"takes {write} ms in all. A read passes one of each, and takes {read} ms."
+    )
+
+
+def request_milliseconds(pool: Pool) -> tuple[float, float]:
+    """Return the CPU time of a write and of a cold read in all pods, with a zone lost."""
+    _, storage, gateways = pool
+    write = gateways.write_milliseconds + (ZONES - 1) * storage.write_milliseconds
+    return write, gateways.read_milliseconds + storage.read_milliseconds
 
 
 def costs(versions: dict[str, Version]) -> str:
@@ -146,7 +162,7 @@ def costs(versions: dict[str, Version]) -> str:
 def _costs(version: Version) -> dict[str, float]:
     measured = version.measured
     _, storage, gateways = pool = sized(measured, EXAMPLE)
-    write = gateways.write_milliseconds + (ZONES - 1) * storage.write_milliseconds
+    write, read = request_milliseconds(pool)
     sent, archived = traffic.of_pool(measured["traffic"], pool), version.rule(measured, pool)
     periodic = (sent.reports + sent.pings) / EXAMPLE.writes
     reads, writes = disk_operations(measured, pool)
@@ -155,7 +171,7 @@ def _costs(version: Version) -> dict[str, float]:
         "storage pods": storage.pods,
         "gateways": gateways.pods,
         "CPU µs of a write, in all pods": 1000 * write,
-        "of a cold read": 1000 * (gateways.read_milliseconds + storage.read_milliseconds),
+        "of a cold read": 1000 * read,
         "of a scrub, for 1,000 items": 1000 * measured["stored item"]["scrub_microseconds"],
         "wake-ups of a storage pod, for 100 writes": 100 * of_a_write("wake_ups"),
         "syncs that reach the disk, with its peers'": 100 * of_a_write("disk_flushes"),

@@ -35,10 +35,12 @@ RESTORES = {
     "index": "a new global index of all attributes",
     "region": "a new replica in another Region",
 }
-OVERLOAD = {
+OVERLOAD_RATES = {
     "maximum throughput, a second": ("greatest_rate",),
     "sent a second": ("sent",),
     "served a second": ("served",),
+}
+OVERLOAD = {
     "answers: p50; p99 ms": ("answer_p50", "answer_p99"),
     "refusals: p50; p99 ms": ("refusal_p50", "refusal_p99"),
     "memory at the start; at the end, MB": ("early_megabytes", "late_megabytes"),
@@ -48,18 +50,19 @@ OVERLOAD = {
 }
 
 
-def page(figures: Figures, shapes: str, soaks: str) -> str:
+def page(figures: Figures, account: str, shapes: str, soaks: str) -> str:
     template = Path(__file__).with_name("performance.template").read_text(encoding="utf-8")
     origin, failovers = figures["origin"], figures["failover"]
     return Template(template).substitute(
         origin,
         **{name: ratio_table(figures, parts) for name, parts in RATIOS.items()},
+        account=account,
         origins=origins(figures),
-        release=builds_table(figures, "release", ("this version", RELEASE_NAME)),
+        release=builds_table(figures, {"release": f"this version over {RELEASE_NAME} (spread)"}),
         items=whole(origin["items"]),
         speed=speed_table(figures["speed"]["servers"], origin["clients"]),
         ycsb=ycsb_table(figures["ycsb"]),
-        overload=overload_table(figures["overload"]),
+        overload=overload_table(figures["overload"], with_rates=False),
         kills=len(failovers),
         failover=f"{statistics.median(failovers):.1f}",
         longest_failover=f"{max(failovers):.1f}",
@@ -90,36 +93,36 @@ def speed_table(servers: Figures, clients: int) -> str:
         for name, server in servers.items():
             one, many = server[request]["one"], server[request]["many"]
             rows.append([shown, name, *latencies(one), whole(many["rate"]), *latencies(many)])
-    loaded = f"{clients} clients: a second", "p50 ms", "p99 ms"
-    return text_table(("request", "server", "one client: p50 ms", "p99 ms", *loaded), rows)
+    alone = (f"one client: {each}" for each in ("p50 ms", "p99 ms"))
+    loaded = (f"{clients} clients: {each}" for each in ("a second", "p50 ms", "p99 ms"))
+    return text_table(("request", "server", *alone, *loaded), rows)
 
 
 def ratio_table(figures: Figures, parts: Iterable[str]) -> str:
+    """Each case has servers of its own, whose rates differ by start. So only ratios are shown."""
     rows = [
-        [
-            case,
-            f"{line['ratio']:.2f}",
-            spread_of(line),
-            *line["figures"],
-            *(whole(sum(each)) if each else "" for each in line["processor"]),
-        ]
+        [case, ratio_of(line), processor_ratio_of(line)]
         for part in parts
         for case, line in figures[part]["lines"].items()
     ]
-    columns = "case", "ratio", "spread", "measured", "compared with", "CPU µs", "compared with"
-    return text_table(columns, rows)
+    return text_table(("case", "ratio (spread)", "ratio of CPU time"), rows)
 
 
-def builds_table(figures: Figures, part: str, columns: tuple[str, str]) -> str:
-    rows = [
-        [case, f"{line['ratio']:.2f}", spread_of(line), *line["figures"]]
-        for case, line in figures[part]["lines"].items()
-    ]
-    return text_table(("", "ratio", "spread", *columns), rows)
+def builds_table(figures: Figures, columns: dict[str, str]) -> str:
+    """`columns` has the heading for each of some parts that have the same cases."""
+    parts = [figures[part]["lines"] for part in columns]
+    rows = [[case, *(ratio_of(lines[case]) for lines in parts)] for case in parts[0]]
+    return text_table(("", *columns.values()), rows)
 
 
-def spread_of(line: Figures) -> str:
-    return "{:.2f}\N{EN DASH}{:.2f}".format(*line["spread"]) if line["spread"] else ""
+def ratio_of(line: Figures) -> str:
+    spread = " ({:.2f}\N{EN DASH}{:.2f})".format(*line["spread"]) if line["spread"] else ""
+    return f"{line['ratio']:.2f}{spread}"
+
+
+def processor_ratio_of(line: Figures) -> str:
+    own, other = line["processor"]
+    return f"{sum(own) / sum(other):.2f}" if own and other else ""
 
 
 def ycsb_table(workloads: Figures) -> str:
@@ -136,13 +139,14 @@ def ycsb_table(workloads: Figures) -> str:
     return text_table(columns, rows)
 
 
-def overload_table(servers: Figures) -> str:
+def overload_table(servers: Figures, with_rates: bool = True) -> str:
+    rates = OVERLOAD_RATES if with_rates else {}
     rows = [
         [name, *("; ".join(whole(each[key]) for key in keys) for each in servers.values())]
-        for name, keys in OVERLOAD.items()
+        for name, keys in (rates | OVERLOAD).items()
     ]
     shares = (f"{each['served'] / each['greatest_rate']:.2f}" for each in servers.values())
-    rows.insert(3, ["served, of the maximum throughput", *shares])
+    rows.insert(len(rates), ["served, of the maximum throughput", *shares])
     return text_table(("", *servers), rows)
 
 

@@ -39,13 +39,45 @@ def test_the_figures_are_not_of_a_smoke_run() -> None:
     assert not any(it["smoke"] for it in (figures["origin"], *figures.get("origins", {}).values()))
 
 
-def test_the_readme_has_the_rates_and_latencies_of_the_page() -> None:
-    rows = table_rows(text_of(PAGE), "request")
-    pairs = zip(rows[:4], rows[4:], strict=True)
-    expected = [[write[1], write[4], read[4], write[2], read[2]] for write, read in pairs]
+@pytest.mark.parametrize("name,heading", [("README.md", "## Speed and cost"), (PAGE, "# Perf")])
+def test_the_figures_begin_with_those_of_the_sizing_page(name: str, heading: str) -> None:
+    sizing, lead = text_of(SIZING), text_of(name).partition(heading)[2].partition("\n## ")[0]
+    ((write, read),) = re.findall(r"takes (\S+ ms) in all\..* takes (\S+ ms)\.", sizing)
+    rows = {row[0]: row[1:] for row in table_rows(sizing.replace("| |", "| load |"), "load")}
+    dollars = [f"${each.strip('*')}" for each in rows["**Stator, $ a month**"]]
+    ratios = [float(each) for each in rows["Stator over provisioned"]]
+    differences = [f"**{it - 1:.0%} more**" if it > 1 else f"{1 - it:.0%} less" for it in ratios]
+    bills = table_rows(lead, "GB of items")
 
-    assert table_rows(text_of("README.md"), "server") == expected
-    assert "Stator, three zones" in [row[0] for row in expected]
+    assert re.findall(r"\*\*(\S+ ms)\*\*", lead) == [write, read]
+    assert [row[3] for row in bills] == dollars
+    assert [row[4].replace(" %", "%") for row in bills] == differences
+
+
+def test_the_losses_against_the_last_release_are_shown() -> None:
+    lines = json.loads(text_of(FIGURES))["release"]["lines"]
+    worst = f"{max(line['ratio'] for line in lines.values()):.2f} times as long"
+
+    assert all(f"| {case} | {line['ratio']:.2f} " in text_of(PAGE) for case, line in lines.items())
+    assert worst in text_of("README.md")
+
+
+@pytest.mark.parametrize("name", ["README.md", PAGE, SIZING, BILL, BUILDS])
+def test_no_two_columns_have_one_heading(name: str) -> None:
+    heads = re.findall(r"^\|(.*)\|\n\| ---", text_of(name), re.MULTILINE)
+    headings = [head.split("|") for head in heads]
+
+    assert headings
+    assert [each for each in headings if len(set(each)) < len(each)] == []
+
+
+def test_only_one_table_gives_a_saturated_servers_rates() -> None:
+    servers = json.loads(text_of(FIGURES))["speed"]["servers"].values()
+    rates = [f"{each['many']['rate']:,.0f}" for server in servers for each in server.values()]
+    text = "".join(map(text_of, ("README.md", PAGE, BUILDS)))
+
+    assert [text.count(rate) for rate in rates] == [1] * 8
+    assert not re.search(r"\d/s\b", text)
 
 
 def test_the_sizing_page_computes_the_times_of_copies(tmp_path: Path) -> None:
