@@ -57,6 +57,17 @@ jobs:
           python-version: ${{ matrix.python }}
       - run: make test
 
+  # On Apple silicon. Tests that need Linux skip themselves.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.13"
+      - run: make test
+
   # With the runner's own Docker, kind, kubectl and Helm, and the published images.
   kind:
     runs-on: ubuntu-24.04

@@ -18,6 +18,14 @@ def test_runners_are_named_and_sudo_is_not_asked_for_the_whole_environment(name)
     assert not re.search(r"sudo (-E|--preserve-env) ", text)
 
 
+def test_the_quick_tests_run_on_the_macos_that_the_readme_names():
+    job = yaml.safe_load((WORKFLOWS / "ci.yml").read_text())["jobs"]["macos"]
+    version = job["runs-on"].removeprefix("macos-")
+
+    assert {"run": "make test"} in job["steps"]
+    assert f"`make test` on macOS {version}," in (ROOT / "README.md").read_text()
+
+
 def test_types_are_checked_for_every_python_that_gets_a_wheel():
     job = yaml.safe_load((WORKFLOWS / "release.yml").read_text())["jobs"]["files"]
     oldest, *later = job["strategy"]["matrix"]["python"]

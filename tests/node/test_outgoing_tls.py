@@ -29,6 +29,7 @@ from stator_node.telemetry import span_export
 from stator_node.telemetry.settings import Collector
 from stator_operator.certificates.supervisor_tls import Identity, context_of
 from support.backups.store_limits import CREDENTIALS
+from support.machine.openssl import skip_without_openssl
 
 pytestmark = pytest.mark.long
 
@@ -49,6 +50,7 @@ CERTIFICATES = {
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
+    skip_without_openssl()
     folder = tmp_path_factory.mktemp("certificates")
     for name, (issuer, extensions) in CERTIFICATES.items():
         command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"

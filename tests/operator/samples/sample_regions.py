@@ -3,6 +3,7 @@
 import subprocess
 
 from support.blackbox import ROOT
+from support.machine.openssl import skip_without_openssl
 
 EU, US, AP = "eu-west-1", "us-east-1", "ap-south-1"
 REGION = {"name": EU, "tlsSecretName": "region-tls", "service": {"type": "ClusterIP"}}
@@ -25,6 +26,7 @@ def strong_spec(witness=None, **marked):
 
 def certificates_of_the_page(folder, names):
     """A folder for each Region in `folder`, made by the commands of the manual."""
+    skip_without_openssl()
     page = (ROOT / "docs" / "global-tables" / "kubernetes.md").read_text()
     script = page.split("```")[1].removeprefix("sh").replace(f"{EU} {US}", " ".join(names))
     folder.mkdir()
