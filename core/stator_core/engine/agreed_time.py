@@ -7,7 +7,7 @@ zones show, and never towards this machine's wall clock alone. So neither a step
 zone's clocks moves anybody's time. Without such a majority, the offset stays as it is.
 
 A process that has just started does not know the time yet, and must timestamp and destroy nothing.
-It learns the time from a majority, or from any node that has. Nodes of an older version report no
+It learns the time from a majority, or from any node that has. Nodes up to 0.2.0 report no
 time. Alongside them a process must assume, as they do, that its wall clock is right, but it does
 not pass that on as agreed. See docs/design/replication.md.
 """
@@ -27,7 +27,7 @@ FRESH_SECONDS: Final = 2.0  # An older reading is not used.
 # A difference must last this long before it causes a step or a problem. Readings differ in age, so
 # two clocks that were wrong one after the other may look like a majority for a moment.
 LASTING_SECONDS: Final = 2.0
-# How long a process that has met an older version waits for other nodes, which may know the time.
+# How long a process that has met a node up to 0.2.0 waits for others, which may know the time.
 PATIENCE_SECONDS: Final = 1.0
 
 
@@ -42,7 +42,7 @@ class Bounds(NamedTuple):
 
 
 class Reading(NamedTuple):
-    """A node's clocks. An older version reports neither, and `agreed` is None until known."""
+    """A node's clocks. Nodes up to 0.2.0 report neither, and `agreed` is None until known."""
 
     heard_at: float
     wall: Bounds | None = None
@@ -145,7 +145,7 @@ class AgreedTime:
     def _has_only_own_clock(self, walls: Mapping[str, float], wall: float) -> bool:
         """Return whether an assumed time should follow the wall clock, which no node disputes.
 
-        Older versions follow their clocks. If all clocks step, a node that did not would stay
+        Nodes up to 0.2.0 follow their clocks. If all clocks step, a node that did not would stay
         behind.
         """
         return self.certainty is Certainty.ASSUMED and not self._disputed(walls, wall)

@@ -2,7 +2,7 @@
 
 In: a `Pool`. Out: the objects. Two pods stand in different zones, and one of them leads. What they
 must remember is on the storage pods, so their directories are scratch copies. The StatefulSet is
-for a record that has not moved there yet (`planning/supervisors.py`).
+for a record that has not moved there yet (`planning/volume_of_0_1.py`).
 """
 
 from __future__ import annotations

@@ -55,7 +55,7 @@ async def finalize(
 
 
 def level_conditions(level: int, newest: int) -> tuple[Condition, ...]:
-    if newest == FIRST:  # The pool runs an older version without format levels.
+    if newest == FIRST:  # The pool runs 0.3.0 or older, which has no levels.
         return ()
     if level >= newest:
         return (Condition(FINALIZED, True, "NewestFormat", f"the data has format level {level}"),)

@@ -1,4 +1,4 @@
-"""Rebuilds the catalog from partitions' reports, where an older version's record was lost.
+"""Rebuilds the catalog from partitions' reports, where the record of version 0.1 was lost.
 
 In: what storage pods report of their replicas and of the nodes they know. Out: a reason to wait for
 more reports, or else the tables and the next free numbers. Called by `supervisor/old_record.py`.

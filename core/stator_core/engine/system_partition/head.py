@@ -27,7 +27,7 @@ class Head:
     """The leading supervisor's epoch, and the number of the last write.
 
     `revision` counts the writes of all epochs, and `account_revision` is the last that changed the
-    account. Until `is_whole`, an older version's record is being moved in, and must not be used.
+    account. Until `is_whole`, the record of 0.1 is still being moved in, and must not be used.
     """
 
     epoch: int = 0

@@ -6,7 +6,7 @@ one node reaches both, also from a gateway that lacks it and from a supervisor t
 
     a note   {"process", "seconds", "problems": [`PartProblem`, ...]}
 
-A release's node ignores notes.
+Nodes up to 0.2.0 ignore notes.
 """
 
 from __future__ import annotations

@@ -279,5 +279,5 @@ class NodeView:
 
     @property
     def problems(self) -> list[Problem]:
-        """The problems in its latest report. A pod of an older release reports none."""
+        """The problems in its latest report. A pod up to 0.2.0 reports none."""
         return reported_problems.from_json(self.report.get("problems", ()))

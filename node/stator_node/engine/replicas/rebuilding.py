@@ -125,7 +125,7 @@ class DamagedReplicas:
         """Ask for the end of a snapshot, which only a whole replica that has caught up gives."""
         links = self._host.links
         if not self._resources.knows_files(node_id):
-            return links.is_up(node_id)  # A release does not know the request.
+            return links.is_up(node_id)  # Nodes up to 0.2.0 do not know the request.
         members = {"at_least": hosted.log.applied, "to_pause": True}
         asked = OperationCode.SNAPSHOT_END, members, ANSWER_SECONDS_MAX
         try:

@@ -1,7 +1,7 @@
 """Decides how a snapshot travels, and prepares this pod's replicas for those that arrive.
 
 A leader sends item by item (`snapshot_transfer.py`) if the partition is small or the receiver runs
-a release. Otherwise it only offers the snapshot, and the replica fetches it as files
+0.2.0 or older. Otherwise it only offers the snapshot, and the replica fetches it as files
 (`snapshot_fetch.py`) from any peer (`snapshot_source.py`). Invariant: two partitions of this pod
 never own the same key.
 """

@@ -4,7 +4,7 @@
 
 A record has numbers, hashes and the names of local indexes, and no item's key. It is not synced,
 because a lost one is just counted again. Invariant: a record is valid only for the replica and
-range that it was written for. So a split, merge or removal outdates it, even one made by a release.
+range that it was written for. So a split, merge or removal outdates it, even one made by 0.2.0.
 """
 
 from __future__ import annotations

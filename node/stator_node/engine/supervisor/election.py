@@ -4,8 +4,9 @@ A claim names the epoch that the claimant saw, and the system partition's log ac
 that is still current. So each epoch has one supervisor. The lease only decides when to claim: a
 claim that comes too early costs a change of leader, never a record (see `system_partition/`).
 
-If there is no system partition yet, this creates one (`first_replicas.py`) and moves a release's
-record into it. Until all nodes can hold the partition, it leads on the record in its directory.
+If there is no system partition yet, this creates one (`first_replicas.py`) and moves any record of
+version 0.1 into it (`old_record.py`). Until all nodes can hold the partition, it leads on the
+record in its directory.
 
 Invariants: a directory is served from only before its move begins. Nobody leads on a system
 partition that is not whole, as half a catalog would lack tables. No second system partition is
@@ -60,7 +61,7 @@ class Surroundings:
     - `is_alone`: this process has started all nodes, and no other supervisor can run.
     - `unanswered`: the number of addresses at which nobody answers.
     - `is_dead`: whether the named supervisor is surely dead, so that its lease can be ignored.
-    - `before_move`: shuts releases out of the directory.
+    - `before_move`: shuts version 0.1 out of the directory.
     - `on_standby`: is called with whether another supervisor leads that this one could replace.
     - `fitness`: without it, the supervisor never resigns.
     - `has_started`: whether this process runs the named node, and so knows its present address.
@@ -258,7 +259,7 @@ class Election:
             return None
         is_early = not is_heard and self._waited() < PATIENCE_SECONDS
         # Several may have begun with empty directories. Only the system partition can pick one.
-        must_move = self._context.is_alone or (self._began_empty and not self._meets_release())
+        must_move = self._context.is_alone or (self._began_empty and not self._meets_version_0_1())
         if is_early or must_move or not view.fresh():
             raise NotYet(self._silent())
         logger.info("the record stays in the directory until all nodes answer and can hold it")
@@ -282,9 +283,9 @@ class Election:
         able, is_alone = first_replicas.reported(self._view), self._context.is_alone
         awaited = set() if is_alone or self._began_empty else old_record.members(self._folder)
         is_enough = able.keys() >= awaited and creation.is_quorum(len(able), self._nodes())
-        return is_enough and not self._meets_release()
+        return is_enough and not self._meets_version_0_1()
 
-    def _meets_release(self) -> bool:
+    def _meets_version_0_1(self) -> bool:
         return any(SUPERVISORS not in node.report for node in self._view.fresh())
 
     async def _create(self, *, is_new: bool | None) -> None:

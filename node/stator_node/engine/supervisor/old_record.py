@@ -1,7 +1,7 @@
-"""Moves the record that a release kept in the supervisor's directory to the system partition.
+"""Moves the record that version 0.1 kept in the supervisor's directory to the system partition.
 
 `election.py` first checks it against the nodes. A lost record is rebuilt from what they hold, as
-the releases did (`stator_core.engine.partitions.catalog_rebuilding`).
+0.1 did (`stator_core.engine.partitions.catalog_rebuilding`).
 """
 
 from __future__ import annotations

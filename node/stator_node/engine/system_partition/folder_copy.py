@@ -1,6 +1,6 @@
 """Copies records between a supervisor's directory and the system partition.
 
-A release kept the control store in that directory. It is moved in once. From then on the directory
+Version 0.1 kept the control store there. It is moved in once. From then on the directory
 holds only a copy, which each new leader loads again. The key `copy` in the family "meta" has the
 directory's state, version 1:
 

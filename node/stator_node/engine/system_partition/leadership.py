@@ -1,7 +1,7 @@
 """One supervisor's time as the leader: its control store, and what must wait for that store.
 
 `Leadership` itself is for a store that is durable when it is written: that of one process, or a
-release's record that has not moved yet. `replicated_leadership.py` has that of a cluster.
+record of 0.1 that has not moved yet. `replicated_leadership.py` has that of a cluster.
 """
 
 from __future__ import annotations

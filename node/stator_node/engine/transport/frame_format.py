@@ -10,7 +10,7 @@ it).
               knows_batches, packs; format_level; excluded; marks, marks_passed_on
     REFUSED   JSON: reason
     PING      sender's monotonic milliseconds u64 | nothing, ASKS_TIME, or ASKS_RELAY and a node id
-    PONG      the PING's payload | a node's time, if asked (`agreed_clock.py`); a release adds none
+    PONG      the PING's payload | a node's time, if asked (`agreed_clock.py`); none up to 0.2.0
     RAFT      partition_id u64 | message, or a batch of them (`raft_message_format.py`)
     REQUEST   request_id u64 | partition_id u64 | flags u8 | operation u8 | body
     ANSWER    request_id u64 | status u8 | body

@@ -328,14 +328,14 @@ class FrameServer:
         connection.peer_host = hello.origin or connection.peer_host
         self._check(connection, hello)
         own.marks.meet(hello.marks)
-        # A relay of an older release drops the format level from the HELLO that it passes on.
+        # A relay of 0.3.0 drops the format level from the HELLO that it passes on.
         connection.compresses = takes_compressed(hello)
         connection.peer_name = _name_of(connection, hello)
         connection.on_too_large = self._too_large.note
         self.complaints.well(_name_of(connection, hello))
         self.return_paths.add(hello, connection)
         self.on_greeted(hello)
-        # A relay of a release drops the offer too, so it never meets a frame that it does not know.
+        # A relay up to 0.4.0 drops the offer too, so it never meets a frame that it does not know.
         if hello.packs and self.compression is not None and may_cross_zones(own, hello):
             connection.streams = Streams(self.compression)
         packs = connection.streams is not None

@@ -200,6 +200,12 @@ def test_a_pool_says_that_the_volume_waits_for_another_supervisor() -> None:
     [
         (POOL, {}, ["Deployment"], False),
         (a_pool(image="own"), {}, ["StatefulSet"], False),
+        (a_pool(image="own:latest"), {}, ["StatefulSet"], False),
+        (a_pool(image="own:0.1.1"), {}, ["StatefulSet"], False),
+        (a_pool(image="10.2.3.4:5000/own@sha256:0a"), {}, ["StatefulSet"], False),
+        (a_pool(image="own:0.2.0"), {}, ["Deployment"], False),
+        (a_pool(image="mirror:5000/own:v0.10.1-compiled@sha256:0a"), {}, ["Deployment"], False),
+        (a_pool(image="own:0.5.0"), {"claim": CLAIM}, ["StatefulSet"], False),
         (POOL, {"set_uid": "set"}, ["StatefulSet"], False),
         (POOL, {"claim": CLAIM, "epoch": 0}, ["StatefulSet"], True),
         (POOL, {"set_uid": "set", "pod_with_volume": STEERING}, ["StatefulSet"], False),
