@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from stator_core.exposition import Family, Histogram, Reading, by, one, taken
+from stator_core.exposition import Family, Histogram, Reading, by, one, taken, text_of
 
 # Upper bounds of what a reconcile takes, in seconds.
 BUCKETS = (0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0)
@@ -144,13 +144,10 @@ class Metrics:
 
 
 def page(families: list[Family]) -> str:
-    """Render a page.
+    """Return the text of `/metrics`. Large numbers have an exponent, as in Go's clients."""
+    from prometheus_client.utils import floatToGoString
 
-    The SDK is imported here, so an operator that nobody scrapes never loads it.
-    """
-    from stator_core import sdk_metrics
-
-    return sdk_metrics.page(families)
+    return "".join(line for each in families for line in text_of(each, floatToGoString))
 
 
 def _family(type_: Type, name: str, said: str, samples: Iterable[Reading]) -> Family:

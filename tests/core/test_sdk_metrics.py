@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from stator_core.exposition import Buckets, Family, Histogram, by, one, text_of
-from stator_core.sdk_metrics import page
 from support.monitoring.metrics_page import MetricsPage
+from support.monitoring.sdk_page import page
 
 
 @pytest.mark.parametrize("is_disabled", ["false", "true"])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from stator_operator.metrics import Metrics, PoolMetrics
+from support.monitoring import sdk_page
 
 
 def test_durations_are_counted_up_to_each_bound() -> None:
@@ -70,3 +71,13 @@ def test_a_pool_has_only_its_present_reasons_and_a_table_none():
     assert [line for line in metrics.text().splitlines() if "reason=" in line] == [
         f"stator_operator_condition_reason{{{labels}}} 1.0"
     ]
+
+
+def test_the_page_is_the_one_that_the_sdk_would_write() -> None:
+    metrics = Metrics()
+    metrics.lease_held = True
+    metrics.worked("Table", 0.3, failed=True)
+    metrics.said("StoragePool", "shop", "main", [{"type": "Ready", "status": "Unknown"}])
+    metrics.pools["shop", "main"] = PoolMetrics(1_798_761_600.0, 7_776_000.0, ("data-0",))
+
+    assert metrics.text() == sdk_page.page(metrics.taken())

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from prometheus_client.parser import text_string_to_metric_families
 
 from stator_core.exposition import Family
-from stator_core.sdk_metrics import page
+from support.monitoring.sdk_page import page
 
 
 class MetricsPage:
