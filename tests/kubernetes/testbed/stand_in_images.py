@@ -157,6 +157,7 @@ def _wheels() -> Path:
     wanted = [*file["build-system"]["requires"], *file["project"]["dependencies"], "awscli"]
     wanted += file["tool"]["hatch"]["build"]["targets"]["wheel"]["hooks"]["custom"]["dependencies"]
     wanted += [*extras["operator"], *extras["migrate"], f"--python-version={python_version()}"]
+    wanted += ["opentelemetry-exporter-prometheus"]  # The image of 0.4.0 needs it.
     wanted += ["--platform=manylinux_2_28_x86_64", "--platform=manylinux2014_x86_64"]
     lock = ROOT / "requirements.lock"
     wanted += ["--only-binary=:all:"]

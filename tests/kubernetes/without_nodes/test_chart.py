@@ -15,7 +15,6 @@ import yaml
 from samples.sample_placement import SCHEDULING
 from samples.sample_pool import a_pool
 from service_account_pods import page_values
-from stator_core.sdk_metrics import page as page_of
 from stator_node.clock import SystemClock
 from stator_node.engine.operations.request_metrics import CountedExecutor
 from stator_node.engine.storage_node.metrics import storage_families
@@ -28,6 +27,7 @@ from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.objects.supervisor import supervisor_deployment
 from stator_operator.operator_settings import parse
 from support.api.small_table import SmallTable
+from support.monitoring.sdk_page import page as page_of
 from testbed.chart import (
     CHART,
     NAMESPACE,

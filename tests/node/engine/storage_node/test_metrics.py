@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from stator_core.sdk_metrics import page
 from stator_node.engine.storage_node.metrics import storage_families
+from support.monitoring.sdk_page import page
 
 
 def report(count: int) -> dict[str, Any]:

@@ -6,7 +6,6 @@ import socket
 from stator_core.exposition import taken
 from stator_core.problems import Cause, Problem
 from stator_core.problems import family as own_family
-from stator_core.sdk_metrics import page
 from stator_node.cli.cluster import status_tables
 from stator_node.engine.cluster_client.problem_notes import of_ended_node
 from stator_node.engine.cluster_client.view import ClusterView
@@ -14,6 +13,7 @@ from stator_node.engine.supervisor.pool_problems import of_ended_nodes, pool_pro
 from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Links
+from support.monitoring.sdk_page import page
 from support.small_cluster import CLUSTER, SmallCluster
 from support.virtual_hosts import run
 

@@ -14,7 +14,6 @@ from stator_core.features.backups.archive.timelines import Moment
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.formats.transaction_format import Attempt, Effect, Lock, lock_write
-from stator_core.sdk_metrics import page
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.object_store.bucket import StoreFailed
@@ -24,6 +23,7 @@ from stator_node.features.backups.archive.writing.archivers import Archivers
 from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
 from support.backups.archived_table import ArchivedTable
 from support.backups.memory_store import at_once
+from support.monitoring.sdk_page import page
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
 

@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 from stator_core.model.replicas.agreement import Agreement
-from stator_core.sdk_metrics import page
 from support.global_tables.virtual_regions import in_regions, linked, refusal, together, want
+from support.monitoring.sdk_page import page
 from support.storage.slow_disk import SlowDisk
 
 

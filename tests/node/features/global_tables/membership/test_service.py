@@ -3,8 +3,8 @@
 import asyncio
 
 from stator_core.model.samples import series, value
-from stator_core.sdk_metrics import page
 from support.global_tables.virtual_regions import in_regions, linked
+from support.monitoring.sdk_page import page
 
 
 @in_regions

@@ -3,10 +3,10 @@
 import asyncio
 from dataclasses import replace
 
-from stator_core.sdk_metrics import page
 from stator_node.features.global_tables.replication.applying import CONFLICT_BYTES_MAX
 from stator_node.features.global_tables.replication.progress import Conflict
 from support.global_tables.replicating import between_two, cut, settled
+from support.monitoring.sdk_page import page
 from support.one_node import item, key
 from support.table_bodies import attributes, index
 from support.vectors import vector_index

@@ -2,8 +2,8 @@
 
 import asyncio
 
-from stator_core.sdk_metrics import page
 from support.global_tables.replicating import between_two, cut, settled
+from support.monitoring.sdk_page import page
 from support.one_node import item
 
 

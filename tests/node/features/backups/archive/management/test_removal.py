@@ -7,7 +7,6 @@ import itertools
 import pytest
 
 from stator_core.features.backups.archive import objects, retention
-from stator_core.sdk_metrics import page
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.management.removal import (
     CLAIM_SECONDS,
@@ -31,6 +30,7 @@ from support.backups.scripted_archive import (
 )
 from support.engine.scripted_links import LoopClock
 from support.engine.scripted_links import music as table_music
+from support.monitoring.sdk_page import page
 from support.virtual_hosts import in_virtual_time
 from support.virtual_time import run
 

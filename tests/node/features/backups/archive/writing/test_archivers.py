@@ -14,7 +14,6 @@ from stator_core.features.backups.archive.bundles import Part
 from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.settings import Settings
-from stator_core.sdk_metrics import page
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.cluster import BUNDLES
@@ -32,6 +31,7 @@ from support.backups.archived_table import ArchivedTable
 from support.backups.memory_store import MemoryBucket, requests_to
 from support.backups.scripted_archive import LINE, cover
 from support.engine.scripted_links import LoopClock
+from support.monitoring.sdk_page import page
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import in_virtual_time, run
 
