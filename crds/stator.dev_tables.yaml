@@ -2795,6 +2795,15 @@ spec:
                       0.5.
                     minimum: 0
                     maximum: 3600
+                  logLevel:
+                    type: string
+                    description: The pods' log level. Without it, info. A change restarts the pods, one
+                      by one; `kubectl stator log-level` needs no restart.
+                    enum:
+                    - debug
+                    - info
+                    - warning
+                    - error
                   audit:
                     type: object
                     description: Gateways audit management events, by default on their standard output.

@@ -16,6 +16,8 @@ operator:
   namespaces: []
   resyncSeconds: 60
   workers: 4
+  # debug, info, warning or error. Empty: info.
+  logLevel: ""
   # The latest that a pod sees a changed Secret: steps of a change of authority lie so far apart.
   secretSpreadSeconds: 3600
   # How long all partitions must be whole before the next pod is restarted or replaced.
@@ -132,6 +134,7 @@ pool:
     #   otlpEndpoint: http://collector.monitoring:4318
     #   traceSampleRatio: 0.001
     # slowRequestSeconds: 0.5
+    # logLevel: info
     # What mappings of Lambda's API and alarms' actions may call. Trigger objects need none.
     # functions:
     #   - {name: mail, url: "http://mail.shop.svc:8080"}

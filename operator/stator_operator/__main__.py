@@ -26,12 +26,19 @@ def main() -> None:
 
     gc.freeze()
     gc.enable()
-    logging.basicConfig(
-        level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s"
-    )
+    settings = parse(sys.argv[1:], os.environ)
+    logging.basicConfig(format="%(asctime)s %(levelname)s %(name)s: %(message)s")
+    set_log_level(settings.log_level)
+    sys.exit(run(settings))
+
+
+def set_log_level(name: str) -> None:
+    """Only the operator's loggers go below INFO, because libraries' debug lines quote Secrets."""
+    level = logging.getLevelNamesMapping()[name.upper()]
+    logging.getLogger().setLevel(max(level, logging.INFO))
+    logging.getLogger("stator_operator").setLevel(level)
     # kopf does only what `watches.py` has it do, so its own log is only for debugging.
-    logging.getLogger("kopf").setLevel(logging.WARNING)
-    sys.exit(run(parse(sys.argv[1:], os.environ)))
+    logging.getLogger("kopf").setLevel(max(level, logging.WARNING))
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from stator_operator.resources.pool_schema.monitoring import LOG_LEVELS
 from stator_operator.resources.storage_pool import (
     SECRET_SPREAD_SECONDS,
     SETTLED_SECONDS,
@@ -39,6 +40,7 @@ class OperatorSettings:
     resync_seconds: float
     workers: int
     pods: PodSettings
+    log_level: str = "info"
 
 
 def parse(arguments: list[str], environment: Mapping[str, str]) -> OperatorSettings:
@@ -66,6 +68,7 @@ def parse(arguments: list[str], environment: Mapping[str, str]) -> OperatorSetti
             secret_spread_seconds=read.secret_spread_seconds,
             settled_seconds=read.settled_seconds,
         ),
+        log_level=read.log_level,
     )
 
 
@@ -109,6 +112,13 @@ def _parser(environment: Mapping[str, str]) -> argparse.ArgumentParser:
         default=PORT,
         metavar="PORT",
         help="the port of /alive, /ready and /metrics (%(default)s)",
+    )
+    parser.add_argument(
+        "--log-level",
+        type=_log_level,
+        default=environment.get("STATOR_LOG_LEVEL") or "info",
+        metavar="LEVEL",
+        help=f"one of {', '.join(LOG_LEVELS)} (STATOR_LOG_LEVEL, or info)",
     )
     parser.add_argument(
         "--resync-seconds",
@@ -165,6 +175,13 @@ def _add_pod_options(parser: argparse.ArgumentParser) -> None:
         help="how long all partitions must have had all replicas before the next pod is "
         "stopped (%(default)g)",
     )
+
+
+def _log_level(text: str) -> str:
+    if text.lower() not in LOG_LEVELS:
+        levels = ", ".join(LOG_LEVELS)
+        raise argparse.ArgumentTypeError(f"it, or STATOR_LOG_LEVEL, is one of {levels}, not {text}")
+    return text.lower()
 
 
 def _namespace(word: str) -> str:

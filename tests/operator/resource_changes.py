@@ -86,6 +86,7 @@ def full_pool() -> Object:
             "audit": {"table": "audit", "data": ["reads"], "dataTables": ["abc"], "values": "keys"},
             "telemetry": {"otlpEndpoint": "https://otel.example:65535/in", "traceSampleRatio": 0.5},
             "slowRequestSeconds": 0.25,
+            "logLevel": "debug",
             "linkCompression": False,
             "functions": [{"name": "mail", "url": "https://mail.example:8443/send"}],
             "kinesis": {"endpoint": "https://kinesis.example", "credentialsSecretName": "kinesis"},

@@ -59,6 +59,7 @@ OWN_OPERATIONS = (
     *("StatorCheckTable", "StatorDescribeChecks"),
     *("StatorDescribeQuorumLoss", "StatorRecoverQuorum"),
     *("StatorDescribeUpgrade", "StatorFinalizeUpgrade"),
+    *("StatorDescribeLogLevel", "StatorUpdateLogLevel"),
     *("StatorListDeletedTables", "StatorUndeleteTable", "StatorPurgeTable"),
 )
 UNKNOWN_ROUTE = {"method": "POST", "requestUri": "/2015-03-31/nothing"}

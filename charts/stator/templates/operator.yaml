@@ -61,6 +61,9 @@ spec:
             - --port=8080
             - --resync-seconds={{ .Values.operator.resyncSeconds }}
             - --workers={{ .Values.operator.workers }}
+            {{- with .Values.operator.logLevel }}
+            - --log-level={{ . }}
+            {{- end }}
             - --image={{ include "stator.image" . }}
             - --image-pull-policy={{ .Values.image.pullPolicy }}
             {{- range .Values.image.pullSecrets }}

@@ -26,6 +26,7 @@ from stator_node.cli.deleted_tables.arguments import (
     add_undelete,
 )
 from stator_node.cli.local_regions import arguments_of_regions
+from stator_node.cli.log_level.arguments import LOG_LEVEL_PURPOSE, add_log_level
 from stator_node.cli.server_flags import ENDPOINT_HELP, default_endpoint
 from stator_node.cli.settings import ClusterSettings, VerifySettings
 from stator_node.cli.templates import arguments as template_flags
@@ -401,7 +402,8 @@ def _add_audited_actions(add_action: Callable[..., argparse.ArgumentParser]) -> 
     purpose = "undelete nothing, and show whether the table is ACTIVE yet"
     undelete.add_argument("--status", action="store_true", help=purpose)
     add_purge(purge := add_action("purge", help=PURGE_PURPOSE))
-    for action in (finalize, undelete, purge):
+    add_log_level(log_level := add_action("log-level", help=LOG_LEVEL_PURPOSE))
+    for action in (finalize, undelete, purge, log_level):
         purpose = "record it in a pool's audit: `-` or `table:NAME` (none)"
         action.add_argument("--audit", metavar="SINK", help=purpose)
         action.add_argument(

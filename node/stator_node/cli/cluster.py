@@ -23,6 +23,7 @@ from stator_node.cli.backups.listing import full_listing
 from stator_node.cli.checks.actions import checks_listing
 from stator_node.cli.deleted_tables.listing import answer_text
 from stator_node.cli.endpoint import OWN_REGION, Endpoint, Refused
+from stator_node.cli.log_level.actions import levels_listing
 from stator_node.cli.quorum_recovery import dialogue
 from stator_node.cli.settings import ClusterSettings
 from stator_node.cli.supervisor_link import ANSWER_SECONDS_MAX, NotDone, request
@@ -68,6 +69,7 @@ async def _ask(settings: ClusterSettings) -> Any:
         "status": settings.status,
         "minutes": settings.minutes,
         "top": settings.top,
+        "level": settings.level,
         "audit": settings.audit,
         "user": settings.user,
         "table_id": settings.table_id,
@@ -119,6 +121,7 @@ ACTIONS = {
     "backups": Action(OperationCode.CLUSTER_BACKUPS, lambda _, answer: full_listing(answer)),
     "hot": Action(OperationCode.CLUSTER_HOT, lambda _, answer: hot_listing(answer)),
     "finalize": Action(OperationCode.CLUSTER_FINALIZE, lambda _, answer: finalized(answer)),
+    "log-level": Action(OperationCode.CLUSTER_LOG_LEVEL, lambda _, it: levels_listing(it)),
     "check": Action(OperationCode.CLUSTER_CHECK, lambda _, it: checks_listing(it["Tables"])),
     "undelete": Action(OperationCode.CLUSTER_UNDELETE, lambda _, answer: answer_text(answer)),
     "purge": Action(OperationCode.CLUSTER_PURGE, lambda _, answer: answer_text(answer)),

@@ -19,6 +19,7 @@ from stator_node.engine.transport.tls_files import TlsFiles
 from stator_node.roles import topics
 from stator_node.roles.flag_values import port_of, seconds_of, seeds_of, size_of
 from stator_node.roles.topics import add_port, group
+from stator_node.telemetry.log_level import DEFAULT_LEVEL, LEVEL_VARIABLE, LEVELS
 from stator_node.telemetry.settings import (
     SLOW_REQUEST_SECONDS,
     SLOW_REQUEST_VARIABLE,
@@ -30,7 +31,7 @@ from stator_node.telemetry.settings import (
 
 # The flags that have no field of their own: a function below makes one setting of several.
 COMBINED: Final = (
-    *("https_certificate", "https_key", "otlp_endpoint", "trace_sample_ratio"),
+    *("https_certificate", "https_key", "otlp_endpoint", "trace_sample_ratio", "log_level"),
     *("tls_certificate", "tls_key", "tls_authority", "tls_peer_name", "slow_request_seconds"),
 )
 
@@ -149,6 +150,12 @@ def tls_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> TlsFi
 def add_telemetry(parser: argparse.ArgumentParser) -> None:
     telemetry = group(parser, topics.MONITORING)
     telemetry.add_argument(
+        "--log-level",
+        metavar="LEVEL",
+        help=f"one of {', '.join(LEVELS)}; `stator log-level` changes it for a while "
+        f"({LEVEL_VARIABLE}, or {DEFAULT_LEVEL})",
+    )
+    telemetry.add_argument(
         "--otlp-endpoint",
         metavar="URL",
         help="the collector that telemetry is pushed to, such as http://collector:4318 (none)",
@@ -176,6 +183,7 @@ def telemetry_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) ->
             attributes,
             os.environ,
             parsed.slow_request_seconds,
+            parsed.log_level,
         )
     except ValueError as error:
         parser.error(str(error))

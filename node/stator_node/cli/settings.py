@@ -43,4 +43,5 @@ class ClusterSettings:
     user: str | None = None
     table_id: str | None = None
     new_name: str | None = None
+    level: str | None = None
     endpoint_url: str | None = None  # If it is given, the folder is not used.

@@ -25,6 +25,7 @@ FEATURES: Final = {
     "checks": "Checks",
     "deleted_tables": "DeletedTables",
     "upgrade": "Upgrade",
+    "log_level": "LogLevelChanges",
     "quorum_recovery": "QuorumRecovery",
     "access": "Access",
     "cache": "Cache",

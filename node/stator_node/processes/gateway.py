@@ -50,7 +50,7 @@ TIME_SECONDS_MAX = 1.0
 
 def run(settings: GatewaySettings) -> int:
     """Serve until told to stop. Returns the exit code."""
-    return process.run(_serve(settings))
+    return process.run(_serve(settings), settings.telemetry.log_level)
 
 
 def cluster_router(

@@ -63,7 +63,7 @@ logger = logging.getLogger(__name__)
 
 def run(settings: LocalSettings) -> int:
     """Serve until told to stop. Returns the exit code."""
-    return process.run(_serve(settings))
+    return process.run(_serve(settings), settings.telemetry.log_level)
 
 
 async def _serve(settings: LocalSettings) -> int:

@@ -73,7 +73,7 @@ CONFIGURATION = Configuration(dead_node_seconds=60.0, settled_seconds=5.0)
 
 def run(settings: LocalSettings) -> int:
     """Serve until told to stop. Returns the exit code."""
-    return process.run(_serve(settings))
+    return process.run(_serve(settings), settings.telemetry.log_level)
 
 
 async def _serve(settings: LocalSettings) -> int:
@@ -218,6 +218,7 @@ def node_flags(settings: LocalSettings, features: Features) -> tuple[str, ...]:
 def telemetry_flags(telemetry: TelemetrySettings) -> list[str]:
     """Return the flags that give a storage process these settings. It inherits the environment."""
     flags = [f"--otlp-endpoint={telemetry.endpoint}"] if telemetry.endpoint else []
+    flags.append(f"--log-level={telemetry.log_level}")
     flags.append(f"--slow-request-seconds={telemetry.slow_request_seconds}")
     return [*flags, f"--trace-sample-ratio={telemetry.trace_sample_ratio}"]
 

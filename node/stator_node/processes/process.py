@@ -23,6 +23,7 @@ from stator_node.problems import Problems
 from stator_node.processor_waits import ProcessorWaits
 from stator_node.roles.role import CannotStart
 from stator_node.scheduler import running_scheduler, scheduler_of
+from stator_node.telemetry.log_level import DEFAULT_LEVEL, LOG_LEVEL
 from stator_node.telemetry.loop_lag import LoopLag
 from stator_node.telemetry.metrics import Metrics
 from stator_node.telemetry.settings import TelemetrySettings
@@ -36,8 +37,9 @@ SWITCH_INTERVAL_SECONDS: Final = 0.0001
 COLLECTOR_THRESHOLDS: Final = (50_000, 20, 100)
 
 
-def run(serve: Coroutine[Any, Any, int]) -> int:
+def run(serve: Coroutine[Any, Any, int], log_level: str = DEFAULT_LEVEL) -> int:
     """Serve until it returns. Returns the exit code."""
+    LOG_LEVEL.start_at(log_level)
     open_files.raise_limit()
     # Every fork here goes on to exec. gRPC would pause its threads for each, or log that it cannot.
     os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")

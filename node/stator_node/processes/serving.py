@@ -18,6 +18,7 @@ from stator_node import machine
 from stator_node.api.http.clock_endpoint import extra_endpoints
 from stator_node.api.http.request import ExtraEndpoint
 from stator_node.engine.operations.request_tables import named_by
+from stator_node.features.log_level.failed_requests import logging_refusals
 from stator_node.health import Health, HealthServer
 from stator_node.interfaces import ApiOperation, Clock, Executor, ItemStore
 from stator_node.printing import host_and_port
@@ -59,8 +60,9 @@ async def serving(
         await role.start()
         keys, directory = features.access.keys, features.access.directory
         paths = {**role.endpoints, **(more or {})}
+        refused = logging_refusals(role.turned_away, role.front.operations)
         servers = await ClientServers.open(
-            role.settings, role.front, keys, role.clock, paths, directory, role.turned_away
+            role.settings, role.front, keys, role.clock, paths, directory, refused
         )
         stack.push_async_callback(servers.close)
         settings = role.settings

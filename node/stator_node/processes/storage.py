@@ -85,7 +85,7 @@ UNREADY_WITH = frozenset((Cause.CLOCK_WRONG, Cause.DISK_HANGING, Cause.VOLUME_RE
 def run(settings: NodeSettings) -> int:
     """Serve until told to stop. Returns the exit code."""
     damages: list[Problem] = []
-    code = process.run(_serve(settings, damages.append))
+    code = process.run(_serve(settings, damages.append), settings.telemetry.log_level)
     for problem in damages:
         # In a new loop, so that no part of a node that has half started runs meanwhile.
         logging.disable(logging.ERROR)  # The line that names the file stays the last.

@@ -39,6 +39,7 @@ from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
 from stator_node.engine.transport.tls_renewal import renewing
+from stator_node.features.log_level.rounds import follow_rounds
 from stator_node.health import Health
 from stator_node.interfaces import DiskStore, StorageDamaged, StorageFailed
 from stator_node.memory import MemoryItemStore
@@ -55,7 +56,7 @@ logger = logging.getLogger(__name__)
 
 def run(settings: SupervisorSettings) -> int:
     """Run until told to stop. Returns the exit code."""
-    return process.run(_serve(settings))
+    return process.run(_serve(settings), settings.telemetry.log_level)
 
 
 def placement_of(settings: SupervisorSettings) -> Configuration:
@@ -154,6 +155,7 @@ class _Supervising:
         links = SupervisorLinks(hello, clock, chance.random, tls=for_connecting(settings.tls))
         links.too_large.problems = self._health.problems
         view = ClusterView(links, clock, "", self._health.problems)
+        follow_rounds(view)
         pods = Seeds(settings.seeds, hello, view.met, links.is_direct, lambda: links.tls)
         around = Surroundings(
             placement_of(settings).dead_node_seconds,

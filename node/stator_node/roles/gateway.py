@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 # In the order in which a request passes them. A stage that no feature adds costs nothing.
 STAGES: Final = (
+    "failed requests",  # logs them at the level debug
     "audit",
     "sessions",
     "unknown tables",  # polls the storage pods before a table is denied

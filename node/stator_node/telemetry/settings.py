@@ -13,6 +13,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 from urllib.parse import urlsplit
 
+from stator_node.telemetry.log_level import DEFAULT_LEVEL, LEVEL_VARIABLE, LEVELS
+
 if TYPE_CHECKING:
     from opentelemetry.sdk.resources import Resource
 
@@ -42,6 +44,7 @@ class TelemetrySettings:
     endpoint: str | None = None  # of the flag, for the processes that this one starts
     attributes: Mapping[str, str] = field(default_factory=dict)  # of its Resource
     slow_request_seconds: float = SLOW_REQUEST_SECONDS  # 0: none is logged
+    log_level: str = DEFAULT_LEVEL
 
     def resource(self) -> Resource:
         """Imports the SDK. OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES take precedence."""
@@ -67,6 +70,7 @@ def settings_of(
     attributes: Mapping[str, str],
     environment: Mapping[str, str],
     slow_seconds: str | None = None,
+    log_level: str | None = None,
 ) -> TelemetrySettings:
     """From the flags and the environment. Raises ValueError, which names what to change."""
     if endpoint is not None:
@@ -80,6 +84,7 @@ def settings_of(
         endpoint,
         attributes,
         _slow_seconds(slow_seconds, environment),
+        _log_level(log_level, environment),
     )
 
 
@@ -133,6 +138,15 @@ def _slow_seconds(flag: str | None, environment: Mapping[str, str]) -> float:
     if not 0 <= (seconds := _number(text)) <= 3_600:
         raise ValueError(f"{name} is a number of seconds from 0 (off) to 3600, not {text}")
     return seconds
+
+
+def _log_level(flag: str | None, environment: Mapping[str, str]) -> str:
+    name, text = "--log-level", flag
+    if text is None:
+        name, text = LEVEL_VARIABLE, environment.get(LEVEL_VARIABLE) or DEFAULT_LEVEL
+    if text.lower() not in LEVELS:
+        raise ValueError(f"{name} is one of {', '.join(LEVELS)}, not {text}")
+    return text.lower()
 
 
 def _push_seconds(environment: Mapping[str, str]) -> float:

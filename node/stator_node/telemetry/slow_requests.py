@@ -82,6 +82,7 @@ class SlowRequests:
     def note_wait(self, kind: Wait, seconds: float) -> None:
         """Note a wait that ends now. Waits of one kind that overlap are merged."""
         if seconds >= self.noted_seconds:
+            logger.debug("long wait: %s_ms=%.0f", kind, seconds * 1000)
             waits, now = self._waits[kind], self.now()
             began = now - seconds
             while waits and waits[-1][1] >= began:

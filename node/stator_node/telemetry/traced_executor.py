@@ -24,14 +24,14 @@ class TracedExecutor:
 
     def __init__(self, executor: Executor, tracer: Tracer) -> None:
         self.operations = executor.operations
-        self._execute = executor.execute
+        self._executor = executor  # Its `execute` changes with the log level.
         self._tracer = tracer
 
     def execute(
         self, operation: str, body: dict[str, Any], caller: Caller
     ) -> bytes | Pending[bytes]:
         if caller.trace is None:
-            return self._execute(operation, body, caller)
+            return self._executor.execute(operation, body, caller)
         tables = tables_of(body)
         table = tables[0] if len(tables) == 1 else None
         attributes = of_database(operation, table)
@@ -40,7 +40,7 @@ class TracedExecutor:
         name = f"{operation} {table}" if table else operation
         step = self._tracer.begin(caller.trace, name, attributes)
         try:
-            answer = step.run(self._execute, operation, body, caller)
+            answer = step.run(self._executor.execute, operation, body, caller)
         except Exception as error:
             step.end(error)
             raise

@@ -176,6 +176,7 @@ class WorkQueue:
         else:
             self._failures.pop(key, None)
             again = self._again(key, again)
+            logger.debug("%s: reconciled in %.0f ms", key, (self._now() - begun) * 1000)
         self._metrics.worked(key.kind, self._now() - begun, failed=key in self._failures)
         if again is not None:
             self._add(key, again)

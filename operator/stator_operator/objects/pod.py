@@ -196,6 +196,7 @@ def _variables(pool: Pool, container_name: str) -> list[Object]:
 def _setting_variables(pool: Pool, container_name: str) -> list[Object]:
     """Return the settings that are variables, because an older image would refuse their flags."""
     values: dict[str, object] = {"STATOR_SLOW_REQUEST_SECONDS": pool.slow_request_seconds}
+    values["STATOR_LOG_LEVEL"] = pool.log_level
     if not pool.compresses_links:
         values["STATOR_LINK_COMPRESSION"] = "off"
     if pool.archive is not None and container_name == naming.SUPERVISOR:

@@ -215,6 +215,7 @@ class Pool:
     region: Region | None = None
     telemetry: Telemetry | None = None
     slow_request_seconds: float | None = None
+    log_level: str | None = None
     audit: Audit | None = None
     functions: tuple[Function, ...] = ()
     kinesis: Kinesis | None = None
@@ -309,6 +310,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         encryption=spec.get("encryption"),
         telemetry=spec.get("telemetry"),
         slow_request_seconds=spec.get("slowRequestSeconds"),
+        log_level=spec.get("logLevel"),
         audit=spec.get("audit"),
         region=spec.get("region"),
         functions=tuple(spec.get("functions", ())),

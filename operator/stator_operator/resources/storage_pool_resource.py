@@ -16,7 +16,7 @@ from stator_operator.resources.custom_resource import Column, Resource, Scale, c
 from stator_operator.resources.pool_schema.archive import ARCHIVE
 from stator_operator.resources.pool_schema.encryption import ENCRYPTION
 from stator_operator.resources.pool_schema.gateway import GATEWAY
-from stator_operator.resources.pool_schema.monitoring import AUDIT, TELEMETRY
+from stator_operator.resources.pool_schema.monitoring import AUDIT, LOG_LEVEL, TELEMETRY
 from stator_operator.resources.pool_schema.placement import (
     LABEL_KEY_CHARACTERS_MAX,
     LABEL_VALUE_CHARACTERS_MAX,
@@ -152,6 +152,7 @@ SPEC = Structure(
         "slowRequestSeconds": Number(
             "Pods log each request that takes this long; 0 logs none. Without it, 0.5.", 0, 3_600
         ),
+        "logLevel": LOG_LEVEL,
         "audit": AUDIT,
         "functions": FUNCTIONS,
         "allowedTargets": ALLOWED_TARGETS,

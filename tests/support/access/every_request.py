@@ -43,6 +43,8 @@ _OWN = {
     "StatorDescribePool": (),
     "StatorDescribeQuorumLoss": (),
     "StatorRecoverQuorum": (),
+    "StatorDescribeLogLevel": (),
+    "StatorUpdateLogLevel": (),
     "StatorDescribeUpgrade": (),
     "StatorFinalizeUpgrade": (),
     **{f"Stator{verb}DeadLetters": ("UUID",) for verb in ("List", "Redrive", "Delete")},

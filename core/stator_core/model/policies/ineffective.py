@@ -64,6 +64,7 @@ _FORMS: Final[dict[str, tuple[str, ...]]] = {
         (_actions("ListBulkOperations"), ()),
         (_actions("StatorDescribeArchive StatorDescribePool StatorExplainAccess"), ()),
         (_actions("StatorDescribeQuorumLoss StatorRecoverQuorum"), ()),
+        (_actions("StatorDescribeLogLevel StatorUpdateLogLevel"), ()),
         (_actions("StatorDescribeUpgrade StatorFinalizeUpgrade"), ()),
         (frozenset(("s3:getobject", "s3:putobject")), (forms.OBJECT,)),
     )

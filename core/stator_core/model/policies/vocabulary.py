@@ -16,7 +16,7 @@ _OWN: Final = """
     StatorListDeletedTables StatorUndeleteTable StatorPurgeTable
     StatorCancelExport StatorCancelImport StatorCancelRehearsal
     StatorCancelRestore StatorCreateBackup StatorDescribeArchive StatorDescribeReplication
-    StatorDescribeQuorumLoss StatorRecoverQuorum
+    StatorDescribeQuorumLoss StatorRecoverQuorum StatorDescribeLogLevel StatorUpdateLogLevel
     StatorDeleteDeadLetters StatorEstimateCost StatorListDeadLetters StatorListTriggers
     StatorDescribePool StatorRedriveDeadLetters StatorDescribeUpgrade StatorFinalizeUpgrade
     StatorExplainAccess StatorListArchive StatorListConflicts StatorListHotKeys StatorRehearse

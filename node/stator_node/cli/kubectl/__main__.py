@@ -21,6 +21,7 @@ from stator_node.cli.checks.actions import follow, show
 from stator_node.cli.kubectl.command_line import PluginSettings, parse
 from stator_node.cli.kubectl.deleted_tables import undelete_or_purge
 from stator_node.cli.kubectl.kubectl import Kubectl, KubectlFailed
+from stator_node.cli.kubectl.log_level import log_level
 from stator_node.cli.kubectl.pool_verdict import verdict_of
 from stator_node.cli.kubectl.pool_view import (
     NoSuchPod,
@@ -72,6 +73,7 @@ def run(settings: PluginSettings, out: TextIO) -> int:
         "recover": recover,
         "undelete": undelete_or_purge,
         "purge": undelete_or_purge,
+        "log-level": log_level,
         "report": _report,
         "console": _console,
     }

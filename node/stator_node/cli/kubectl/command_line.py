@@ -20,6 +20,7 @@ from stator_node.cli.deleted_tables.arguments import (
     add_undelete,
     check_choice,
 )
+from stator_node.cli.log_level.arguments import LOG_LEVEL_PURPOSE, add_log_level, check_log_level
 from stator_node.cli.quorum_recovery.arguments import RECOVER_PURPOSE, add_confirmation
 from stator_node.cli.upgrade.arguments import FINALIZE_PURPOSE
 from stator_node.cli.usage.arguments import HOT_PURPOSE, add_ranking
@@ -50,6 +51,7 @@ class PluginSettings:
     accept_empty: bool = False
     table_id: str | None = None
     new_name: str | None = None
+    level: str | None = None
 
 
 def parse(words: list[str]) -> PluginSettings:
@@ -99,9 +101,10 @@ def parse(words: list[str]) -> PluginSettings:
     actions.add_parser("finalize", help=FINALIZE_PURPOSE)
     add_undelete(undelete := actions.add_parser("undelete", help=UNDELETE_PURPOSE))
     add_purge(purge := actions.add_parser("purge", help=PURGE_PURPOSE))
+    add_log_level(log_level := actions.add_parser("log-level", help=LOG_LEVEL_PURPOSE))
     for action in actions.choices.values():
         _add_common(action)
-    for action in (status, partitions, backups, hot, check, recover, undelete, purge):
+    for action in (status, partitions, backups, hot, check, recover, undelete, purge, log_level):
         action.add_argument(
             "--output",
             "-o",
@@ -114,6 +117,8 @@ def parse(words: list[str]) -> PluginSettings:
         require_table(check, parsed)
     if parsed.action == "undelete":
         check_choice(undelete, parsed)
+    if parsed.action == "log-level":
+        check_log_level(log_level, parsed)
     options = _kubectl_options(members)
     return PluginSettings(kubectl_options=options, **members)
 

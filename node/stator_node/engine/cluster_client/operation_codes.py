@@ -80,6 +80,8 @@ class OperationCode(IntEnum):
     QUORUM_RECOVERY = 75  # `quorum_recovery/requests.py`
     CLUSTER_UNDELETE = 76
     CLUSTER_PURGE = 77
+    CLUSTER_LOG_LEVEL = 78
+    LOG_LEVEL = 79  # its body: `log_level/rounds.py`
     ACCOUNT = 80  # its body: `accounts/account_sync.py`
     WITH_EPOCH = 81  # its body: `system_partition/epochs.py`
     TELL_ADDRESSES = 82  # like JOIN, but removes no member

@@ -22,6 +22,7 @@ guess costs one redirect, which corrects the view.
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -36,7 +37,7 @@ from stator_core.model.keys.bounds import Bound, bounds_of
 from stator_core.services import ServiceError
 from stator_node import periodic
 from stator_node.engine.cluster_client.histories import request_history
-from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode, name_of
 from stator_node.engine.cluster_client.recent_keys import RecentKeys, Route
 from stator_node.engine.cluster_client.undeletion_flags import NAMELESS
 from stator_node.engine.transport.frame_format import CAUGHT_UP, CURRENT, EVENTUAL, RESULT, Status
@@ -47,6 +48,8 @@ from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 if TYPE_CHECKING:
     from stator_node.engine.cluster_client.view import ClusterView
+
+logger = logging.getLogger(__name__)
 
 REQUEST_SECONDS_MAX: Final = 5.0  # for one try
 TOTAL_SECONDS_MAX: Final = 8.0  # for all tries together; clients give up after ten and more
@@ -356,6 +359,16 @@ class PartitionCall(Pending[bytes]):
 
     def _missed(self, node_id: str, status: Status, body: bytes) -> None:
         """Retry after this node did not serve, unless a write may have begun there."""
+        if logger.isEnabledFor(logging.DEBUG):
+            logger.debug(
+                "not served: operation=%s table=%s partition=%d node=%s answer=%s try=%d",
+                name_of(self._operation),
+                self._partition.table_name,
+                self._partition.partition_id,
+                node_id,
+                status.name.lower(),
+                self._tries,
+            )
         view = self._calls.view
         members = {} if status is Status.REDIRECT else _members_of(body)
         if "age" in members:

@@ -52,6 +52,9 @@ RESOURCES: Final = "resources"  # of every node that reports its CPU time and it
 EXCLUDED: Final = "excluded"  # of every node that knows whom a quorum recovery has excluded
 MARK: Final = "mark"  # of every node that marks its volume: `volume_watch.py`
 UNREACHED: Final = "unreached"  # of every node that lists the nodes that it cannot call
+LOG_ROUND: Final = (
+    "log_round"  # of every node whose log level can be changed: `log_level/rounds.py`
+)
 # The newest format level that a node supports, that of its directory, and by name the level of each
 # older process that is connected to it. Nodes of 0.3.0 report none of them.
 SUPPORTED_LEVEL, STORED_LEVEL, OLDER = "format_level", "stored_format_level", "older_processes"
@@ -77,6 +80,7 @@ class ClusterView(PartitionView):
         self.epoch = 0  # of the latest supervisor that any node has reported
         self.supervisor_host: str | None = None  # of that supervisor; older nodes do not report it
         self.old_reads = 0  # eventual reads that a replica served though it may be out of date
+        self.on_log_round: Callable[[NodeView], None] | None = None  # called after a new one
         self._unlisted: set[str] = set()  # silent nodes that the latest list of members lacks
         links.hello.excluded.listen(self.leave)
 
@@ -326,7 +330,11 @@ class ClusterView(PartitionView):
             self.links.note_sign_of_life(node_id)
         self.links.raise_format_level(report.get(STORED_LEVEL, 0))
         self.links.hello.marks.note(node.node_id, report.get(MARK, 0))
+        log_round = report.get(LOG_ROUND)
+        is_new_round = log_round is not None and log_round != node.report.get(LOG_ROUND)
         node.report = report
+        if is_new_round and self.on_log_round is not None:
+            self.on_log_round(node)
         node.book = report.get("book")
         if EXCLUDED in report:
             self.links.hello.excluded.learn(report[EXCLUDED])

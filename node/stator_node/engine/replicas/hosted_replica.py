@@ -282,6 +282,13 @@ class HostedReplica(ReplicaParts):
     def handle(self, ready: Ready) -> None:
         """Do the duties of one Ready, in the order of `stator_core.raft.raft`."""
         if ready.soft_state is not None:
+            logger.debug(
+                "election: partition=%d replica=%d role=%s term=%d",
+                self.partition_id,
+                self.replica_id,
+                ready.soft_state.role.name.lower(),
+                self.raft.term,
+            )
             self._lead_or_follow(ready.soft_state.role)
         # These vouch for nothing that is still being written, so they need not wait for the sync.
         for message in ready.messages:

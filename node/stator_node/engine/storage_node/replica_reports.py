@@ -26,7 +26,13 @@ from stator_core.model.feeds import stream_shards
 from stator_core.model.tables import table
 from stator_node.engine.cluster_client.report_deltas import CHANGES, FIGURES, VersionedMembers
 from stator_node.engine.cluster_client.reports import KEEPS_UP
-from stator_node.engine.cluster_client.view import EXCLUDED, STORED_LEVEL, SUPERVISORS, UNREACHED
+from stator_node.engine.cluster_client.view import (
+    EXCLUDED,
+    LOG_ROUND,
+    STORED_LEVEL,
+    SUPERVISORS,
+    UNREACHED,
+)
 from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
 from stator_node.engine.feeds.feed_maintenance import has_delivered, oldest_change
 from stator_node.engine.feeds.index_feeder import IndexFeeder
@@ -49,7 +55,8 @@ UNUSED_ROUNDS: Final = 12  # A replica that `_is_unused` takes its turn once in 
 # A replica is reported at once after this many entries, because the planner judges copies by them.
 ENTRIES_UNREPORTED_MAX: Final = 250
 UNASKED_SECONDS: Final = 2.0  # between two looks at the figures, while no caller wants them
-POD_NEWS: Final = SUPERVISORS, EXCLUDED, STORED_LEVEL, UNREACHED  # Gateways act on these at once.
+# Gateways act on these members at once.
+POD_NEWS: Final = SUPERVISORS, EXCLUDED, STORED_LEVEL, UNREACHED, LOG_ROUND
 
 
 @dataclass(frozen=True, slots=True)

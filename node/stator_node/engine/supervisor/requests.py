@@ -89,6 +89,7 @@ class SupervisorRequests:
             OperationCode.CLUSTER_CHECK: self._check,
             OperationCode.CLUSTER_HOT: self._hot,
             OperationCode.CLUSTER_FINALIZE: self._finalize,
+            OperationCode.CLUSTER_LOG_LEVEL: self._log_level,
             OperationCode.CLUSTER_UNDELETE: self._undelete,
             OperationCode.CLUSTER_PURGE: self._purge,
             OperationCode.CLUSTER_DRAIN: self._drain,
@@ -228,6 +229,12 @@ class SupervisorRequests:
     async def _finalize(self, members: Members) -> Members:
         return await self._audited("StatorFinalizeUpgrade", {}, members)
 
+    async def _log_level(self, members: Members) -> Members:
+        if members["level"] is None:
+            return await self._as_client("StatorDescribeLogLevel", {})
+        body = {"Level": members["level"], "Minutes": members["minutes"]}
+        return await self._audited("StatorUpdateLogLevel", body, members)
+
     async def _undelete(self, members: Members) -> Members:
         if not (body := _choice(members)):
             return await self._as_client("StatorListDeletedTables", {})
@@ -244,7 +251,8 @@ class SupervisorRequests:
         if WITH_AUDIT not in self._tables:
             raise NotPossible(
                 "only a supervisor with --operator-port writes to an audit: use `stator upgrade "
-                "finalize`, `stator undelete` or `stator purge`, which the gateway records"
+                "finalize`, `stator undelete`, `stator purge` or `stator log-level`, which the "
+                "gateway records"
             )
         return await self._as_client(WITH_AUDIT, members | {"operation": operation, "body": body})
 

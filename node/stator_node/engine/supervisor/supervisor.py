@@ -309,7 +309,11 @@ class Supervisor:
                 logger.error("a plan of the supervisor is not recorded: %s", error)
 
     def _follow(self, decision: Decision, began: float, *, may_idle: bool = True) -> None:
+        before = self.reasons
         self.reasons = (*decision.reasons, *stalled_deletions(self._catalog, self._view))
+        if logger.isEnabledFor(logging.DEBUG):
+            for reason in set(self.reasons).difference(before):
+                logger.debug("the planner waits: %s: %s", reason.subject, reason.text)
         self.unplaced = decision.unplaced
         self.unsplittable_keys.note(decision.unsplittable, self.level.number)
         self.lacking_copies.note(is_lacking=decision.lacks_copies)

@@ -21,6 +21,12 @@ TELEMETRY = Structure(
     },
     required=("otlpEndpoint",),
 )
+LOG_LEVELS = ("debug", "info", "warning", "error")
+LOG_LEVEL = Text(
+    "The pods' log level. Without it, info. A change restarts the pods, one by one;"
+    " `kubectl stator log-level` needs no restart.",
+    values=LOG_LEVELS,
+)
 TABLE_NAME = Text("The name of a table.", 255, 3, "^[a-zA-Z0-9_.-]+$")
 AUDIT = Structure(
     "Gateways audit management events, by default on their standard output. A change restarts"

@@ -199,6 +199,8 @@ READERS: Final[dict[str, Reader]] = {
     "StatorDescribePool": on_all("StatorDescribePool"),
     "StatorDescribeQuorumLoss": on_all("StatorDescribeQuorumLoss"),
     "StatorRecoverQuorum": on_all("StatorRecoverQuorum"),
+    "StatorDescribeLogLevel": on_all("StatorDescribeLogLevel"),
+    "StatorUpdateLogLevel": on_all("StatorUpdateLogLevel"),
     "StatorDescribeUpgrade": on_all("StatorDescribeUpgrade"),
     "StatorFinalizeUpgrade": on_all("StatorFinalizeUpgrade"),
     "StatorDescribeReplication": on_named_or_each("StatorDescribeReplication"),

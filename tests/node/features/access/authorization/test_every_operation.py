@@ -30,7 +30,7 @@ JUDGED = [each for each in OPERATIONS if each not in FREE]
 # AWS evaluates these on `*`: they list what there is, or read metrics.
 ON_STAR = re.compile(
     r"DescribeLimits|List(GlobalTables|ContributorInsights)|Stator(DescribeArchive|ExplainAccess)"
-    r"|StatorDescribePool|Stator.*Upgrade|Stator.*Quorum.*|ListBulkOperations"
+    r"|StatorDescribePool|Stator.*(Upgrade|LogLevel)|Stator.*Quorum.*|ListBulkOperations"
     r"|application-autoscaling:Describe.*|monitoring:(GetMetric.*|ListMetrics)"
     r"|monitoring:Describe(AlarmsForMetric|InsightRules)|iam:SimulateCustomPolicy"
     r"|lambda:List(EventSourceMappings|Functions)|dax:.*(Groups?|Parameters|Events)"

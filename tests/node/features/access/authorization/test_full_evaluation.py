@@ -323,6 +323,8 @@ ROWS = [
             "StatorDescribePool",
             "StatorDescribeQuorumLoss",
             "StatorRecoverQuorum",
+            "StatorDescribeLogLevel",
+            "StatorUpdateLogLevel",
             "StatorDescribeUpgrade",
             "StatorFinalizeUpgrade",
         )
