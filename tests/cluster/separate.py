@@ -110,6 +110,12 @@ class Pods:
         self.supervisor = self._process("supervisor", *words, awaited=awaited)
         return self.supervisor
 
+    def start_standby(self) -> Process:
+        """Start a further supervisor, which stands by while the first leads."""
+        seeds = "--seeds=" + ",".join(f"{self._address}:{port}" for port in self.ports.values())
+        words = ("supervisor", f"--folder={self._folder / 'standby'}", seeds, "--port=0")
+        return self._process("standby", *words, f"--cluster-id={CLUSTER_ID}")
+
     def pool(self) -> Any:
         """What the operator hears of the pool."""
         address = f"http://{self._address}:{self.operator_port}/v1/pool"

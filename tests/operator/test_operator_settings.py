@@ -19,6 +19,17 @@ def test_a_pod_says_who_and_where_it_is() -> None:
     assert settings.namespaces is None
 
 
+def test_the_log_level_comes_from_the_flag_or_else_the_environment(capsys) -> None:
+    debug = POD | {"STATOR_LOG_LEVEL": "DEBUG"}
+
+    assert parse(NEEDED, POD).log_level == "info"
+    assert parse(NEEDED, debug).log_level == "debug"
+    assert parse([*NEEDED, "--log-level=error"], debug).log_level == "error"
+    with pytest.raises(SystemExit):
+        parse(NEEDED, POD | {"STATOR_LOG_LEVEL": "loud"})
+    assert "STATOR_LOG_LEVEL, is one of debug, info" in capsys.readouterr().err
+
+
 def test_namespaces_can_be_several_and_count_once() -> None:
     words = ["--namespace=a", "--namespace=b", "--namespace=a", "--image=stator:1"]
 

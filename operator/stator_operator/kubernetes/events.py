@@ -37,10 +37,12 @@ class EventPoster:
         for each in said:
             log = logger.warning if each.type == "Warning" else logger.info
             metadata = about["metadata"]
+            # A stalled Trigger's message is its function's error, which may quote an item.
+            is_quoting = about["kind"] == "Trigger" and each.reason == "Stalled"
             log(
                 "%s %s/%s: %s %s",
                 *(about["kind"], metadata["namespace"], metadata["name"]),
-                *(each.reason, each.message),
+                *(each.reason, "(see its status)" if is_quoting else each.message),
             )
             try:
                 await self._api.create(event(about, each, self._identity, self.wall()))

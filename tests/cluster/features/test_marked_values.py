@@ -1,4 +1,4 @@
-"""After each kind of operation, no disk, log, metric or Kubernetes object shows a marked value.
+"""After each kind of operation, no disk, debug log, metric or object shows a marked value.
 
 The operator knows of a pool only what its supervisor tells it. So those answers stand for the
 statuses and Events, beside the Partition objects that are made of them here. Real objects are
@@ -31,6 +31,7 @@ from support.table_bodies import create_body
 
 SORT_KEY = "Sk9aJo3EvN7t"  # It stays readable, which shows that the search works.
 ORDERS, INDEX = {"TableName": "Orders"}, "Orders/by-status"
+DEBUG = "--log-level=debug"
 OTHER, WITNESS = "eu-west-3", "eu-north-1"
 
 
@@ -75,6 +76,7 @@ class Pool:
         stack.callback((pods := Pods(folder)).end)
         self.bucket, self.function, self.statuses = bucket, Function(stack), []
         self.folder, self.pods, self.operator = folder, pods, FakeOperator(pods.operator_port)
+        pods.environment = {"STATOR_LOG_LEVEL": "debug"}
         make_keys(keys := folder / "key")
         (folder / "archive").mkdir()
         self.flags = (
@@ -87,7 +89,7 @@ class Pool:
         linked = regions_flag(OTHER, WITNESS, **{REGION: port})
         for name in (OTHER, WITNESS):
             (folder / name).mkdir()
-            server = Stator(folder / name, f"--region={name}", linked, *self.flags)
+            server = Stator(folder / name, f"--region={name}", linked, *self.flags, DEBUG)
             stack.callback(server.kill)
             self.regions[name] = Endpoint(server.start())
         pods.options = (f"--own-region={REGION}",)
@@ -375,6 +377,7 @@ def test_nothing_shows_a_value_or_a_partition_key_after_any_operation(tmp_path, 
             for step in STEPS:
                 step(pool)
                 assert pool.showing() == [], step.__name__
+        assert "DEBUG" in pool.gateway.written and "DEBUG" in pool.pods.nodes[ZONES[0]].written
         assert [each.stop() for each in pool.pods.nodes.values()] == [0, 0, 0]
 
     assert files_showing(tmp_path, SORT_KEY) and files_showing(tmp_path, *FORMS) == []

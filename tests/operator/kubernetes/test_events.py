@@ -34,6 +34,20 @@ def test_what_is_said_twice_is_there_once() -> None:
     virtual_hosts.run(posted())
 
 
+def test_a_functions_error_is_in_the_event_but_not_in_the_log(caplog) -> None:
+    stalled = Announcement("Warning", "Stalled", "KeyError: a customer's name", "")
+
+    async def posted() -> None:
+        async with FakeApi() as server:
+            api, trigger = server.client(), pool_body() | {"kind": "Trigger"}
+            await EventPoster(api, "first", lambda: NOON).post(trigger, [stalled])
+            await api.close()
+            assert [each["note"] for each in server.of("Event")] == [stalled.message]
+
+    virtual_hosts.run(posted())
+    assert "Stalled" in caplog.text and "customer" not in caplog.text
+
+
 def test_an_event_that_cannot_be_posted_stops_nothing() -> None:
     def answers(asked: Asked) -> web.Response | None:
         return refusal(403, "Forbidden") if asked.plural == "events" else None

@@ -313,6 +313,15 @@ def test_every_pod_gets_the_threshold_of_slow_requests(seconds) -> None:
         assert settings_of(None, None, {}, variables).slow_request_seconds == seconds
 
 
+@pytest.mark.parametrize("given", [{}, {"logLevel": "debug"}])
+def test_pods_get_a_log_level_only_if_the_pool_names_one(given) -> None:
+    for workload in workloads(a_pool(**given)):
+        (container,) = workload["spec"]["template"]["spec"]["containers"]
+        variables = {each["name"]: each.get("value") for each in container["env"]}
+        assert ("STATOR_LOG_LEVEL" in variables) == bool(given)
+        assert settings_of(None, None, {}, variables).log_level == given.get("logLevel", "info")
+
+
 @pytest.mark.parametrize("given, ratio", [({}, 0.001), ({"traceSampleRatio": 0}, 0)])
 def test_telemetry_is_the_environment_of_every_pod_and_nothing_else(given, ratio) -> None:
     pushing = workloads(a_pool(telemetry={"otlpEndpoint": "http://otel:4318", **given}))

@@ -199,7 +199,9 @@ def _report(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
     named = f"stator-report-{kubectl.namespace()}-{moment}.tar.gz"
     file = settings.file or Path(named)
     missing = write_report(kubectl, file, settings.log_lines, version("stator"))
-    out.write(f"{file}: no Secrets are in it, but names of tables, pods and machines are.\n")
+    out.write(
+        f"{file}: no Secrets or items are in it, but names of tables, pods and machines are.\n"
+    )
     for each in missing:
         out.write(f"not in it: {each}\n")
 

@@ -31,6 +31,10 @@ class KubectlFailed(Exception):
         self.printed = printed  # its standard output
 
 
+class KubectlLate(KubectlFailed):
+    """kubectl was given up, because it did not end in time."""
+
+
 class Forward(NamedTuple):
     port: int  # on 127.0.0.1
     output: int  # a descriptor that must be read, and that ends with the forwarding
@@ -58,7 +62,9 @@ class Kubectl:
     def _start(self, *words: str, stderr: int | None = PIPE) -> subprocess.Popen[str]:
         command = [self._program, *self._options, *words]
         try:
-            return subprocess.Popen(command, stdout=PIPE, stderr=stderr, text=True)
+            return subprocess.Popen(
+                command, stdout=PIPE, stderr=stderr, text=True, errors="replace"
+            )
         except OSError as error:
             raise KubectlFailed(f"{self._program} cannot be run: {error.strerror}") from None
 
@@ -138,7 +144,7 @@ def _output(process: subprocess.Popen[str], verb: str, seconds: float) -> str:
             printed, complaint = process.communicate(timeout=seconds)
         except subprocess.TimeoutExpired:
             process.kill()
-            raise KubectlFailed(f"kubectl {verb} did not end in time") from None
+            raise KubectlLate(f"kubectl {verb} did not end in time") from None
     if process.returncode:
         raise KubectlFailed(complaint.strip() or f"kubectl {verb} failed", printed)
     return printed

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import json
 import tarfile
+import time
 from pathlib import Path
 
 import pytest
 
 from node.cli.kubectl import sample_pool_objects as sample
+from node.cli.kubectl.marked_reports import MARK, marked_log, marked_objects
 from node.cli.kubectl.scripted_kubectl import ScriptedKubectl
 from stator_node.cli.kubectl.kubectl import Kubectl
-from stator_node.cli.kubectl.report import KINDS, without_secrets, write_report
+from stator_node.cli.kubectl.report import KINDS, POOLS, write_report
 
 pytestmark = pytest.mark.long
 
@@ -78,22 +80,52 @@ def test_nobody_asks_for_secrets(told: ScriptedKubectl, tmp_path: Path) -> None:
     assert not any("secret" in word for word in asked)
 
 
-def test_variables_that_sound_like_secrets_lose_their_values() -> None:
-    container = {
-        "env": [
-            {"name": "AWS_SECRET_ACCESS_KEY", "value": "hush"},
-            {"name": "DB_PASSWORD", "value": "hush"},
-            {"name": "POD_IP", "value": "10.0.0.1"},
-        ]
-    }
-    annotations = {"kubectl.kubernetes.io/last-applied-configuration": "hush", "own": "stays"}
-    made = {
-        "metadata": {"annotations": annotations, "managedFields": [{}]},
-        "spec": {"containers": [container]},
-    }
+def test_no_marked_value_is_in_it(tmp_path: Path) -> None:
+    told, file = ScriptedKubectl(tmp_path), tmp_path / "report.tar.gz"
+    told.tell_items("storagepools.stator.dev", sample.pool())
+    told.tell_items("pods", *sample.pods())
+    told.tell(["exec"], json.dumps(sample.cluster()))
+    told.tell(["logs"], marked_log())
+    told.tell(["get"], json.dumps({"items": marked_objects()}))
 
-    told = without_secrets([made])
+    assert write_report(Kubectl((), str(told.program)), file, 50, "1") == []
 
-    assert "hush" not in json.dumps(told)
-    assert "10.0.0.1" in json.dumps(told)
-    assert told[0]["metadata"] == {"annotations": {"own": "stays"}}
+    contents = read(file)
+    assert [name for name, text in contents.items() if MARK in text] == []
+    assert "PutItem" in contents["logs/default-a-0/storage.previous.log"]
+    assert "Stalled" in contents["objects/triggers.json"]
+
+
+def test_an_api_server_that_hangs_costs_one_time_limit(tmp_path: Path) -> None:
+    told, file = ScriptedKubectl(tmp_path), tmp_path / "report.tar.gz"
+    told.tell(["get"], None)
+    began = time.monotonic()
+
+    missing = write_report(Kubectl((), str(told.program)), file, 50, "1", seconds=1)
+
+    assert time.monotonic() - began < len(KINDS) / 2
+    assert len(missing) == len(KINDS) + 1
+    assert f"{POOLS}: kubectl get did not end in time" in read(file)["missing.txt"]
+
+
+def test_what_hangs_or_answers_in_part_is_named_and_the_rest_is_there(tmp_path: Path) -> None:
+    told, file = ScriptedKubectl(tmp_path), tmp_path / "report.tar.gz"
+    told.tell_items("storagepools.stator.dev", sample.pool())
+    told.tell_items("pods", *sample.pods())
+    told.tell(["get", "events"], '{"items": [{"kind"')
+    told.tell(["get"], '{"items": []}')
+    told.tell(["exec"], None)
+    told.tell(["logs", "default-b-0"], None)
+    told.tell(["logs"], "a line\n")
+
+    missing = write_report(Kubectl((), str(told.program)), file, 50, "1", seconds=3)
+
+    assert missing == [
+        "logs/default-b-0/storage.log: kubectl logs did not end in time",
+        "objects/events.json: the answer is incomplete or unreadable (JSONDecodeError)",
+        (
+            "the nodes and partitions of pool default: default-supervisor-0: kubectl exec did not end"
+            " in time"
+        ),
+    ]
+    assert {"logs/default-a-0/storage.log", "pools/default.txt"} <= read(file).keys()
