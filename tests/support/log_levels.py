@@ -9,6 +9,7 @@ from stator_node.telemetry.log_level import LogLevel
 @contextmanager
 def own_log_level():
     before, level = logging.getLogger().level, LogLevel()
+    logging.disable(logging.NOTSET)  # `stator cluster` disables logs in the process that runs it.
     try:
         yield level
     finally:

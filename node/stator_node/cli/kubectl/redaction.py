@@ -34,6 +34,8 @@ _LOG_LINE: Final = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3} [A-Z]+ ([\w
 _OF_FUNCTIONS: Final = "stator_node.features.triggers.local_functions."
 _FRAME: Final = re.compile(r'[ |+]*(File "[^"]+", line \d+|(Exception Group )?Traceback \(most)')
 _SOURCE: Final = re.compile(r"( *\| )?( {4,}[^ |]|  \[Previous line)")  # below a frame
+# An exception that was never raised, such as the cause of another, has no frames above it.
+_UNRAISED: Final = re.compile(r" *\| |(\w+(\.\w+)+|\w*(Error|Exception)\w*): ")
 _EXCEPTION: Final = re.compile(r"[ |]*[A-Za-z_][\w.]*(?=: |$)")
 
 
@@ -98,12 +100,18 @@ def _redacted_lines(lines: list[str]) -> Iterator[str]:
         elif _FRAME.match(line):
             is_in_frames, is_in_message = True, False
             yield line
-        elif is_in_frames and not _SOURCE.match(line):
+        elif not is_in_message and _begins_exception(line, is_in_frames=is_in_frames):
             is_in_frames, is_in_message = False, True
             kind = _EXCEPTION.match(line)
             yield LEFT_OUT if kind is None else f"{kind[0]}: {LEFT_OUT}"
         elif not is_in_message:
             yield _USER_IN_URL.sub("", line)
+
+
+def _begins_exception(line: str, *, is_in_frames: bool) -> bool:
+    if is_in_frames:
+        return _SOURCE.match(line) is None
+    return _UNRAISED.match(line) is not None
 
 
 def _redacted_record(line: str) -> str:
