@@ -2,17 +2,35 @@
 
 import asyncio
 import logging
+from contextlib import contextmanager
 
 import pytest
 
 from stator_node.cli.commands import parse
 from stator_node.processes.local_zones import telemetry_flags
-from stator_node.telemetry.log_level import LINES_AT_ONCE, LINES_PER_SECOND, RESET, DebugRate
+from stator_node.telemetry.log_level import (
+    LINES_AT_ONCE,
+    LINES_PER_SECOND,
+    RESET,
+    DebugRate,
+    LogLevel,
+)
 from stator_node.telemetry.settings import settings_of
 from support import virtual_time
-from support.log_levels import own_log_level
 
 OWN = logging.getLogger("stator_node.some")
+
+
+@contextmanager
+def own_log_level():
+    """Afterwards the loggers are as they were."""
+    before, level = logging.getLogger().level, LogLevel()
+    logging.disable(logging.NOTSET)  # `stator cluster` disables logs in the process that runs it.
+    try:
+        yield level
+    finally:
+        level.start_at("info")
+        logging.getLogger().setLevel(before)
 
 
 def test_an_override_ends_by_itself_and_neither_a_repeat_nor_an_older_one_counts(caplog):

@@ -124,8 +124,8 @@ def test_what_hangs_or_answers_in_part_is_named_and_the_rest_is_there(tmp_path: 
         "logs/default-b-0/storage.log: kubectl logs did not end in time",
         "objects/events.json: the answer is incomplete or unreadable (JSONDecodeError)",
         (
-            "the nodes and partitions of pool default: default-supervisor-0: kubectl exec did not end"
-            " in time"
+            "the nodes and partitions of pool default: default-supervisor-0: kubectl exec"
+            " did not end in time"
         ),
     ]
     assert {"logs/default-a-0/storage.log", "pools/default.txt"} <= read(file).keys()
