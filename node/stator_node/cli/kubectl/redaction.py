@@ -47,7 +47,7 @@ def without_secrets(made: Any) -> Any:
         return [without_secrets(each) for each in made]
     if not isinstance(made, dict):
         return made
-    result = {
+    result: dict[str, Any] = {
         name: LEFT_OUT if _LEADING_KEYS.match(name) else without_secrets(each)
         for name, each in made.items()
     }
