@@ -39,11 +39,12 @@ def main() -> None:
 def write(figures: Figures, folder: Path) -> None:
     parts = (f"{json.dumps(name)}: {json.dumps(part)}" for name, part in figures.items())
     shapes, soaks = shapes_table(read_shapes(ROOT / SHAPES)), soak_table(results_in(ROOT / SOAKS))
+    summary = account(figures)
     texts = {
         FIGURES: "{\n" + ",\n".join(parts) + "\n}\n",
-        "docs/performance.md": page(figures, account(figures, ""), shapes, soaks),
+        "docs/performance.md": page(figures, summary, shapes, soaks),
         "docs/performance.svg": picture(figures["speed"]["servers"], figures["origin"]["clients"]),
-        README: with_blocks(README, {"summary": account(figures, "docs/")}),
+        README: with_blocks(README, {"summary": summary.replace("](", "](docs/")}),
         SIZING: with_blocks(SIZING, sizing(figures)),
         BILL: with_blocks(BILL, bill(figures)),
         BUILDS: with_blocks(BUILDS, builds(figures)),

@@ -16,8 +16,8 @@ SATURATED = "three zones, PutItem, {clients} clients, compared with etcd"
 REQUESTS = {"write": "PutItem", "read": "strong GetItem"}
 
 
-def account(figures: Figures, docs: str) -> str:
-    """`docs` is the path from the page that shows the account to the manual's directory."""
+def account(figures: Figures) -> str:
+    """Return the text, with links that are relative to the manual's directory."""
     template = Path(__file__).with_name("account.template").read_text(encoding="utf-8")
     origin, versions = figures["origin"], versions_of(figures["bill"])
     write, read = request_milliseconds(sized(versions[THIS].measured, EXAMPLE))
@@ -26,7 +26,6 @@ def account(figures: Figures, docs: str) -> str:
     return Template(template.strip()).substitute(
         origin,
         **_latencies_and_losses(figures["release"]["lines"]),
-        docs=docs,
         write_cpu=milliseconds(write),
         read_cpu=milliseconds(read),
         saturated_share=f"{sum(saturated) / 1000 / write * 100:.0f} %",
@@ -39,7 +38,8 @@ def account(figures: Figures, docs: str) -> str:
 
 def _latencies_and_losses(lines: Figures) -> dict[str, str]:
     """The comparison with the last release is the run that has production's latencies."""
-    texts, ratios = {}, []
+    texts: dict[str, str] = {}
+    ratios: list[float] = []
     for name, request in REQUESTS.items():
         alone = lines[f"one client's {request}, p50"]
         texts[f"{name}_rate"], loaded = _line(lines, rf"{request} at ([\d,]+) a second, p99")
