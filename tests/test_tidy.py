@@ -25,8 +25,8 @@ from stator_operator.resources import custom_resources
 
 ROOT = Path(__file__).resolve().parent.parent
 PRODUCT = ("core", "node", "operator")
-SOURCES = (*PRODUCT, "tests", "benchmarks", "compiling")
-GENERATED = "node/stator_node/api/generated/"
+SOURCES = (*PRODUCT, "tests", "benchmarks", "compiling", "proto")
+GENERATED = ("node/stator_node/api/generated/", "node/stator_node/client/types.py")
 # The only files that are no text. tests/released/test_folders.py looks into the archives.
 PACKED = re.compile(r"tests/released/\w+/[\w-]+\.tar\.gz|docs/console/items\.png")
 
@@ -34,11 +34,6 @@ LINE_COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 70  # docstring not counted; 50 is the aim
 FILE_LINES_MAX = 600  # 400 is the aim
 FOLDER_FILES_MAX = 25
-
-# Modules that the product neither imports nor runs, and who imports them.
-IMPORTED_FROM_OUTSIDE = {
-    "stator_node.client": "users",
-}
 
 BANNED_FILE_NAMES = {"utils", "util", "helpers", "helper", "common", "manager", "misc", "base"}
 # A word that says little -> what to say instead.
@@ -370,7 +365,7 @@ def test_no_module_is_dead() -> None:
     by_name |= {protocols.module_of(each).__name__ for each in protocols.BY_SCHEME.values()}
     by_name |= {each.__name__ for each in VIEWS}
 
-    assert dead - by_name - entry_points() == set(IMPORTED_FROM_OUTSIDE)
+    assert dead - by_name - entry_points() == set()
 
 
 def test_the_scripts_in_strings_import_what_is_there() -> None:

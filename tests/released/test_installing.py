@@ -75,6 +75,8 @@ def test_it_serves_when_installed_as_the_readme_says(way, tmp_path):
     run([programs / "kubectl-stator", "--help"], tmp_path)
     client = "import stator_node.client as it; print(it.__file__)"
     assert run([programs / "python", "-c", client], tmp_path).startswith(str(programs.parent))
+    (package,) = programs.parent.glob("lib/*/site-packages/stator_node")
+    assert (package / "py.typed").exists() and (package / "client/types.py").exists()
     refused = subprocess.run(
         [programs / "stator-operator", "--help"], capture_output=True, text=True, check=False
     )

@@ -1,7 +1,7 @@
 """The operations of proto/stator/v1/data.proto, and where it differs from DynamoDB's JSON.
 
 `OPERATIONS` is read from the contract, so a new call there is served by `calls.py` and known to
-`client.py` without a line here.
+the client without a line here.
 """
 
 from __future__ import annotations
@@ -42,9 +42,28 @@ ALWAYS_PRESENT: dict[str, dict[str, type]] = {
     "DeleteRequest": {"Key": dict},
 }
 
+# A value that contains itself has a path of hundreds of steps.
+PATH_CHARACTERS_MAX = 300
+
 
 class NotInContract(ValueError):
-    """A dict holds what the gRPC contract cannot say. The text names the message and the member."""
+    """A request has a member or a value that the gRPC contract has no place for.
+
+    The text begins with the path of that value, such as `PutItemRequest.Item['Year'].N`.
+    """
+
+    _path = ""
+
+    def under(self, step: str) -> NotInContract:
+        """Put the step that led to the wrong value in front of its path, and return this error."""
+        self._path = step + self._path
+        return self
+
+    def __str__(self) -> str:
+        path = self._path
+        if len(path) > PATH_CHARACTERS_MAX:
+            path = f"{path[: PATH_CHARACTERS_MAX // 2]}…{path[-PATH_CHARACTERS_MAX // 2 :]}"
+        return f"{path}: {super().__str__()}" if path else super().__str__()
 
 
 @dataclass(frozen=True, slots=True)

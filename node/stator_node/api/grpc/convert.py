@@ -1,7 +1,7 @@
 """Converts between the messages of proto/stator/v1/data.proto and DynamoDB's JSON.
 
 In and out: a message of the contract and a dict of DynamoDB's members. Called by `calls.py` with
-`JSON` (binary as base64, moments as seconds: what the core reads and writes) and by `client.py`
+`JSON` (binary as base64, moments as seconds: what the core reads and writes) and by the client
 with `PYTHON` (bytes and datetimes: what boto3's users know). What must hold: a dict that the
 contract can say returns unchanged; only an absent member and an empty list or map look alike, for
 protobuf has no word for the difference, and items, keys and values are wrapped where it matters.
@@ -12,13 +12,14 @@ plans below are compiled from its descriptors once, on first use. Their leaves a
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from google.protobuf.descriptor import Descriptor, EnumDescriptor, FieldDescriptor
 from google.protobuf.message import Message
 
+from stator_node.api.grpc import wrong_values
 from stator_node.api.grpc.contract import ALWAYS_PRESENT, TRANSPARENT, NotInContract
 from stator_node.api.grpc.values import (
     VALUES_UNBOUNDED,
@@ -32,12 +33,18 @@ from stator_node.api.grpc.values import (
     set_timestamp_from_datetime,
     set_timestamp_from_seconds,
 )
+from stator_node.api.grpc.wrong_values import REFUSALS, Form, at_index, at_key, at_member
 
 Put = Callable[[Message, Any], None]  # a value into its member of a message
 Take = Callable[[Any], Any]  # what a member of a message holds, as DynamoDB's JSON has it
 
-# What protobuf and Python raise for a value of a wrong type, of no choice, too large or too deep.
-REFUSED_BY_PROTOBUF = (TypeError, ValueError, AttributeError, OverflowError, RecursionError)
+FORM_OF_SCALAR = {
+    FieldDescriptor.TYPE_STRING: wrong_values.STRING,
+    FieldDescriptor.TYPE_BOOL: wrong_values.BOOLEAN,
+    FieldDescriptor.TYPE_INT32: Form("an int of 32 bits"),
+    FieldDescriptor.TYPE_INT64: Form("an int of 64 bits"),
+    FieldDescriptor.TYPE_DOUBLE: Form("a float"),
+}
 
 
 @dataclass(slots=True)
@@ -75,10 +82,17 @@ class Converter:
 
     # ------------------------------------------------------------------------------- the two ways
 
-    def into_message(self, message: Message, members: dict[str, Any]) -> None:
-        """Fill an empty message. Raises NotInContract for what it cannot hold."""
+    def into_message(self, message: Message, members: Mapping[str, Any]) -> None:
+        """Fill an empty message. Raises NotInContract, with a path, for what it cannot hold."""
+        try:
+            self._into_members(message, members)
+        except NotInContract as error:
+            error.under(message.DESCRIPTOR.name)
+            raise
+
+    def _into_members(self, message: Message, members: Mapping[str, Any]) -> None:
         plan = self._plan(message.DESCRIPTOR)
-        if not isinstance(members, dict):
+        if not isinstance(members, dict) and not isinstance(members, Mapping):
             raise NotInContract(f"{plan.name} must be a dict, not {type(members).__name__}")
         for name, value in members.items():
             put = plan.put.get(name)
@@ -87,10 +101,8 @@ class Converter:
             if put is not None:
                 try:
                     put(message, value)
-                except NotInContract:
-                    raise
-                except REFUSED_BY_PROTOBUF as error:
-                    raise NotInContract(f"{plan.name}.{name}: {error}") from error
+                except REFUSALS as error:
+                    raise at_member(error, name, value, _form(message, name)) from None
             elif self._strict:
                 known = ", ".join(plan.put)
                 raise NotInContract(f"{plan.name} has no member {name!r}, only: {known}")
@@ -135,7 +147,7 @@ class Converter:
     def _put(self, member: FieldDescriptor) -> Put:
         """How a value gets into this member of its message."""
         name = member.name
-        if _is_map(member):
+        if is_map(member):
             value_field = member.message_type.fields_by_name["value"]
             if value_field.message_type is None:
                 return lambda message, value: getattr(message, name).update(value)
@@ -153,7 +165,7 @@ class Converter:
         return lambda message, value: setattr(message, name, value)
 
     def _put_enum(self, name: str, enum: EnumDescriptor) -> Put:
-        numbers = {text: number for number, text in _enum_names(enum).items()}
+        numbers = {text: number for number, text in enum_names(enum).items()}
 
         def put(message: Message, text: str) -> None:
             number = numbers.get(text)
@@ -177,7 +189,7 @@ class Converter:
         return counted
 
     def _take_uncounted(self, member: FieldDescriptor) -> Take:
-        if _is_map(member):
+        if is_map(member):
             value_field = member.message_type.fields_by_name["value"]
             if value_field.message_type is None:
                 return dict
@@ -191,7 +203,7 @@ class Converter:
         if member.is_repeated:
             return list
         if member.enum_type is not None:
-            names = _enum_names(member.enum_type)
+            names = enum_names(member.enum_type)
             # A number outside the set goes on as text, so that the core refuses it with DynamoDB's
             # own words; UNSPECIFIED is an absent member.
             return lambda number: names.get(number, str(number) if number else None)
@@ -208,7 +220,7 @@ class Converter:
             case name if name in TRANSPARENT:
                 return self._put(descriptor.fields[0])
             case _:
-                return self.into_message
+                return self._into_members
 
     def _read(self, descriptor: Descriptor) -> Take:
         match descriptor.name:
@@ -225,14 +237,14 @@ class Converter:
                 return self.from_message
 
 
-def _is_map(member: FieldDescriptor) -> bool:
+def is_map(member: FieldDescriptor) -> bool:
     kind = member.message_type
     return kind is not None and bool(kind.GetOptions().map_entry)
 
 
 def _holds_values(member: FieldDescriptor) -> bool:
     """Whether it is a list or map of attribute values, which count themselves."""
-    held = member.message_type.fields_by_name["value"] if _is_map(member) else member
+    held = member.message_type.fields_by_name["value"] if is_map(member) else member
     return held.message_type is not None and held.message_type.name == "AttributeValue"
 
 
@@ -243,15 +255,38 @@ def _fill_one(message: Message, value: Any, fill: Put) -> None:
 
 def _fill_list(messages: Any, values: list[Any], fill: Put) -> None:
     for value in sequence(values):
-        fill(messages.add(), value)
+        try:
+            fill(messages.add(), value)
+        except REFUSALS as error:
+            raise at_index(error, len(messages) - 1, value) from None
 
 
 def _fill_map(messages: Any, values: dict[str, Any], fill: Put) -> None:
     for name, value in values.items():
-        fill(messages[name], value)
+        try:
+            fill(messages[name], value)
+        except REFUSALS as error:
+            # Of the maps' values, only lists are not checked for their type before they are used.
+            raise at_key(error, name, value, wrong_values.LIST) from None
 
 
-def _enum_names(enum: EnumDescriptor) -> dict[int, str]:
+def _form(message: Message, name: str) -> Form:
+    """Return what the value of a member must be."""
+    member = next(each for each in message.DESCRIPTOR.fields if each.json_name == name)
+    if is_map(member):
+        holds_strings = member.message_type.fields_by_name["value"].message_type is None
+        return wrong_values.STRINGS_BY_NAME if holds_strings else wrong_values.DICT
+    if member.is_repeated:
+        holds_strings = member.type == FieldDescriptor.TYPE_STRING
+        return wrong_values.STRINGS if holds_strings else wrong_values.LIST
+    if member.enum_type is not None:
+        return Form(f"one of {', '.join(enum_names(member.enum_type).values())}")
+    if member.message_type is not None and member.message_type.name == "Timestamp":
+        return wrong_values.MOMENT
+    return FORM_OF_SCALAR.get(member.type, wrong_values.DICT)
+
+
+def enum_names(enum: EnumDescriptor) -> dict[int, str]:
     """DynamoDB's names by number, without UNSPECIFIED and the prefix that protobuf asks for."""
     prefix = enum.values_by_number[0].name.removesuffix("UNSPECIFIED")
     return {value.number: value.name.removeprefix(prefix) for value in enum.values if value.number}

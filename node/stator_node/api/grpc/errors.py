@@ -1,7 +1,7 @@
 """DynamoDB's errors as gRPC statuses, and back.
 
 `calls.py` packs what the core raised into a status code, a text and a serialized
-google.rpc.Status; `client.py` unpacks them into the same exception. What must hold: every error
+google.rpc.Status; the client unpacks them into the same exception. What must hold: every error
 class has a row in STATUS_OF, and a packed error is never larger than the asker can receive, since
 gRPC carries it as a header and breaks the call when a header is too large.
 """
@@ -27,7 +27,7 @@ ERROR_BYTES_MAX = "x-stator-error-bytes-max"  # request metadata: how large a de
 TEXT_BYTES_MAX = 512
 DETAIL_BYTES_DEFAULT = 4_096
 # What a client may ask for: twice the 4 MB of a transaction's items. As a message an item is
-# larger, at most 4.5 times (a map of small values; see client.py). gRPC's headers end at 16 MB.
+# larger, at most 4.5 times (a map of small values; see the client). gRPC's headers end at 16 MB.
 DETAIL_BYTES_CEILING = 8_388_608
 ITEM_FRAME_BYTES = 8  # at most: an item's tag and length, and what its holder's length grows by
 

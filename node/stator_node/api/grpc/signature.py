@@ -1,7 +1,7 @@
 """Signs and verifies gRPC requests: three metadata entries, one HMAC over the request's bytes.
 
 Arrives: the method, the serialized request and the metadata. Leaves: the access key that signed it.
-`client.py` signs, `calls.py` verifies. The scheme, and why it is not SigV4, is written down in
+The client signs, `calls.py` verifies. The scheme, and why it is not SigV4, is written down in
 docs/design/network.md. Whoever ports it to another language needs only
 `string_to_sign` and the names below:
 

@@ -9,13 +9,22 @@ from __future__ import annotations
 import base64
 import binascii
 import datetime as dt
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from stator_node.api.grpc.contract import NotInContract
+from stator_node.api.grpc.wrong_values import (
+    OF_ATTRIBUTE_TYPE,
+    REFUSALS,
+    at_index,
+    at_key,
+    at_member,
+    untyped,
+)
 
 EPOCH = dt.datetime(1970, 1, 1, tzinfo=dt.UTC)
 VALUES_UNBOUNDED = 1 << 62  # of messages that are our own
+TYPES = ", ".join(OF_ATTRIBUTE_TYPE)
 
 
 class TooManyValues(Exception):
@@ -42,37 +51,48 @@ class AttributeValues:
     def into_value(self, message: Any, value: dict[str, Any]) -> None:
         """Fill an AttributeValue from `{"S": "a"}` and its like."""
         if not isinstance(value, dict):
-            raise NotInContract(f"an attribute value must be a dict, not {type(value).__name__}")
+            raise untyped(value)
         for kind, content in value.items():
             if content is None:
                 continue
-            match kind:
-                case "S":
-                    message.s = content
-                case "N":
-                    message.n = content
-                case "M":
-                    self.into_map(message.m, content)
-                case "L":
-                    message.l.SetInParent()
-                    for element in sequence(content):
-                        self.into_value(message.l.values.add(), element)
-                case "BOOL":
-                    message.bool = content
-                case "NULL":
-                    message.null = content
-                case "B":
-                    message.b = self._binary_in(content)
-                case "SS" | "NS":
-                    members = message.ss if kind == "SS" else message.ns
-                    members.SetInParent()
-                    members.values.extend(sequence(content))
-                case "BS":
-                    message.bs.SetInParent()
-                    for element in sequence(content):
-                        message.bs.values.append(self._binary_in(element))
-                case _:
-                    raise NotInContract(f"AttributeValue has no member {kind!r}")
+            try:
+                match kind:
+                    case "S":
+                        message.s = content
+                    case "N":
+                        message.n = content
+                    case "M":
+                        self.into_map(message.m, content)
+                    case "L":
+                        message.l.SetInParent()
+                        for element in sequence(content):
+                            try:
+                                self.into_value(message.l.values.add(), element)
+                            except REFUSALS as error:
+                                raise at_index(error, len(message.l.values) - 1, element) from None
+                    case "BOOL":
+                        message.bool = content
+                    case "NULL":
+                        message.null = content
+                    case "B":
+                        message.b = self._binary_in(content)
+                    case "SS" | "NS":
+                        members = message.ss if kind == "SS" else message.ns
+                        members.SetInParent()
+                        members.values.extend(sequence(content))
+                    case "BS":
+                        message.bs.SetInParent()
+                        for element in sequence(content):
+                            try:
+                                message.bs.values.append(self._binary_in(element))
+                            except REFUSALS as error:
+                                raise at_index(error, len(message.bs.values), element) from None
+                    case _:
+                        raise NotInContract(f"AttributeValue has no member {kind!r}, only: {TYPES}")
+            except REFUSALS as error:
+                if kind not in OF_ATTRIBUTE_TYPE:
+                    raise
+                raise at_member(error, kind, content, OF_ATTRIBUTE_TYPE[kind]) from None
         if self._strict and len(value) > 1:
             raise NotInContract(f"AttributeValue takes one member, not {', '.join(value)}")
 
@@ -105,13 +125,16 @@ class AttributeValues:
             case _:
                 return {}
 
-    def into_map(self, message: Any, item: dict[str, Any]) -> None:
-        if not isinstance(item, dict):
+    def into_map(self, message: Any, item: Mapping[str, Any]) -> None:
+        if not isinstance(item, dict) and not isinstance(item, Mapping):  # The first is quicker.
             raise NotInContract(f"a map of attributes must be a dict, not {type(item).__name__}")
         message.SetInParent()  # An empty item is not an absent one.
         attributes = message.attributes
         for name, value in item.items():
-            self.into_value(attributes[name], value)
+            try:
+                self.into_value(attributes[name], value)
+            except REFUSALS as error:
+                raise at_key(error, name, value) from None
 
     def from_map(self, message: Any) -> dict[str, Any]:
         return {name: self.from_value(value) for name, value in message.attributes.items()}

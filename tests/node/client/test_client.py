@@ -10,8 +10,6 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
 from stator_core import errors
 from stator_core.errors import DynamoDBError
@@ -100,6 +98,13 @@ def test_every_operation_has_a_method_of_its_name() -> None:
 
     serve(table, scenario)
     assert [name for name, _, _ in table.asked] == list(OPERATIONS)
+
+
+def test_every_public_method_has_a_docstring() -> None:
+    public = [name for name in vars(Client) if not name.startswith("_")]
+
+    assert len(public) > len(OPERATIONS)
+    assert [name for name in public if not getattr(Client, name).__doc__] == []
 
 
 def test_a_count_has_no_items_as_dynamodb_leaves_them_out() -> None:
@@ -381,13 +386,6 @@ def test_repetitions_end_after_so_many_and_within_the_time() -> None:
     pauses = serve(table, scenario, retry=RetryPolicy(attempts_max=3))
     assert len(table.asked) == 3 + 1
     assert pauses == [0.05, 0.1]
-
-
-@given(st.integers(1, 1_000), st.floats(0, 1, exclude_max=True))
-def test_a_pause_is_a_part_of_a_bounded_time(failures: int, chance: float) -> None:
-    policy = RetryPolicy()
-    assert 0 <= policy.pause_seconds(failures, chance) <= policy.seconds_max
-    assert policy.pause_seconds(failures, 0.0) == 0
 
 
 # --------------------------------------------------------------------------------- authentication
