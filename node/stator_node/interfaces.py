@@ -134,7 +134,9 @@ RegionListener = Callable[[str, Any], Awaitable[dict[str, Any]]]
 RefusalCallback = Callable[[str, dict[str, Any], BaseException], None]
 
 
-def ignore_refusal(operation: str, body: dict[str, Any], error: BaseException) -> None:
+def ignore_refusal(
+    operation: str, body: dict[str, Any], error: BaseException, caller: Caller | None = None
+) -> None:
     """A `RefusalCallback` for where nothing is counted."""
 
 

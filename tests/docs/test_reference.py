@@ -155,6 +155,7 @@ PLUGIN = {
     "status": ["status"],
     "partitions": ["partitions"],
     "backups": ["backups"],
+    "callers": ["callers"],
     "hot": ["hot"],
     "drain": ["drain", "p"],
     "replace": ["replace", "p"],

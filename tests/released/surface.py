@@ -56,7 +56,7 @@ OWN_OPERATIONS = (
     *("StatorExplainAccess", "StatorRestoreAll", "StatorDescribeOwners", "StatorDescribePool"),
     *("StatorCancelExport", "StatorCancelImport", "StatorCancelRehearsal", "StatorListTriggers"),
     *("StatorListDeadLetters", "StatorRedriveDeadLetters", "StatorDeleteDeadLetters"),
-    *("StatorCheckTable", "StatorDescribeChecks"),
+    *("StatorCheckTable", "StatorDescribeChecks", "StatorListCallers"),
     *("StatorDescribeQuorumLoss", "StatorRecoverQuorum"),
     *("StatorDescribeUpgrade", "StatorFinalizeUpgrade"),
     *("StatorDescribeLogLevel", "StatorUpdateLogLevel"),

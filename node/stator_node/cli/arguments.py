@@ -328,6 +328,7 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
     actions.add_parser("status", help="show nodes and partitions: leaders, zones, lag, sizes")
     backups = actions.add_parser("backups", help="list what can be restored from the archive")
     backups.add_argument("subject", nargs="?", metavar="TABLE", help="show only this table")
+    usage.add_caller_ranking(actions.add_parser("callers", help=usage.CALLERS_PURPOSE))
     usage.add_ranking(actions.add_parser("hot", help=usage.HOT_PURPOSE))
     drain = actions.add_parser("drain", help="move leaders and replicas off a node")
     drain.add_argument("node", metavar="NODE", help=NODE_NAMES)

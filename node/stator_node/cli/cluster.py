@@ -28,7 +28,7 @@ from stator_node.cli.quorum_recovery import dialogue
 from stator_node.cli.settings import ClusterSettings
 from stator_node.cli.supervisor_link import ANSWER_SECONDS_MAX, NotDone, request
 from stator_node.cli.upgrade.actions import finalized
-from stator_node.cli.usage.listing import hot_listing
+from stator_node.cli.usage.listing import callers_listing, hot_listing
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answer
@@ -119,6 +119,7 @@ def _status(settings: ClusterSettings, answer: Any) -> str:
 ACTIONS = {
     "status": Action(OperationCode.CLUSTER_STATUS, _status),
     "backups": Action(OperationCode.CLUSTER_BACKUPS, lambda _, answer: full_listing(answer)),
+    "callers": Action(OperationCode.CLUSTER_CALLERS, lambda _, answer: callers_listing(answer)),
     "hot": Action(OperationCode.CLUSTER_HOT, lambda _, answer: hot_listing(answer)),
     "finalize": Action(OperationCode.CLUSTER_FINALIZE, lambda _, answer: finalized(answer)),
     "log-level": Action(OperationCode.CLUSTER_LOG_LEVEL, lambda _, it: levels_listing(it)),

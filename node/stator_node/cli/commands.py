@@ -120,6 +120,7 @@ TASKS: dict[str, dict[str, Command | str]] = {
     },
     "see whether it is well, and find out why not": {
         "status": "stator_node.cli.status.arguments:STATUS",
+        "callers": "stator_node.cli.usage.arguments:CALLERS",
         "hot": "stator_node.cli.usage.arguments:HOT",
         "log-level": "stator_node.cli.log_level.arguments:LOG_LEVEL",
         "access": "stator_node.cli.access.arguments:ACCESS",

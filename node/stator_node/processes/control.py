@@ -16,7 +16,7 @@ from stator_node.engine.routing.leaderless_tables import NEWER_ACCESS, newer_acc
 from stator_node.engine.supervisor import recoveries
 from stator_node.engine.supervisor.deleted_tables import is_half_created
 from stator_node.engine.supervisor.pool_problems import of_ended_nodes
-from stator_node.engine.supervisor.requests import SupervisorRequests
+from stator_node.engine.supervisor.requests import AWAIT_QUESTION, SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.engine.system_partition.leadership import Leadership
@@ -95,8 +95,10 @@ def cluster_control(
         for operations in (role.operations, role.internal)
     )
     of_clients |= life.answered_when_done(of_clients)
-    # These two skip the confirmation. Counts are no record, and must not be sent twice.
+    # These skip the confirmation. Counts are no record, and must not be sent twice.
     internal[PUSH_DELTAS] = role.internal[PUSH_DELTAS]
+    internal[AWAIT_QUESTION] = role.internal[AWAIT_QUESTION]
+    of_clients["StatorListCallers"] = role.operations["StatorListCallers"]
     # The pool's state is no record either, and is wanted most while the control store is away.
     of_clients["StatorDescribePool"] = role.operations["StatorDescribePool"]
     # The status has the checks, which must be able to say that they wait for the control store.

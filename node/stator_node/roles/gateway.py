@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from stator_core.exposition import Family, one
 from stator_core.model.tables.table import Table
+from stator_node.engine.operations.caller_counts import CallerCounts
 from stator_node.engine.operations.request_metrics import CountedExecutor
 from stator_node.engine.usage.deltas import Sources
-from stator_node.interfaces import ApiOperation, Clock, Executor, RefusalCallback, ignore_refusal
+from stator_node.interfaces import ApiOperation, Caller, Clock, Executor, ignore_refusal
 from stator_node.pending import Pending
 from stator_node.problems import Problems
 from stator_node.roles.role import Role
@@ -69,6 +70,18 @@ class KnownTables(Protocol):
         """Raise ServiceUnavailable while a table that is not among `tables` may exist."""
 
 
+class TurnedAway(Protocol):
+    """A `RefusalCallback` that also takes the caller, if the request was authenticated."""
+
+    def __call__(
+        self,
+        operation: str,
+        body: dict[str, Any],
+        error: BaseException,
+        caller: Caller | None = None,
+    ) -> None: ...
+
+
 class RequestQueue(Protocol):
     """Where requests wait before they are begun: `http/admission.py`, `throttling/fairness.py`."""
 
@@ -103,6 +116,7 @@ class ControlLink:
 
 class GatewayRole(Role):
     front: Executor  # what the servers ask, once it has started
+    callers: CallerCounts  # there once the stages are assembled
 
     def __init__(
         self,
@@ -122,7 +136,7 @@ class GatewayRole(Role):
         self.operations = dict(operations)
         self.sources = sources
         self.clock = clock
-        self.turned_away: RefusalCallback = ignore_refusal
+        self.turned_away: TurnedAway = ignore_refusal
         # Brings the supervisor's policies and tags of some tables into `known`, where that may lag.
         self.refresh_access: Callable[[list[Table]], Awaitable[None]] | None = None
         # Brings new tables into `known`, likewise.
@@ -164,4 +178,5 @@ class GatewayRole(Role):
         self.sources.add_samples(counted.samples)
         self.add_metrics(counted.families)
         self.turned_away, self.answered = counted.turned_away, counted.answered
+        self.callers = counted.callers
         return counted

@@ -62,6 +62,25 @@ def test_a_table_is_made_written_read_and_deleted(pods: Pods) -> None:
     client.close()
 
 
+def test_the_callers_of_all_gateways_are_added_up_and_a_lost_gateway_is_named(pods: Pods) -> None:
+    _, asked = start(pods)
+    other = pods.start_gateway()
+    with closing(client_of(asked)) as one, closing(client_of(other)) as two:
+        create_music(one)
+        for client in (one, two, two):
+            put(client, "a")
+
+    def puts(answered: int) -> tuple[list[int], int] | None:
+        answer = Endpoint(asked.url, {}).call("StatorListCallers", {"TableName": "Music"})
+        counts = [each["Requests"] for each in answer["Callers"] if each["Operation"] == "PutItem"]
+        is_due = answer["AnsweredGatewayCount"] == answered
+        return (counts, len(answer["UnansweredGateways"])) if is_due else None
+
+    assert wait_for(lambda: puts(2), "both gateways") == ([3], 0)
+    other.kill()
+    assert puts(1) == ([1], 1)
+
+
 def _a_policy_reaches(elsewhere: Connection, client: Any) -> None:
     of = {"ResourceArn": client.describe_table(TableName="Music")["Table"]["TableArn"]}
     scan = lambda: elsewhere.call("Scan", {"TableName": "Music"}).error

@@ -115,6 +115,15 @@ def test_the_command_prints_them_as_text(server):
     assert "Table: Art not found" in stator(server, *words, "Art")[1]
 
 
+def test_the_busiest_caller_is_listed_with_its_table_and_operation(server):
+    words = ("cluster", "callers") if server.zones == "3" else ("callers",)
+
+    rows = json.loads(stator(server, *words, "Music", "--json")[1])["Callers"]
+
+    assert [each["Requests"] for each in rows if each["Operation"] == "PutItem"] == [20]
+    assert "Table: Art not found" in stator(server, *words, "Art")[1]
+
+
 def test_the_most_throttled_key_has_every_refusal(server):
     client, refusals = server.client, 0
     units = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1}

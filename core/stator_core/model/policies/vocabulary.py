@@ -20,7 +20,7 @@ _OWN: Final = """
     StatorDeleteDeadLetters StatorEstimateCost StatorListDeadLetters StatorListTriggers
     StatorDescribePool StatorRedriveDeadLetters StatorDescribeUpgrade StatorFinalizeUpgrade
     StatorExplainAccess StatorListArchive StatorListConflicts StatorListHotKeys StatorRehearse
-    StatorRestore StatorRestoreAll StatorUpdateReplication StatorDescribeOwners
+    StatorRestore StatorRestoreAll StatorUpdateReplication StatorDescribeOwners StatorListCallers
 """
 _ACTIONS: Final = {
     "dynamodb": """

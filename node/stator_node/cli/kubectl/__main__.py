@@ -42,7 +42,7 @@ from stator_node.cli.kubectl.recover import recover
 from stator_node.cli.kubectl.report import write_report
 from stator_node.cli.status.verdict import Verdict
 from stator_node.cli.upgrade.actions import finalized
-from stator_node.cli.usage.listing import hot_listing
+from stator_node.cli.usage.listing import callers_listing, hot_listing
 from stator_node.printing import escape_what_cannot_be_printed
 
 REPLACE_ANNOTATION = "stator.dev/replace"
@@ -64,7 +64,8 @@ def run(settings: PluginSettings, out: TextIO) -> int:
         "status": _status,
         "partitions": _partitions,
         "backups": _backups,
-        "hot": _hot,
+        "callers": _ranking,
+        "hot": _ranking,
         "check": _check,
         "drain": _drain,
         "replace": _replace,
@@ -123,13 +124,14 @@ def _backups(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
     out.write(json.dumps(answer, indent=2) + "\n" if as_json else full_listing(answer))
 
 
-def _hot(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
+def _ranking(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
     numbers = {"minutes": settings.minutes, "top": settings.top}
     words = [f"--{name}={number}" for name, number in numbers.items() if number is not None]
     table = (settings.subject,) if settings.subject else ()
-    answer = ask(kubectl, find_pool(kubectl, settings.pool), "hot", *table, *words)
+    answer = ask(kubectl, find_pool(kubectl, settings.pool), settings.action, *table, *words)
+    listing = callers_listing if settings.action == "callers" else hot_listing
     as_json = settings.output == "json"
-    out.write(json.dumps(answer, indent=2) + "\n" if as_json else hot_listing(answer))
+    out.write(json.dumps(answer, indent=2) + "\n" if as_json else listing(answer))
 
 
 def _check(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> int:

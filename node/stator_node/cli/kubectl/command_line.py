@@ -23,7 +23,12 @@ from stator_node.cli.deleted_tables.arguments import (
 from stator_node.cli.log_level.arguments import LOG_LEVEL_PURPOSE, add_log_level, check_log_level
 from stator_node.cli.quorum_recovery.arguments import RECOVER_PURPOSE, add_confirmation
 from stator_node.cli.upgrade.arguments import FINALIZE_PURPOSE
-from stator_node.cli.usage.arguments import HOT_PURPOSE, add_ranking
+from stator_node.cli.usage.arguments import (
+    CALLERS_PURPOSE,
+    HOT_PURPOSE,
+    add_caller_ranking,
+    add_ranking,
+)
 
 LOG_LINES = 2_000
 POD_NAMES = "a storage pod, a node's id or a prefix of it, or a zone with one pod"
@@ -67,6 +72,7 @@ def parse(words: list[str]) -> PluginSettings:
     partitions.add_argument("subject", nargs="?", metavar="TABLE", help="show only this table")
     backups = actions.add_parser("backups", help="list what can be restored from the archive")
     backups.add_argument("subject", nargs="?", metavar="TABLE", help="show only this table")
+    add_caller_ranking(callers := actions.add_parser("callers", help=CALLERS_PURPOSE))
     hot = actions.add_parser("hot", help=HOT_PURPOSE)
     add_ranking(hot)
     drain = actions.add_parser("drain", help="move leaders and replicas off a storage pod")
@@ -104,7 +110,8 @@ def parse(words: list[str]) -> PluginSettings:
     add_log_level(log_level := actions.add_parser("log-level", help=LOG_LEVEL_PURPOSE))
     for action in actions.choices.values():
         _add_common(action)
-    for action in (status, partitions, backups, hot, check, recover, undelete, purge, log_level):
+    with_output = status, partitions, backups, callers, hot, check, recover, undelete, purge
+    for action in (*with_output, log_level):
         action.add_argument(
             "--output",
             "-o",

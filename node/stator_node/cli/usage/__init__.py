@@ -1,1 +1,1 @@
-"""`stator hot` and `stator cost`: what was measured of tables, asked of a gateway."""
+"""`stator callers`, `stator hot` and `stator cost` ask a gateway how tables are used."""

@@ -1,4 +1,4 @@
-"""`stator hot` and `stator cost`: Stator's own operations on usage, for people. Ask a gateway."""
+"""Runs `stator callers`, `stator hot` and `stator cost`: asks a gateway, and prints its answer."""
 
 from __future__ import annotations
 
@@ -11,17 +11,19 @@ from stator_core.features.capacity.cost.estimate import MONTH_HOURS
 from stator_core.json_types import Json
 from stator_core.limits import RECOVERY_DAYS_MAX
 from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Refused
-from stator_node.cli.usage.arguments import CostSettings, HotSettings
-from stator_node.cli.usage.listing import cost_listing, hot_listing
+from stator_node.cli.usage.arguments import CallersSettings, CostSettings, RankingSettings
+from stator_node.cli.usage.listing import callers_listing, cost_listing, hot_listing
 from stator_node.features.capacity.cost import price_file
 
 
-def run(settings: HotSettings | CostSettings) -> int:
-    """Returns the exit code."""
+def run(settings: RankingSettings | CostSettings) -> int:
+    """Return the exit code, which is 1 if the server or the price file is at fault."""
     call = Endpoint(settings.endpoint_url, {**OWN_REGION, **os.environ}).call
     try:
-        if isinstance(settings, HotSettings):
-            answer, listing = _hot(settings, call), hot_listing
+        if isinstance(settings, CallersSettings):
+            answer, listing = call("StatorListCallers", _ranking(settings)), callers_listing
+        elif isinstance(settings, RankingSettings):
+            answer, listing = call("StatorListHotKeys", _ranking(settings)), hot_listing
         elif settings.print_prices:
             print(price_file.read(None)[0], end="")
             return 0
@@ -34,13 +36,12 @@ def run(settings: HotSettings | CostSettings) -> int:
     return 0
 
 
-def _hot(settings: HotSettings, call: Call) -> Json:
-    asked = {"TableName": settings.subject, "Minutes": settings.minutes, "Limit": settings.top}
-    return call("StatorListHotKeys", asked)
+def _ranking(settings: RankingSettings) -> Json:
+    return {"TableName": settings.subject, "Minutes": settings.minutes, "Limit": settings.top}
 
 
 def all_costs(settings: CostSettings, call: Call) -> Json:
-    """All pages as one."""
+    """Return all pages of StatorEstimateCost as one answer, with the cost of the archive."""
     asked: Json = {"TableName": settings.table, "WindowSeconds": settings.window}
     if settings.prices is not None:
         asked["Prices"] = price_file.read(settings.prices)[0]
@@ -52,8 +53,8 @@ def all_costs(settings: CostSettings, call: Call) -> Json:
 
 
 def _archive_cost(answer: Json) -> Json:
-    """Tables share their requests, so no page could tell it. A release's server names no nodes."""
-    if "StorageNodes" not in answer:
+    """Estimate the archive's requests. Tables share them, so no single page can state them."""
+    if "StorageNodes" not in answer:  # The server is of an older version.
         return {}
     loads = [
         schedule.ArchivedLoad(

@@ -1,6 +1,6 @@
-"""The arguments of `stator hot` and `stator cost`.
+"""Declares the arguments of `stator callers`, `stator hot` and `stator cost`.
 
-The ranges of their numbers are the server's to check.
+The server checks the ranges of their numbers.
 """
 
 from __future__ import annotations
@@ -14,12 +14,13 @@ from stator_node.cli.command import Command, run_of, unchecked
 from stator_node.cli.server_flags import add_endpoint
 from stator_node.features.capacity import flags as capacity_flags
 
+CALLERS_PURPOSE = "show the busiest, most denied and most throttled callers"
 HOT_PURPOSE = "show the most accessed and throttled keys of tables with Contributor Insights"
 
 
 @dataclass(frozen=True, slots=True)
-class HotSettings:
-    """What `stator hot` asks a gateway for. None leaves the choice to it."""
+class RankingSettings:
+    """The arguments of `stator callers` and `stator hot`. None means the server's default."""
 
     endpoint_url: str
     output: str
@@ -29,8 +30,18 @@ class HotSettings:
 
 
 @dataclass(frozen=True, slots=True)
+class CallersSettings(RankingSettings):
+    pass
+
+
+@dataclass(frozen=True, slots=True)
+class HotSettings(RankingSettings):
+    pass
+
+
+@dataclass(frozen=True, slots=True)
 class CostSettings:
-    """What `stator cost` asks a gateway for. None leaves the choice to it."""
+    """The arguments of `stator cost`. None means the server's default."""
 
     endpoint_url: str
     output: str
@@ -41,10 +52,30 @@ class CostSettings:
 
 
 def add_ranking(parser: argparse.ArgumentParser) -> None:
-    """What `hot` takes, here and behind `stator cluster` and `kubectl stator`."""
+    """Add the arguments that `hot` has under `stator`, `stator cluster` and `kubectl stator`."""
     parser.add_argument("subject", nargs="?", metavar="TABLE", help="show only this table")
     parser.add_argument("--minutes", type=_count, help="how far to look back, up to a day (5)")
     parser.add_argument("--top", type=_count, help="how many keys to show, up to 100 (10)")
+
+
+def add_caller_ranking(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments that `callers` has under those three commands."""
+    parser.add_argument("subject", nargs="?", metavar="TABLE", help="show only this table")
+    parser.add_argument("--minutes", type=_count, help="how far to look back, up to 15 (5)")
+    parser.add_argument("--top", type=_count, help="how many of each kind to show, up to 100 (10)")
+    parser.add_argument(
+        "--json",
+        action="store_const",
+        const="json",
+        dest="output",
+        default=argparse.SUPPRESS,
+        help="short for --output json",
+    )
+
+
+def add_callers(parser: argparse.ArgumentParser) -> None:
+    add_caller_ranking(parser)
+    add_endpoint(parser)
 
 
 def add_hot(parser: argparse.ArgumentParser) -> None:
@@ -72,11 +103,15 @@ def _count(text: str) -> int:
     return int(text)
 
 
-HOT = Command(HOT_PURPOSE, add_hot, unchecked(HotSettings), run_of("stator_node.cli.usage.actions"))
+_RUN = run_of("stator_node.cli.usage.actions")
+
+CALLERS = Command(CALLERS_PURPOSE, add_callers, unchecked(CallersSettings), _RUN)
+
+HOT = Command(HOT_PURPOSE, add_hot, unchecked(HotSettings), _RUN)
 
 COST = Command(
     "estimate what the measured traffic and storage would cost on AWS",
     add_cost,
     unchecked(CostSettings),
-    run_of("stator_node.cli.usage.actions"),
+    _RUN,
 )

@@ -1,15 +1,16 @@
-"""Hot keys and costs, as tables for people.
+"""Formats callers, hot keys and costs as tables for people.
 
-Invariant: nothing of a key reaches a terminal that it would not print as plain text.
+Invariant: the control characters of keys and of callers' names are escaped, for a terminal.
 """
 
 from __future__ import annotations
 
 import json
+import re
 from typing import Final
 
 from stator_core.json_types import Json
-from stator_node.printing import table_text
+from stator_node.printing import duration, printable, table_text
 
 KEY_CHARACTERS_MAX: Final = 80
 TITLES: Final = {
@@ -20,14 +21,48 @@ TITLES: Final = {
 }
 WAYS: Final = ("OnDemand", "AsProvisioned", "ForPeak", "AutoScaled")
 EXTRAS: Final = ("Backups", "Restores", "Exports", "Imports", "TransferToRegions", "TransferOut")
+_ARN_PREFIX: Final = re.compile(r"^arn:aws:(?:iam|sts)::\d+:")
 NO_INSIGHTS: Final = (
     "Contributor insights are off. Switch them on for a table:\n"
     "aws dynamodb update-contributor-insights --contributor-insights-action ENABLE --table-name …\n"
 )
 
 
+def callers_listing(answer: Json) -> str:
+    """Format an answer of StatorListCallers."""
+    rows = [
+        (
+            _principal(each.get("Principal")),
+            each.get("TableName", "-"),
+            each["Operation"],
+            f"{each['RequestsPerSecond']:,.2f}",
+            *(f"{each[kind]:,}" for kind in ("Requests", "Denied", "Throttled")),
+        )
+        for each in answer["Callers"]
+    ]
+    last = f"in the last {duration(answer['Seconds'])}"
+    head = "PRINCIPAL TABLE OPERATION REQUESTS/S REQUESTS DENIED THROTTLED"
+    text = table_text(head, rows)
+    text += f"These requests came {last}.\n" if rows else f"No request was counted {last}.\n"
+    if answer["Error"]:
+        text += f"There were many callers, so each count may be {answer['Error']:,} too low.\n"
+    if unanswered := answer["UnansweredGateways"]:
+        total = len(unanswered) + answer["AnsweredGatewayCount"]
+        text += (
+            f"{len(unanswered)} of {total} gateways did not answer, so their requests are missing. "
+            "They have stopped, are too busy, or run an older version:\n"
+        )
+        text += "".join(f"  {printable(name)}\n" for name in unanswered)
+    return text
+
+
+def _principal(name: str | None) -> str:
+    """Shorten an ARN to `user/NAME` or `assumed-role/ROLE/SESSION`. Other names are key ids."""
+    return "(unauthenticated)" if name is None else printable(_ARN_PREFIX.sub("", name))
+
+
 def hot_listing(answer: Json) -> str:
-    """By an answer of StatorListHotKeys."""
+    """Format an answer of StatorListHotKeys."""
     parts, last = [], f"in the last {answer['Minutes']} min"
     if unsplittable := answer.get("Unsplittable"):
         parts.append(_unsplittable(unsplittable))
@@ -74,7 +109,7 @@ def _ranking(name: str, last: str, ranking: Json) -> str:
 
 
 def key_text(key: Json) -> str:
-    """`artist="Nina" year=1965`; binary values are in base64, long ones cut off."""
+    """Format a key as `artist="Nina" year=1965`. Binary values are in base64; long ones are cut."""
     parts = []
     for name, value in key.items():
         ((kind, content),) = value.items()
@@ -96,7 +131,7 @@ def _count(number: float) -> str:
 
 
 def cost_listing(answer: Json) -> str:
-    """By the joined pages of StatorEstimateCost."""
+    """Format the joined pages of StatorEstimateCost."""
     tables = answer["Tables"]
     if not tables:
         return "There is no table.\n"
@@ -124,7 +159,7 @@ def cost_listing(answer: Json) -> str:
 
 
 def _extras(tables: list[Json]) -> str:
-    """Of the tables that have any. A release's server tells none."""
+    """List the tables that have extra costs. A server of an older version reports none."""
     bills = [(table["TableName"], table.get("ExtraDollarsPerMonth", {})) for table in tables]
     amounts = [(name, [bill[it] for it in EXTRAS]) for name, bill in bills if any(bill.values())]
     if not amounts:

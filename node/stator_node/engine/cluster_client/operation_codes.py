@@ -90,6 +90,8 @@ class OperationCode(IntEnum):
     SYSTEM_CLAIM = 85
     SYSTEM_WRITE = 86
     SYSTEM_READ = 87
+    CLUSTER_CALLERS = 92
+    AWAIT_QUESTION = 93  # `monitoring/callers/`
     ARCHIVE_COVERS = 96  # these four: `archive/node_requests.py`
     ARCHIVE_RELAY = 97
     ARCHIVE_SETTLE = 98

@@ -1,6 +1,7 @@
 """Counts clients' requests by table and operation: number, outcome and latency.
 
-`CountedExecutor` wraps the router of every process with servers, and counts in `request_counts.py`.
+`CountedExecutor` wraps the router of every process with servers, and counts in `request_counts.py`
+and `caller_counts.py`.
 Invariants: a request is counted once, when it is answered, by DynamoDB's own names of operations
 and errors; no name that a client has made up becomes a series.
 AWS: Developer Guide, "DynamoDB Metrics and dimensions".
@@ -20,6 +21,7 @@ from stator_core.json_types import Body
 from stator_core.model.samples import events, of_table, series, value
 from stator_core.model.tables.table import Table
 from stator_core.requests.references.members import OF_ONE_TABLE
+from stator_node.engine.operations.caller_counts import CallerCounts
 from stator_node.engine.operations.request_counts import RequestCounts
 from stator_node.engine.operations.request_tables import ONLY_TABLE, stream_of, tables_of
 from stator_node.interfaces import Caller, Clock, Executor
@@ -31,6 +33,13 @@ THROTTLED: Final = frozenset(
     (
         *("ProvisionedThroughputExceededException", "ThrottlingException", "RequestLimitExceeded"),
         *("ProvisionedThroughputExceeded", "ThrottlingError"),
+    )
+)
+DENIED: Final = frozenset(
+    (
+        *("AccessDeniedException", "AccessDenied", "UnrecognizedClientException"),
+        *("InvalidSignatureException", "ExpiredTokenException"),
+        *("MissingAuthenticationTokenException", "IncompleteSignatureException"),
     )
 )
 NO_USER_ERRORS: Final = THROTTLED | {
@@ -53,6 +62,7 @@ class CountedExecutor:
         self._monotonic = clock.monotonic
         self._tables = tables
         self._counts = counts = RequestCounts(tables, clock)
+        self.callers = CallerCounts(clock)
         self._usual = {each: counts.usual[each] for each in (*sorted(OF_ONE_TABLE), *ONLY_TABLE)}
         self.families, self.samples = counts.families, counts.samples
         self.answered = counts.answered
@@ -63,26 +73,32 @@ class CountedExecutor:
         try:
             answer = self._execute(operation, body, caller)
         except BaseException as error:
-            self._failed(operation, body, began, error)
+            self._failed(operation, body, caller, began, error)
             raise
         if isinstance(answer, bytes):
-            self._succeeded(operation, body, began, answer)
+            self._succeeded(operation, body, caller, began, answer)
         else:
-            answer.listen(partial(self._ended, operation, body, began))
+            answer.listen(partial(self._ended, operation, body, caller, began))
         return answer
 
-    def turned_away(self, operation: str, body: Body, error: BaseException) -> None:
+    def turned_away(
+        self, operation: str, body: Body, error: BaseException, caller: Caller | None = None
+    ) -> None:
         """Count a request that a server or the authorizer has refused (a `RefusalCallback`)."""
-        self._failed(operation, body, self._monotonic(), error)
+        self._failed(operation, body, caller, self._monotonic(), error)
 
-    def _ended(self, operation: str, body: Body, began: float, done: Pending[bytes]) -> None:
+    def _ended(
+        self, operation: str, body: Body, caller: Caller, began: float, done: Pending[bytes]
+    ) -> None:
         if (answer := done.value) is not None:
-            self._succeeded(operation, body, began, answer)
+            self._succeeded(operation, body, caller, began, answer)
         else:
             assert done.error is not None
-            self._failed(operation, body, began, done.error)
+            self._failed(operation, body, caller, began, done.error)
 
-    def _succeeded(self, operation: str, body: Body, began: float, answer: bytes) -> None:
+    def _succeeded(
+        self, operation: str, body: Body, caller: Caller, began: float, answer: bytes
+    ) -> None:
         seconds = self._monotonic() - began
         usual = self._usual.get(operation)
         if usual is not None:
@@ -90,43 +106,69 @@ class CountedExecutor:
             sent = body.get("TableName", "") if find is None else find(body)
             if (timing := usual.get(sent)) is not None:
                 timing.add(seconds)
+                self.callers.count(caller, sent, operation, began)
                 return
             if table := self._existing(sent):
                 self._counts.of_usual(operation, table).add(seconds)
+                self.callers.count(caller, table, operation, began)
                 return
         if operation == "GetRecords":
-            self._returned(body, seconds, answer)
+            self._returned(body, caller, seconds, answer)
             return
         tables = self._tables_of(operation, body)
         self._timed(operation, tables, "", seconds)
+        codes: list[str] = []
         if operation == "BatchExecuteStatement" and _FAILED_MEMBER in answer:
             responses = orjson.loads(answer)["Responses"]
             codes = [each.get("Error", {}).get("Code", "") for each in responses]
             self._refused(operation, tables, codes, is_whole=THROTTLED.issuperset(codes))
+        self._count_caller(operation, body, caller, tables, codes)
 
-    def _returned(self, body: Body, seconds: float, answer: bytes) -> None:
+    def _returned(self, body: Body, caller: Caller, seconds: float, answer: bytes) -> None:
         arn, label = stream_of(body)
         table = self._existing(arn)
         self._timed("GetRecords", [table], "", seconds, label)
+        self.callers.count(caller, table, "GetRecords", self._monotonic())
         if table:
             sizes = _RECORD_SIZE.findall(answer)
             of_stream = partial(series, TableName=table, Operation="GetRecords", StreamLabel=label)
             self._counts.note(of_stream("ReturnedRecordsCount"), value(len(sizes)))
             self._counts.note(of_stream("ReturnedBytes"), value(sum(map(int, sizes))))
 
-    def _failed(self, operation: str, body: Body, began: float, error: BaseException) -> None:
+    def _failed(
+        self, operation: str, body: Body, caller: Caller | None, began: float, error: BaseException
+    ) -> None:
         seconds, tables = self._monotonic() - began, self._tables_of(operation, body)
         name = error.name() if isinstance(error, DynamoDBError) else UNFORESEEN
         self._timed(operation, tables, name, seconds)
         if not isinstance(error, DynamoDBError) or error.http_status >= 500:
             self._once_each("SystemErrors", operation, tables)
+            self._count_caller(operation, body, caller, tables, [])
             return
         reasons: list[dict[str, Any]] = error.members.get("CancellationReasons", [])
         codes = [each["Code"] for each in reasons] or [name]
         self._refused(operation, tables, codes if reasons else codes * len(tables), is_whole=True)
+        self._count_caller(operation, body, caller, tables, codes)
         is_of_another_service = ":" in operation
         if not NO_USER_ERRORS.issuperset(codes) and not is_of_another_service:
             self._counts.note(series("UserErrors"), events(1))
+
+    def _count_caller(
+        self, operation: str, body: Body, caller: Caller | None, tables: list[str], codes: list[str]
+    ) -> None:
+        """Count a request once for each of its tables. `codes` are its error, or its members'."""
+        if not tables:
+            sent = body.get("TableName")
+            tables = [self._existing(sent) if isinstance(sent, str) else ""]
+        known, now = operation if operation in self.operations else "unknown", self._monotonic()
+        members = list(zip(tables, codes, strict=True)) if len(codes) == len(tables) else []
+        for table in dict.fromkeys(tables):
+            tally = self.callers.count(caller, table, known, now)
+            own = [code for name, code in members if name == table] or codes
+            if not DENIED.isdisjoint(own):
+                tally.denied += 1
+            elif not THROTTLED.isdisjoint(own):
+                tally.throttled += 1
 
     def _refused(
         self, operation: str, tables: list[str], codes: list[str], *, is_whole: bool

@@ -57,6 +57,7 @@ FREEZE_SECONDS_MAX = 1.0  # until a round has seen that it is frozen
 ACTIVATION_SECONDS_MAX = 3.0
 TABLE_MEMBERS = ("TableName", "TableArn", "ResourceArn")
 WITH_AUDIT = "RunWithAudit"  # an internal operation: {"operation", "body", "audit", "user"}
+AWAIT_QUESTION = "AwaitQuestion"  # an internal operation, whose caller is a gateway's name
 
 
 class NotPossible(Exception):
@@ -88,6 +89,7 @@ class SupervisorRequests:
             OperationCode.CLUSTER_BACKUPS: self._backups,
             OperationCode.CLUSTER_CHECK: self._check,
             OperationCode.CLUSTER_HOT: self._hot,
+            OperationCode.CLUSTER_CALLERS: self._callers,
             OperationCode.CLUSTER_FINALIZE: self._finalize,
             OperationCode.CLUSTER_LOG_LEVEL: self._log_level,
             OperationCode.CLUSTER_UNDELETE: self._undelete,
@@ -160,6 +162,11 @@ class SupervisorRequests:
                 await self._supervisor.leadership.confirm()
                 request.answer(Status.RESULT, told)
                 return
+            if request.operation == OperationCode.AWAIT_QUESTION and AWAIT_QUESTION in self._tables:
+                gateway = Caller(sender.sender_id, "", "")
+                question = self._tables[AWAIT_QUESTION](orjson.loads(request.body), gateway)
+                request.answer(Status.RESULT, await answer_to(question))
+                return
             handler = self._handlers.get(request.operation)
             if handler is None:
                 raise NotPossible(f"a supervisor does not know operation {request.operation}")
@@ -222,9 +229,10 @@ class SupervisorRequests:
         return list((await self._as_client("StatorDescribeChecks", {}))["Tables"])
 
     async def _hot(self, members: Members) -> Members:
-        names = {"TableName": "subject", "Minutes": "minutes", "Limit": "top"}
-        body = {name: members[given] for name, given in names.items()}
-        return await self._as_client("StatorListHotKeys", body)
+        return await self._as_client("StatorListHotKeys", _ranking(members))
+
+    async def _callers(self, members: Members) -> Members:
+        return await self._as_client("StatorListCallers", _ranking(members))
 
     async def _finalize(self, members: Members) -> Members:
         return await self._audited("StatorFinalizeUpgrade", {}, members)
@@ -484,6 +492,11 @@ class SupervisorRequests:
             for replica in self._view.replicas_of(partition.table_identifier)
             if replica.descriptor.partition_id == partition.partition_id
         ]
+
+
+def _ranking(members: Members) -> Members:
+    names = {"TableName": "subject", "Minutes": "minutes", "Limit": "top"}
+    return {name: members[given] for name, given in names.items()}
 
 
 def _choice(members: Members) -> Members:

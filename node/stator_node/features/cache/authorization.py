@@ -72,7 +72,7 @@ class DaxAuthorizer:
         enclosing = operation if operation in permissions.TRANSACTIONS else ""
         for action in permissions.actions_of(operation, body):
             if (refusal := self._refusal(who, action, enclosing, caller)) is not None:
-                self._role.turned_away(operation, body, refusal)
+                self._role.turned_away(operation, body, refusal, caller)
                 raise refusal
         plain = Permission(f"dax:{operation}", self._arn())
         if not enclosing and self._evaluator.plan_of(who, plain).always:

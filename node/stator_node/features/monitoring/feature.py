@@ -12,6 +12,8 @@ from stator_core.services import MONITORING, named
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage.records import Records
 from stator_node.engine.usage import delivery
+from stator_node.features.monitoring.callers.answering import answer_questions
+from stator_node.features.monitoring.callers.asking import Callers
 from stator_node.features.monitoring.insights import key_counters
 from stator_node.features.monitoring.insights.hot_keys import HotKeys
 from stator_node.features.monitoring.usage.collector import Collector
@@ -21,6 +23,7 @@ from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.feature import Feature
 
 if TYPE_CHECKING:
+    from stator_node.engine.operations.caller_counts import CallerCounts
     from stator_node.features.monitoring.cloudwatch.alarms import Alarms
     from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
@@ -41,8 +44,14 @@ INSIGHTS: Final = (
 
 
 class Monitoring(Feature):
-    operations = (*METRICS, *ALARMS, *INSIGHTS, "StatorListHotKeys", "StatorDescribePool")
-    collector: Collector  # of the present control role, as is the next
+    operations = (
+        *(*METRICS, *ALARMS, *INSIGHTS),
+        *("StatorListHotKeys", "StatorListCallers", "StatorDescribePool"),
+    )
+    _own_gateway: GatewayRole | None = None  # the one that shares its process with the control role
+    # These belong to the present control role.
+    collector: Collector
+    callers: Callers
     alarms: Alarms
     hot_keys: HotKeys
 
@@ -60,6 +69,8 @@ class Monitoring(Feature):
         role.sources.add_samples(lambda: levels.due(tables, clock.now()))
         role.deferred.add(partial(self._add_cloudwatch, role), (*METRICS, *ALARMS))
         self._add_hot_keys(role)
+        self.callers = Callers(role.catalog, clock, self._own_caller_counts)
+        role.operations["StatorListCallers"] = self.callers.list_callers
 
     def local_control(self, role: ControlRole, data: LocalData) -> None:
         self.control(role)
@@ -70,6 +81,7 @@ class Monitoring(Feature):
         key_counters.attach(meters, role.sources)
 
     def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
+        from stator_node.engine.supervisor.requests import AWAIT_QUESTION
         from stator_node.features.monitoring.insights import unsplittable
         from stator_node.features.monitoring.pool_overview import PoolOverview
 
@@ -79,6 +91,12 @@ class Monitoring(Feature):
         self.hot_keys.unsplittable = partial(unsplittable.listed, found, data.partition_calls)
         overview = PoolOverview(data.view, data.supervisor, role.clock)
         role.operations["StatorDescribePool"] = overview.describe
+        self.callers.connected = data.connected
+        role.internal[AWAIT_QUESTION] = self.callers.await_question
+        role.at_stop(self.callers.close)
+
+    def _own_caller_counts(self) -> CallerCounts | None:
+        return None if self._own_gateway is None else self._own_gateway.callers
 
     def _add_cloudwatch(self, role: ControlRole) -> None:
         from stator_node.features.monitoring.cloudwatch import service
@@ -114,12 +132,14 @@ class Monitoring(Feature):
 
     def gateway(self, role: GatewayRole) -> None:
         if (remote := role.control.remote) is None:
+            self._own_gateway = role
             return  # It shares its sources with the control role.
 
         async def send(counts: dict[str, Any]) -> None:
             await remote.answer(delivery.PUSH_DELTAS, counts, Caller("", role.settings.account, ""))
 
         role.run(partial(delivery.push, role.sources, remote.has_supervisor, send))
+        role.run(lambda: answer_questions(role.callers, remote.ask))
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.monitoring.timings import REPORTED, NodeTimings

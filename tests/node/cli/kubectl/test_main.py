@@ -80,6 +80,14 @@ def test_hot_keys_are_asked_of_the_supervisor_and_printed_as_text(told: Scripted
     assert text.splitlines()[-1].split() == ["3", "75.0%", 'pk="\\u001b[2J"']
 
 
+def test_callers_are_asked_of_the_supervisor(told: ScriptedKubectl) -> None:
+    listed = {"Seconds": 90, "Callers": [], "Error": 0, "UnansweredGateways": []}
+    told.tell(["exec", "callers", "Art", "--top=3"], json.dumps(listed))
+
+    assert "No request was counted in the last 1 min 30 s" in say("callers", "Art", "--top=3")[1]
+    assert json.loads(say("callers", "Art", "--top=3", "--json")[1]) == listed
+
+
 def test_a_pod_is_drained_by_its_name(told: ScriptedKubectl) -> None:
     told.tell(["exec", "drain", "node-b"], json.dumps({"node_id": "node-b"}))
 

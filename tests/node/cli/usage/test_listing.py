@@ -7,7 +7,7 @@ import json
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stator_node.cli.usage.listing import cost_listing, hot_listing, key_text
+from stator_node.cli.usage.listing import callers_listing, cost_listing, hot_listing, key_text
 
 
 @given(st.text(), st.text(max_size=80))
@@ -59,3 +59,23 @@ def test_costs_are_added_up_where_all_tables_have_them():
     assert music.split()[6] == "-"
     assert both.split() == ["(all)", "2,000.00", "-", "4.00", "6.00"]
     assert "prices of here" in prices
+
+
+def test_callers_names_stay_text_and_what_is_missing_is_said():
+    counts = {"Operation": "Scan", "RequestsPerSecond": 20, "Requests": 1_200, "Throttled": 0}
+    callers = [
+        counts | {"Principal": "arn:aws:sts::1:assumed-role/r/s", "TableName": "Art", "Denied": 7},
+        counts | {"Principal": "\x1b[2J\n", "Denied": 0},
+        counts | {"Denied": 1_200},
+    ]
+    gateways = {"AnsweredGatewayCount": 2, "UnansweredGateways": ["gateway-c"]}
+
+    text = callers_listing({"Seconds": 60, "Callers": callers, "Error": 3, **gateways})
+
+    assert [line.split() for line in text.splitlines()[1:4]] == [
+        ["assumed-role/r/s", "Art", "Scan", "20.00", "1,200", "7", "0"],
+        ["\\x1b[2J\\n", "-", "Scan", "20.00", "1,200", "0", "0"],
+        ["(unauthenticated)", "-", "Scan", "20.00", "1,200", "1,200", "0"],
+    ]
+    assert "may be 3 too low" in text and "1 of 3 gateways did not answer" in text
+    assert text.endswith("\n  gateway-c\n")

@@ -16,6 +16,7 @@ from stator_core.features.access.authorization.required import (
     request_tags,
 )
 from stator_core.features.capacity.cost import request as cost
+from stator_core.features.monitoring.callers import list_callers
 from stator_core.features.monitoring.insights import hot_keys
 from stator_core.json_types import Body
 from stator_core.model.policies.context import TAG_KEYS
@@ -190,6 +191,9 @@ READERS: Final[dict[str, Reader]] = {
     "ListContributorInsights": on_all("ListContributorInsights"),
     "StatorListHotKeys": on_named_or_each(
         "StatorListHotKeys", lambda body: hot_keys.parse(body).table_name
+    ),
+    "StatorListCallers": on_named_or_each(
+        "StatorListCallers", lambda body: list_callers.parse(body).table_name
     ),
     "StatorEstimateCost": on_named_or_each(
         "StatorEstimateCost", lambda body: cost.parse(body).table_name

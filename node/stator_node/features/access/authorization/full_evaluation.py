@@ -124,7 +124,7 @@ class FullEvaluation:
             return orjson.dumps(self._explained(operation, body, caller))
         if may_have_arn(operation, body):
             self.check_account(operation, body, caller)
-        with self._counting(operation, body):
+        with self._counting(operation, body, caller):
             table_lookup = self._table_lookup_of(operation, caller)
             if caller.principal is None and (
                 table_lookup.is_remote or operation not in self._readers
@@ -151,7 +151,7 @@ class FullEvaluation:
         """
         place = self._place
         if place.others is None and (place.checks_keys or caller.principal is not None):
-            with self._counting(operation, body):
+            with self._counting(operation, body, caller):
                 resolver.check_account(self._table, place.account, operation, body)
 
     def _own_listing(
@@ -175,7 +175,7 @@ class FullEvaluation:
         async def ask(request: Body) -> bytes:
             return await answer_to(self._execute(operation, request, caller))
 
-        with self._counting(operation, body):
+        with self._counting(operation, body, caller):
             check(f"{prefix}*")
             listing.parse(body)
         return self._tasks.start(listing.page(body, ask, is_shown))
@@ -277,9 +277,9 @@ class FullEvaluation:
         except ServiceUnavailable as error:
             if await self._are_confirmed_by(deadline, in_doubt):
                 return await answer_to(self.execute(operation, body, caller))
-            self._turned_away(operation, body, error)
+            self._turned_away(operation, body, error, caller)
             raise
-        with self._counting(operation, body):
+        with self._counting(operation, body, caller):
             unheard = self._unheard(operation, body, caller, needs)
             absent = [name for name in unheard if not await self._look_for(name, needs, caller)]
             found = dict(zip(lookups, await self._found(lookups, caller), strict=True))
@@ -314,7 +314,7 @@ class FullEvaluation:
         table_lookup: TableLookup,
         needs: list[Permission],
     ) -> Answer:
-        with self._counting(operation, body):
+        with self._counting(operation, body, caller):
             refused = self._refusals(operation, body, caller, table_lookup, needs) if needs else {}
         if refused:
             return self._partly(operation, body, caller, refused)
@@ -325,11 +325,11 @@ class FullEvaluation:
         return self._execute(operation, body, caller)
 
     @contextmanager
-    def _counting(self, operation: str, body: Body) -> Iterator[None]:
+    def _counting(self, operation: str, body: Body, caller: Caller) -> Iterator[None]:
         try:
             yield
         except DynamoDBError as error:
-            self._turned_away(operation, body, error)
+            self._turned_away(operation, body, error, caller)
             raise
 
     def _refusals(

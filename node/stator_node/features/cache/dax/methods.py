@@ -168,7 +168,7 @@ class Methods:
             is_unknown = isinstance(error, ResourceNotFoundException | ServiceUnavailable)
             if is_unknown and not has_polled and (poll := self._role.refresh_tables):
                 return after(poll(), partial(self.answer, request, data, client, has_polled=True))
-            self._role.turned_away(request.method.name, {}, error)
+            self._role.turned_away(request.method.name, {}, error, client.caller)
             raise
         if lookup.is_missing:
             return self._tasks.start(self._after_lists(request, client, lookup))
@@ -204,7 +204,7 @@ class Methods:
             await self._lists.complete(lookup, client.caller)
             call = self._translated(request, client, lookup)
         except DynamoDBError as error:
-            self._role.turned_away(request.method.name, {}, error)
+            self._role.turned_away(request.method.name, {}, error, client.caller)
             raise
         return await answer_to(self._execute(call, client, keeps=False))
 

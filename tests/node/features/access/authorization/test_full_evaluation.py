@@ -236,7 +236,7 @@ ROWS = [
             *("DescribeTable", "DescribeTimeToLive", "DescribeContinuousBackups"),
             *("DescribeTableReplicaAutoScaling", "UpdateTableReplicaAutoScaling"),
             *("DescribeContributorInsights", "StatorListHotKeys", "StatorEstimateCost"),
-            *("StatorCheckTable", "StatorDescribeChecks"),
+            *("StatorCheckTable", "StatorDescribeChecks", "StatorListCallers"),
             *("StatorListDeletedTables", "StatorUndeleteTable", "StatorPurgeTable"),
             *("StatorDescribeReplication", "StatorListConflicts", "StatorUpdateReplication"),
             *("StatorRehearse", "StatorListArchive", "StatorListTriggers", "StatorDescribeOwners"),

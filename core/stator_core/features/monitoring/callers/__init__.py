@@ -1,0 +1,1 @@
+"""Ranks the busiest callers by principal, table and operation, in bounded memory."""
