@@ -1,1 +1,1 @@
-"""Monitoring: usage by table, CloudWatch's metrics and alarms, and the hottest keys."""
+"""Computes usage by table, CloudWatch's metrics and alarms, hot keys and the busiest callers."""

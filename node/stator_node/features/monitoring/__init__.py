@@ -1,1 +1,1 @@
-"""Monitoring: usage by minute, CloudWatch's metrics and alarms, and the hottest keys."""
+"""Serves usage by minute, CloudWatch's metrics and alarms, hot keys and the busiest callers."""

@@ -1,4 +1,4 @@
-"""What monitoring adds to each role: all processes count, and the control role keeps the counts."""
+"""Adds monitoring to each role: all processes count, and the control role collects the counts."""
 
 from __future__ import annotations
 

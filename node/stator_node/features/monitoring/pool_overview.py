@@ -1,7 +1,7 @@
 """Answers StatorDescribePool: what `stator cluster status` knows, summed up and in pages.
 
 Invariants: an answer's size does not grow with the pool. All who ask share one survey, which is
-made in slices, only on demand, and the more seldom the longer it takes.
+made in slices and only on demand. The longer a survey takes, the longer it is reused.
 """
 
 from __future__ import annotations
@@ -38,14 +38,14 @@ from stator_node.scheduler import running_scheduler
 SHAPE: Final = Structure(
     "StatorDescribePoolInput", {"TableName": STRING, "Offset": INTEGER, "Timings": BOOLEAN}
 )
-PAGE: Final = 50  # of tables, of a table's partitions, troubled ones, moves, problems and reasons
+PAGE: Final = 50  # An answer lists so many tables, partitions, moves, problems or reasons.
 HOTTEST: Final = 5
 NODES_MAX: Final = 300
 COPIES: Final = 3
 SLICE: Final = 250  # partitions in one iteration of the loop
 REST_SECONDS_MIN: Final = 1.0
 REST_SECONDS_MAX: Final = 10.0
-RESTS: Final = 20  # times as long as a survey took
+RESTS: Final = 20  # A survey is reused for so many times as long as it took.
 NO_LEADER: Final = "NO_LEADER"
 LACKS_COPY: Final = "LACKS_COPY"
 MOVING: Final = "MOVING"
@@ -54,7 +54,7 @@ STATES: Final = NO_LEADER, LACKS_COPY, MOVING, WHOLE  # the worst first
 
 
 class Partition(NamedTuple):
-    """`newest` is the leader's report, if there is one. `heard` are those of nodes that answer."""
+    """`newest` is the leader's report, or else the most advanced. `heard` are from live nodes."""
 
     name: str  # of its table or global index; empty for the control store
     state: str
@@ -152,7 +152,7 @@ class PoolOverview:
             "ObservedAt": now,
             "TableCount": len(tables),
             **{name: sum(each[name] for each in tables) for name in _sums(())},
-            "TroubledCount": len(troubled),  # with the control store's, as are the next
+            "TroubledCount": len(troubled),  # This and `States` include the control store.
             "States": {it: sum(each.state == it for each in troubled) for it in STATES[:-1]},
             "NodeCount": len(nodes),
             "Nodes": sorted(nodes, key=_is_well)[:NODES_MAX],
@@ -185,7 +185,7 @@ class PoolOverview:
         return found
 
     def _is_merged_away(self, partition: Partition) -> bool:
-        """A silent node's last report may have one that is no more."""
+        """Return whether only a silent node still reports a partition that another has absorbed."""
         known = partition.newest.descriptor
         holder = self._view.map_of(known.table_identifier).partition_at(known.range.low)
         return not partition.heard and bool(holder and holder.partition_id != known.partition_id)
@@ -209,7 +209,7 @@ def _partition(replicas: list[ReportedReplica], answering: set[str]) -> Partitio
 
 
 def _heat(replica: ReportedReplica) -> float:
-    """Every replica answers eventual reads."""
+    """Return a replica's operations a second. Followers have some, for eventual reads."""
     return float(replica.said["operations_per_second"])
 
 

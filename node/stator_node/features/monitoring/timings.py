@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from stator_node.engine.transport.links import Links
     from stator_node.engine.transport.server import Request
 
-REPORTED: Final = "timed"  # in the report of a node that knows the request, as of 0.5.0
+REPORTED: Final = "timed"  # A node that knows the request has this in its report, as of 0.5.0.
 ECHO: Final = b""  # Any other request names a node of each zone, and asks for a measurement.
 SAMPLES: Final = 5
 SAMPLING_SECONDS_MAX: Final = 2.0
@@ -34,7 +34,7 @@ REST_SECONDS: Final = 10.0
 
 
 class PoolTimings:
-    """The supervisor's side."""
+    """Asks the storage nodes for their timings. It runs in the supervisor."""
 
     def __init__(self, view: ClusterView) -> None:
         self._view = view
@@ -67,7 +67,7 @@ class PoolTimings:
 
 
 class NodeTimings:
-    """A storage node's side."""
+    """Measures one storage node's timings when the supervisor asks."""
 
     def __init__(self, host: ReplicaHost) -> None:
         self._host = host

@@ -1,5 +1,5 @@
-"""CloudWatch for the metrics of `AWS/DynamoDB`: its requests, statistics, metric math and alarms.
+"""Implements CloudWatch's requests, statistics, metric math and alarms for `AWS/DynamoDB`.
 
-In: a request's JSON, and points by minute. Out: an answer's JSON, an alarm's next state, or a
-`ServiceError`. `history_format.py` is how the points are stored.
+It takes a request's JSON and points by minute, and returns an answer's JSON or an alarm's next
+state, or raises `ServiceError`. `history_format.py` defines how the points are stored.
 """

@@ -1,4 +1,4 @@
-"""Metric alarms: validates PutMetricAlarm, and computes an alarm's state from its data points.
+"""Validates PutMetricAlarm, and computes an alarm's state from its data points.
 
 An alarm is kept as DescribeAlarms shows it, with its `Tags`, and is replaced rather than changed.
 """
@@ -62,7 +62,7 @@ _WITHOUT_POINTS: Final = {
 
 
 def settings_of(body: Members) -> Members:
-    """Of PutMetricAlarm. Raises DynamoDBError."""
+    """Check a PutMetricAlarm request, and return its known members. Raises DynamoDBError."""
     for name in _NOT_SERVED:
         if body.get(name) is not None:
             raise ValidationException(f"Stator has no alarms with {name}.")
@@ -119,7 +119,7 @@ def _check_queries(settings: Members) -> None:
             f"Metrics cannot be checked across more than a {said} "
             f"(EvaluationPeriods * Period must be <= {most})"
         )
-    trial = Computing(0, 0, 0).lines(queries, watched)  # It has no minute to ask for.
+    trial = Computing(0, 0, 0).lines(queries, watched)  # An empty span reads no data.
     try:
         while True:
             next(trial)
@@ -142,7 +142,7 @@ def arn_of(name: str, region: str, account: str) -> str:
 
 
 def made(settings: Members, before: Alarm | None, arn: str, now: float) -> Alarm:
-    """Putting an alarm again replaces its settings, and keeps its state and tags."""
+    """Return the alarm with these settings. If it existed `before`, it keeps its state and tags."""
     alarm: Alarm = {"ActionsEnabled": True, **dict.fromkeys((*ACTIONS, "Dimensions"), ())}
     alarm |= settings | {"AlarmArn": arn, "AlarmConfigurationUpdatedTimestamp": round(now, 3)}
     if before is not None:
@@ -181,7 +181,7 @@ def shown(alarm: Alarm) -> Members:
 
 
 def judged(alarm: Alarm, now: float) -> Work[Alarm]:
-    """By the periods that ended with the last whole minute. The same object: its state stays."""
+    """Evaluate the alarm up to the last whole minute. Return the same object if its state stays."""
     queries, count = _queries(alarm), alarm["EvaluationPeriods"]
     [watched], end = queries.returned(), int(now // MINUTE) * MINUTE
     start = end - (count + EARLIER_PERIODS) * queries.periods[watched.id]
@@ -204,8 +204,9 @@ def judged(alarm: Alarm, now: float) -> Work[Alarm]:
 def _by_points(
     alarm: Alarm, points: list[tuple[int, float]], treated: str, age: int
 ) -> tuple[str | None, str]:
-    """None: all points breach, but they are too few to tell. `age`: of the oldest, in periods.
+    """Return the state and its reason. The state is None if all points breach but are too few.
 
+    `age` is that of the oldest point, in periods.
     AWS: CloudWatch User Guide, "Configuring how CloudWatch alarms treat missing data".
     """
     breaches, words = _COMPARISONS[alarm["ComparisonOperator"]]
@@ -232,9 +233,9 @@ def _by_points(
 
 
 def filter_of_names(body: Members) -> Callable[[Members], bool]:
-    """The filters of DescribeAlarms, except that by state. Raises ValidationException.
+    """Return the filter of a DescribeAlarms, without its StateValue. Raises ValidationException.
 
-    There are metric alarms alone, so none has a parent or child.
+    Stator has only metric alarms, so none has a parent or child.
     """
     names, prefix = set(body.get("AlarmNames", ())), body.get("AlarmNamePrefix", "")
     if names and prefix:
@@ -255,7 +256,7 @@ def filter_of_names(body: Members) -> Callable[[Members], bool]:
 
 
 def filter_of_metric(body: Members) -> Callable[[Members], bool]:
-    """That of DescribeAlarmsForMetric. Alarms on an expression are not found."""
+    """Return the filter of a DescribeAlarmsForMetric. It passes no alarm on an expression."""
     metric = Metric.of(body, None)
     given = [name for name in ("Statistic", "ExtendedStatistic", "Period", "Unit") if name in body]
     return lambda alarm: (

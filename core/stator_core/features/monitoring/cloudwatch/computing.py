@@ -33,15 +33,15 @@ from stator_core.model.samples import Point, Series
 DAY: Final = 86_400
 KEPT_SECONDS: Final = 15 * DAY
 LISTED_SECONDS: Final = 14 * DAY
-MINUTES_MAX: Final = 1_000_000  # that are read
-MINUTES_PER_READ_MIN: Final = 50  # what it costs to find that a day has none
-SEARCHES_MAX: Final = 20  # each walks through the names of all series
-VALUES_MAX: Final = 500_000  # that are made on the way
-FOUND_MAX: Final = 500  # by one SEARCH
+MINUTES_MAX: Final = 1_000_000  # One request may read this many stored minutes.
+MINUTES_PER_READ_MIN: Final = 50  # A read of an empty day counts as this many minutes.
+SEARCHES_MAX: Final = 20  # Each search walks through the names of all series.
+VALUES_MAX: Final = 500_000  # Intermediate results count too.
+FOUND_MAX: Final = 500  # One SEARCH may find this many series.
 
 
 class Read(NamedTuple):
-    """Answered as by `news.MinuteHistory.minutes`."""
+    """Asks for a series' minutes in [start, end), as `deltas.MinuteHistory.minutes` gives them."""
 
     series: Series
     start: float
@@ -49,7 +49,7 @@ class Read(NamedTuple):
 
 
 class Find(NamedTuple):
-    """Answered with `most` series at most, in the order of their names, from `after` on."""
+    """Asks for up to `most` matching series whose names follow `after`, in the order of names."""
 
     search: Search
     since: float
@@ -70,7 +70,7 @@ class TooMuch(ValidationException):
 
 
 class Computing:
-    """Periods begin at `start`. `only_sure`: percentiles of few samples are left out."""
+    """Periods begin at `start`. With `only_sure`, percentiles of too few samples are left out."""
 
     def __init__(self, start: int, end: float, now: float, *, only_sure: bool = False) -> None:
         self._start, self._end, self._now = start, end, now
@@ -79,7 +79,7 @@ class Computing:
         self._known: dict[tuple[str, int], Value] = {}
 
     def periods(self, metric: Metric, period: int) -> Work[dict[int, Point]]:
-        """Oldest first. A day is read at a time."""
+        """Return the metric's points by period, oldest first. It reads one day at a time."""
         periods: dict[int, Point] = {}
         first = max(self._start, int(self._now) - KEPT_SECONDS)
         end = min(self._end, self._now + 1) if metric.can_have_points else 0
@@ -172,7 +172,7 @@ class Computing:
 
 
 def _cost(name: str, operands: list[Value], periods: int) -> int:
-    """At least as many points as the call looks at. Its other operands meet each of an array."""
+    """Bound the points that a call reads. Single operands are read once for each array member."""
     arrayed = [line for each in operands if isinstance(each, list) for line in each]
     single = sum(len(each.points) for each in operands if isinstance(each, Line))
     single += 1 + (periods if name in FILLING else 0)

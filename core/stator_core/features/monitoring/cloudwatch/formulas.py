@@ -1,6 +1,6 @@
 """Parses a metric math expression into steps of a stack machine, operands before operators.
 
-Operators are calls too, by their sign. Invariant: nothing that runs a formula needs to recurse.
+An operator is a call named by its sign. Invariant: nothing that runs a formula needs to recurse.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 DEPTH_MAX: Final = 32
 ARRAY: Final = "[]"
 NEGATE: Final = "negate"
-WORDS: Final = ("REPEAT", "LINEAR")  # of FILL
+WORDS: Final = ("REPEAT", "LINEAR")  # FILL takes these as operands.
 _TOKEN: Final = re.compile(
     r"""\s*((?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?|\w+|"[^"]*"|'[^']*'|[<>=!]=|&&|\|\||\S)""",
     re.ASCII,
@@ -36,7 +36,7 @@ Step = float | str | Reference | Call
 
 
 def parse(text: str) -> tuple[Step, ...]:
-    """Raises ValueError."""
+    """Return the steps of an expression. Raises ValueError."""
     parser = _Parser(text)
     parser.expression(0, 0)
     parser.expect("")
@@ -49,7 +49,7 @@ class _Parser:
         self._tokens = ["", *(_SPELT.get(it, it) for it in reversed(_TOKEN.findall(text.rstrip())))]
 
     def expression(self, binds: int, depth: int) -> None:
-        """Up to the first operator that binds less."""
+        """Parse up to the first operator whose precedence is below `binds`."""
         if depth > DEPTH_MAX:
             raise ValueError(f"it is nested more than {DEPTH_MAX} deep")
         self._operand(depth + 1)

@@ -1,4 +1,4 @@
-"""The stored minutes of a series, version 1. Golden bytes pin it: a change needs a version 2.
+"""Encodes the stored minutes of a series. Tests pin version 1, so a change needs a version 2.
 
     past/points/HOUR/SERIES   {"version":1,"minutes":[[minute,number,total,least,most,buckets…]…]}
     past/series/SERIES        {"version":1,"hour":the hour in which it last began a row}
@@ -37,7 +37,7 @@ def series_of(name: bytes) -> Series:
 
 
 def metric_prefix(metric: str) -> bytes:
-    """What the names of all series of a metric begin with."""
+    """Return the prefix that the names of all series of a metric share."""
     return b"[%b," % orjson.dumps(metric)
 
 
@@ -54,7 +54,7 @@ def hour_of_size(key: bytes) -> int:
 
 
 def appended(key: bytes, stored: bytes | None, minute: int, point: Point) -> bytes:
-    """The row with one more minute of its hour, 0 to 59. Raises item_format.Damaged."""
+    """Return the row with one more minute (0 to 59) of its hour. Raises item_format.Damaged."""
     buckets = list(point.buckets)
     while buckets and not buckets[-1]:
         buckets.pop()
@@ -65,7 +65,7 @@ def appended(key: bytes, stored: bytes | None, minute: int, point: Point) -> byt
 
 
 def minutes_of(key: bytes, stored: bytes) -> list[tuple[int, Point]]:
-    """As they were appended. Raises item_format.Damaged."""
+    """Return a row's minutes in the order of their appending. Raises item_format.Damaged."""
     return [
         (each[0], Point(each[1], each[2], each[3], each[4], tuple(each[5:])))
         for each in orjson.loads(_row(key, stored))["minutes"]
@@ -77,7 +77,7 @@ def number_row(key: bytes, member: str, number: int) -> bytes:
 
 
 def number_of(key: bytes, stored: bytes, member: str) -> int:
-    """Raises item_format.Damaged."""
+    """Read the number that `number_row` has stored. Raises item_format.Damaged."""
     members: dict[str, Any] = orjson.loads(item_format.payload_of(key, stored))
     if members["version"] != VERSION:
         raise item_format.Damaged(key, f"not of version {VERSION}")

@@ -1,4 +1,4 @@
-"""The gauges that follow from the catalog: tables' provisioned units, and the account's quotas.
+"""Derives gauges from the catalog: the tables' provisioned units, and the account's quotas.
 
 Each is reported once in five minutes, as CloudWatch has them, and at once when it changes.
 """
@@ -14,7 +14,7 @@ from stator_core.model.samples import Sample, of_table, series, value
 from stator_core.model.tables.table import Index, Table
 
 EVERY_SECONDS: Final = 300
-TABLES_AT_ONCE: Final = 500  # so ten thousand take twenty rounds of five seconds
+TABLES_AT_ONCE: Final = 500  # Ten thousand tables thus take twenty rounds of five seconds
 _QUOTAS: Final = {
     "Read": (limits.ACCOUNT_READ_UNITS_MAX, limits.TABLE_READ_UNITS_MAX),
     "Write": (limits.ACCOUNT_WRITE_UNITS_MAX, limits.TABLE_WRITE_UNITS_MAX),
@@ -24,7 +24,7 @@ _QUOTAS: Final = {
 class Levels:
     def __init__(self) -> None:
         self._window = 0
-        self._told: dict[str, Table] = {}  # in this window
+        self._told: dict[str, Table] = {}  # the tables that were reported in this window
 
     def due(self, tables: Mapping[str, Table], now: float) -> list[Sample]:
         if (window := int(now // EVERY_SECONDS)) != self._window:

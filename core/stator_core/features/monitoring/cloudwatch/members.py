@@ -1,4 +1,4 @@
-"""The members of CloudWatch's requests: their JSON types and constraints, and its errors.
+"""Checks the types and constraints of CloudWatch's requests, and makes its errors.
 
 AWS: Amazon CloudWatch API Reference. A ValidationException is shown as `ValidationError`.
 """
@@ -34,7 +34,7 @@ SECONDS_MAX: Final = 253_402_300_799  # the end of the year 9999
 
 
 def _members(*names: str, **others: Shape) -> dict[str, Shape]:
-    """`names` are texts."""
+    """Return the shapes of members by name. Those in `names` are strings."""
     return {**dict.fromkeys(names, STRING), **others}
 
 
@@ -57,7 +57,7 @@ _WATCHED: Final = _METRIC | _members("Statistic", "ExtendedStatistic", "Unit") |
 _NAMES: Final[dict[str, Shape]] = {"AlarmNames": STRING_LIST}
 _OF_RULES: Final = _members(RuleNames=STRING_LIST), "RuleNames"
 
-# By operation: its members, and those that it requires.
+# Each operation has the shapes of its members, and the names of the required ones.
 OPERATIONS: Final[dict[str, tuple[dict[str, Shape], str]]] = {
     "GetMetricStatistics": (
         _METRIC
@@ -126,7 +126,7 @@ _REQUIRED_IN: Final = {
     "MetricDataQuery": "Id",
     "Tag": "Key Value",
 }
-# By a member's name, or by STRUCTURE.MEMBER. `[]` stands for the elements of a list.
+# A key is a member's name, or STRUCTURE.MEMBER. `[]` stands for the elements of a list.
 _LENGTHS: Final = {
     **dict.fromkeys(("Namespace", "MetricName", "Name", "Id", "AccountId", "Stat"), (1, 255)),
     **dict.fromkeys(("AlarmName", "AlarmNamePrefix", "AlarmNames[]"), (1, 255)),
@@ -181,7 +181,10 @@ _ENUMS: Final = {
 
 
 def checked(operation: str, body: Members) -> Members:
-    """The known members alone. Raises SerializationException, ValidationException, ServiceError."""
+    """Check a request, and return only its known members.
+
+    Raises SerializationException, ValidationException or ServiceError.
+    """
     members, required = OPERATIONS[operation]
     shape, violations = Structure(f"{operation}Input", members), Violations()
     check(body, shape)
@@ -241,12 +244,12 @@ def invalid_combination(message: str) -> ServiceError:
 
 
 def token(operation: str, *place: str | int) -> str:
-    """It names the last entry of a page, so the next follows whatever has come or gone."""
+    """Make a NextToken. It names a page's last entry, so it stays valid when entries change."""
     return base64.urlsafe_b64encode(orjson.dumps([operation, *place])).decode()
 
 
 def place_of(body: Members, operation: str, *first: Any) -> list[Any]:
-    """What `token` was given, with the types of `first`; `first` itself where there is no token."""
+    """Return the place in a NextToken, or `first` without a token. Their types must agree."""
     if not body.get("NextToken"):
         return list(first)
     try:

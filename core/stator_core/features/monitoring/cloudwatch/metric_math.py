@@ -1,7 +1,7 @@
-"""The functions of metric math, on numbers, lines (time series) and arrays of lines.
+"""Computes the functions of metric math on numbers, lines (time series) and arrays of lines.
 
 AWS: "Using math expressions with CloudWatch metrics". All lines of one expression have the same
-periods. In arithmetic a missing point counts as 0; a result that is no number is left out.
+periods. In arithmetic a missing point counts as 0; a result that is not finite is dropped.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from stator_core.features.monitoring.cloudwatch.formulas import ARRAY, NEGATE
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """`points` are by the beginning of their period, oldest first."""
+    """A time series. Its `points` are keyed by the start of their period, oldest first."""
 
     points: dict[int, float]
     label: str = ""
-    properties: tuple[tuple[str, str], ...] = ()  # of its metric, for labels
+    properties: tuple[tuple[str, str], ...] = ()  # Dynamic labels can name these.
 
 
 Value = float | str | Line | list[Line]
@@ -63,7 +63,7 @@ def _deviation(values: Sequence[float]) -> float:
     return math.sqrt(_mean([(each - mean) ** 2 for each in values]))
 
 
-# Of a line a number; of an array a line.
+# These reduce a line to a number, and an array to a line.
 _OF_ALL: Final[dict[str, Callable[[Sequence[float]], float]]] = {
     "SUM": sum,
     "AVG": _mean,
@@ -72,7 +72,7 @@ _OF_ALL: Final[dict[str, Callable[[Sequence[float]], float]]] = {
     "STDDEV": _deviation,
     "DATAPOINT_COUNT": len,
 }
-# Of the seconds and the difference between a point and the one before it.
+# These take the seconds and the difference between a point and the one before it.
 _OF_STEPS: Final[dict[str, Callable[[int, float], float]]] = {
     "DIFF": lambda _, change: change,
     "DIFF_TIME": lambda seconds, _: seconds,
@@ -86,9 +86,9 @@ NAMES: Final = frozenset(
 
 
 def call(name: str, operands: list[Value], periods: range) -> Generator[None, None, Value]:
-    """Pauses after each line of an array. Raises ValueError for operands that it does not take.
+    """Apply a function, and pause after each line of an array. An undefined number is NaN.
 
-    A number that is none is NaN.
+    Raises ValueError for operands that the function does not take.
     """
     if name == ARRAY:
         return [line for each in operands for line in lines_of(each)]
@@ -197,7 +197,7 @@ def _chosen(condition: Value, then: Value, otherwise: Value | None = None) -> Va
 
 
 def _continued(points: dict[int, float], periods: range, *, is_linear: bool) -> Points:
-    """Gaps are closed. The last point is repeated to the end, unless `is_linear`."""
+    """Fill gaps by interpolation if `is_linear`, or else by repeating each point, also the last."""
     for (begin, first), (end, last) in pairwise(points.items()):
         slope = (last - first) / (end - begin) if is_linear else 0.0
         yield from ((at, first + slope * (at - begin)) for at in range(begin, end, periods.step))

@@ -1,4 +1,4 @@
-"""GetMetricStatistics, GetMetricData and ListMetrics: from a request's JSON to its answer's."""
+"""Answers GetMetricStatistics, GetMetricData and ListMetrics."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ PAGE_METRICS_MAX: Final = 500
 RECENT_SECONDS: Final = 3 * 3_600
 LABEL_CHARACTERS_MAX: Final = 2_048
 _PLACEHOLDER: Final = re.compile(r"\$\{(?:LABEL|PROP\(['\"]([\w.]+)['\"]\))\}")
-_NONE_YET: Final = -1  # in a token: no point of that line has been given
+_NONE_YET: Final = -1  # In a token, it means that no point of that line has been returned.
 
 
 def get_metric_statistics(body: Members, now: float) -> Work[Members]:
@@ -57,7 +57,7 @@ def get_metric_statistics(body: Members, now: float) -> Work[Members]:
 
 
 def get_metric_data(body: Members, now: float) -> Work[Members]:
-    """A page ends when it is full, or when its work is used up."""
+    """Return one page, which ends when it is full or has reached a limit of `Computing`."""
     yield None  # With 500 queries, each of the next two steps takes milliseconds.
     body = members.checked("GetMetricData", body)
     yield None
@@ -133,7 +133,7 @@ def _result(query: Query, line: Line, times: list[int], room: int, *, is_alone: 
 
 
 def _label(query: Query, line: Line, *, is_alone: bool) -> str:
-    """AWS: "Use dynamic labels". A plain label stands before that of each line of an array."""
+    """Expand the query's label (AWS: "Use dynamic labels"). A plain one prefixes array members."""
     if not query.label:
         return line.label
     properties, own = dict(line.properties), line.label

@@ -28,14 +28,14 @@ from stator_core.features.monitoring.cloudwatch.statistics import (
 from stator_core.json_types import Members
 
 QUERIES_MAX: Final = 500
-CHAIN_MAX: Final = 32  # of expressions that name each other
-CHARACTERS_MAX: Final = 50_000  # of all expressions together
+CHAIN_MAX: Final = 32  # So many expressions may build on each other.
+CHARACTERS_MAX: Final = 50_000  # All expressions of a request count together.
 PERIOD_MAX: Final = 2**31
 
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """SEARCH: a statistic of each series that it finds. `period` is 0 where it names none."""
+    """A SEARCH, which gives a statistic of each matching series. `period` is 0 if it has none."""
 
     search: Search
     statistic: str
@@ -44,7 +44,7 @@ class Found:
 
 @dataclass(frozen=True, slots=True)
 class AllMetrics:
-    """METRICS: the request's metrics whose ids have this part."""
+    """A call of METRICS, which gives the request's metrics whose ids contain `part`."""
 
     part: str
 
@@ -54,19 +54,19 @@ Step = formulas.Step | Found | AllMetrics
 
 @dataclass(frozen=True, slots=True)
 class Query:
-    """It has a `metric` and its `statistic`, or the `steps` of an expression."""
+    """A query has either a `metric` and its `statistic`, or the `steps` of an expression."""
 
     id: str
     label: str | None
     is_returned: bool
-    period: int  # 0: that of what it names
+    period: int  # With 0, the period follows from the queries that it names.
     metric: Metric | None = None
     statistic: str = ""
     steps: tuple[Step, ...] = ()
 
 
 class Queries:
-    """Raises ValidationException or ServiceError."""
+    """Checks the queries of one request. Raises ValidationException or ServiceError."""
 
     def __init__(self, members: list[Members]) -> None:
         if not 0 < len(members) <= QUERIES_MAX:
@@ -92,7 +92,7 @@ class Queries:
         return [each for each in self.by_id.values() if each.metric and part in each.id]
 
     def label_of(self, query: Query) -> str:
-        """Of a metric's line. Its statistic is named where the metric is asked for with another."""
+        """Return a metric's label, with the statistic if the request has several of that metric."""
         assert query.metric is not None
         name = query.metric.series.metric
         return query.label or (f"{name} {query.statistic}" if name in self._ambiguous else name)
@@ -134,7 +134,7 @@ class Queries:
 
 @contextmanager
 def said_of(query_id: str) -> Iterator[None]:
-    """A ValueError becomes the refusal of that expression."""
+    """Turn a ValueError into a ValidationException that names the query."""
     try:
         yield
     except ValueError as error:
@@ -180,7 +180,7 @@ def _steps(text: str) -> tuple[Step, ...]:
 
 
 def _source(name: str, operands: list[Step]) -> Step:
-    """A call that names metrics. Its operands are constants, one step each."""
+    """Parse a call of METRICS or SEARCH. Its operands are constants, so each is one step."""
     match name, operands:
         case "METRICS", []:
             return AllMetrics("")

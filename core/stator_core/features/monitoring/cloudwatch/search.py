@@ -1,6 +1,6 @@
 """Matches series against the filters of ListMetrics and the terms of SEARCH.
 
-Of a search expression these are understood: a schema `{Namespace,Dimension…}`, then terms that must
+A search expression may have a schema `{Namespace,Dimension…}`, and then terms that must
 all hold. A term is a value or `Name=value`, where a value is a word (any part, in any case), a
 text in double quotes (the whole), or `(value OR value…)`.
 """
@@ -21,12 +21,12 @@ _TERM: Final = re.compile(
     rf"\s*(?:({_VALUE})\s*=\s*)?({_VALUE}|\(\s*{_VALUE}(?:\s+OR\s+{_VALUE})*\s*\))"
 )
 TERMS_MAX: Final = 30
-_ANY: Final = ""  # a part of every value
+_ANY: Final = ""  # Every value contains it.
 
 
 @dataclass(frozen=True, slots=True)
 class Term:
-    name: str | None  # None: any name or value
+    name: str | None  # With None, the term may match any name or value.
     wholes: frozenset[str] = frozenset()
     parts: tuple[str, ...] = ()  # in lower case
 
@@ -42,11 +42,11 @@ class Term:
 @dataclass(frozen=True, slots=True)
 class Search:
     terms: tuple[Term, ...]
-    dimensions: frozenset[str] | None = None  # exactly these
+    dimensions: frozenset[str] | None = None  # A series must have exactly these.
 
     @property
     def metric(self) -> str | None:
-        """The only one that it can find, if there is such."""
+        """Return the metric's name, if the terms allow only one."""
         for term in self.terms:
             if term.name == "MetricName" and len(term.wholes) == 1 and not term.parts:
                 return next(iter(term.wholes))
@@ -63,7 +63,7 @@ class Search:
 
 
 def of_filters(body: Members) -> Search:
-    """Of ListMetrics."""
+    """Make a search of the filters of a ListMetrics."""
     asked = [(name, body[name]) for name in ("Namespace", "MetricName") if name in body]
     asked += [(each["Name"], each.get("Value")) for each in body.get("Dimensions", ())]
     return Search(
@@ -75,7 +75,7 @@ def of_filters(body: Members) -> Search:
 
 
 def of_text(text: str) -> Search:
-    """Raises ValueError."""
+    """Parse a search expression. Raises ValueError."""
     terms, dimensions, at, text = [], None, 0, text.rstrip()
     if schema := _SCHEMA.match(text):
         namespace, *names = (each.strip('"') for each in re.findall(_VALUE, schema[1]))

@@ -25,7 +25,7 @@ SAMPLES_BEYOND_MIN: Final = 10
 class Metric:
     namespace: str
     series: Series
-    unit: str | None = None  # that the request asks for
+    unit: str | None = None  # the unit that the request asks for
 
     @classmethod
     def of(cls, members: Members, unit: str | None) -> Metric:
@@ -65,7 +65,7 @@ def check_period(period: int) -> None:
 
 
 def span_of(body: Members) -> tuple[int, float]:
-    """Periods are counted from the minute of StartTime."""
+    """Return the request's start and end. The start is rounded down to a whole minute."""
     start, end = body["StartTime"], body["EndTime"]
     if start == end:
         raise invalid_value("The parameter StartTime must not equal parameter EndTime.")
@@ -77,7 +77,7 @@ def span_of(body: Members) -> tuple[int, float]:
 def add_up(
     periods: dict[int, Point], minutes: Iterable[tuple[int, Point]], start: int, period: int
 ) -> None:
-    """Add each minute to its period, which is known by its beginning."""
+    """Add each minute's point to `periods`, which are keyed by their start."""
     for minute, point in minutes:
         if point.number:
             at = minute - (minute - start) % period
@@ -85,7 +85,7 @@ def add_up(
 
 
 def statistic(name: str, point: Point) -> float | None:
-    """None: a percentile of values that differ, and of which no distribution is kept."""
+    """Compute a statistic. A percentile is None if the values differ and have no histogram."""
     match name:
         case "SampleCount":
             return float(point.number)
@@ -107,7 +107,7 @@ def has_enough_samples(name: str, point: Point) -> bool:
 
 
 def _percentile(share: float, point: Point) -> float | None:
-    """Within its bucket, as if the values lay evenly there."""
+    """Interpolate a percentile, as if the values were spread evenly within its bucket."""
     if share == 1 or point.least == point.most:
         return float(point.most)
     if share == 0:

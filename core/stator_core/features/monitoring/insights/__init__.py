@@ -1,4 +1,4 @@
-"""Contributor insights: which keys of a table are read, written and throttled most.
+"""Finds the keys of a table that are read, written and throttled most (Contributor Insights).
 
-In: stored keys and their units, and times. Out: sketches, kept by minute, and reports of them.
+It counts stored keys and their units in sketches, keeps those by minute, and makes reports of them.
 """

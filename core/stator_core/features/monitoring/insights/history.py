@@ -1,8 +1,7 @@
-"""The sketches of all processes, merged by minute, for a day and within a bound of memory.
+"""Merges the sketches of all processes by minute, and keeps them for a day in bounded memory.
 
-In: what key counters report, and when. Out: the sketches of a span of time. A setting is part of
-the key, so insights that are switched off and on again begin empty. Invariant: it holds no more
-than `bytes_max`; the oldest minutes go first.
+Sketches are kept by their `Insight`, so insights that are switched off and on again begin empty.
+Invariant: the history holds no more than `bytes_max`, and drops the oldest minutes first.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ from stator_core.model.tables.table import Insight
 MINUTE: Final = 60
 KEPT_SECONDS: Final = 86_400
 BYTES_MAX: Final = 32 << 20
-# What Python takes beside a key's own bytes, and for a sketch without keys.
+# These are Python's overhead for each key, and for an empty sketch.
 KEY_BYTES: Final = 110
 SKETCH_BYTES: Final = 600
 
@@ -52,7 +51,7 @@ class History:
         self.forget(now)
 
     def forget(self, now: float) -> None:
-        """Drop what is too old, or too much."""
+        """Drop the oldest sketches while they are over a day old or exceed `bytes_max`."""
         ages = self._ages
         while ages and (self.bytes > self._bytes_max or ages[0][0] < now - KEPT_SECONDS):
             minute, line = ages.popleft()
@@ -63,7 +62,7 @@ class History:
     def minutes(
         self, insight: Insight, weights: Weights, grain: Grain, start: float, end: float
     ) -> Iterator[tuple[int, Sketch, float]]:
-        """The sketches of the minutes that overlap [start, end), each with its weight."""
+        """Yield the sketches of the minutes that overlap [start, end), each with its weight."""
         for measure, weight in weights.items():
             for minute, sketch in self._lines.get((insight, measure, grain), {}).items():
                 if start - MINUTE < minute < end:
@@ -72,7 +71,7 @@ class History:
     def over(
         self, insight: Insight, weights: Weights, grain: Grain, start: float, end: float
     ) -> Sketch:
-        """The same as one sketch."""
+        """Merge the sketches of `minutes` into one."""
         whole = Sketch()
         for _, sketch, weight in self.minutes(insight, weights, grain, start, end):
             whole.merge(sketch, weight)

@@ -1,7 +1,4 @@
-"""StatorListHotKeys, and the hottest key's share, from the last minutes of insights.
-
-In: a request's body, a table or index with insights, and the history. Out: members of the answer.
-"""
+"""Parses and answers StatorListHotKeys, and computes the hottest key's share for Prometheus."""
 
 from __future__ import annotations
 
@@ -34,7 +31,7 @@ class ListHotKeys(NamedTuple):
     limit: int
 
     def entry(self, subject: Subject, history: History, now: float) -> dict[str, Any]:
-        """It has a ranking for each kind and grain in which something has happened."""
+        """Return a table's or index's entry, with a ranking of each kind and grain in use."""
         found = []
         for kind, weights in KINDS.items():
             for grain in subject.grains:
@@ -61,7 +58,7 @@ def parse(body: dict[str, Any]) -> ListHotKeys:
 
 
 def hottest_shares(subject: Subject, history: History, now: float) -> dict[str, float]:
-    """By kind, the part that one partition key had of the last minutes. Quiet kinds have none."""
+    """Return the hottest partition key's share of the last minutes, for each kind with counts."""
     shares = {}
     for kind, weights in KINDS.items():
         start = now - MINUTES * MINUTE

@@ -1,7 +1,7 @@
 """Counts the keys of one table or global index in one process, and encodes the counts.
 
-In: stored keys, as requests meet them. Out: a sketch for each measure and grain, as JSON that
-`history.py` takes. Keys stay stored bytes until a report names them: decoding all would be slow.
+It keeps a sketch for each measure and grain, which travels to `history.py` as JSON. Keys stay in
+their stored form until a report names them, because decoding all of them would be slow.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from stator_core.model.keys.key_format import PREFIX_BYTES, Layout, end_of
 from stator_core.model.tables.table import THROTTLED_KEYS, Index, Insight, Table
 from stator_core.model.values.item import Item
 
-Measure = Literal["read", "write", "throttled"]  # units, units, events
-Grain = Literal["partition", "item"]  # the partition key; that with the sort key
+Measure = Literal["read", "write", "throttled"]  # The first two count units, the last events.
+Grain = Literal["partition", "item"]  # An item's key includes the sort key.
 Weights = dict[Measure, float]
 
 # AWS: Developer Guide, "CloudWatch contributor insights for DynamoDB: How it works".
@@ -47,13 +47,13 @@ class Subject:
         return ("partition", "item") if has_sort_key else ("partition",)
 
     def key_of(self, grain: Grain, stored: bytes) -> Item:
-        """The attributes of a key in one of its sketches."""
+        """Decode a key of one of its sketches into attributes."""
         schema, identifier = (self.index or self.table).key_schema, self.insight.identifier
         if grain == "partition":
             return Layout(identifier, schema.hash, ()).decode(stored)
         if self.index is None:
             return Layout(identifier, schema.hash, schema.range).decode(stored)
-        # An entry's key went on with its item's, so its sort key ends as a partition key does.
+        # In an index the item's key follows, so the sort key is terminated like a partition key.
         return Layout(identifier, schema.attributes, ()).decode(stored)
 
 
@@ -83,7 +83,7 @@ class KeyCounter:
         self._items: dict[Measure, Sketch] = defaultdict(Sketch)
 
     def see(self, key: bytes, is_write: bool, units: float, is_throttled: bool) -> None:
-        """`key`: of an item or an entry; of a Query, what its partition key's all begin with."""
+        """Count the stored key of an item or index entry, or a Query's partition key prefix."""
         measure: Measure
         if is_throttled:
             measure, units = "throttled", 1.0
@@ -99,7 +99,7 @@ class KeyCounter:
             self._items[measure].add(key, units)
 
     def drain(self) -> list[SketchDelta]:
-        """What it has seen since it was last asked."""
+        """Return the sketches of the keys counted since the last call."""
         grains: dict[Grain, dict[Measure, Sketch]]
         grains = {"partition": self._partitions, "item": self._items}
         deltas = []
@@ -119,7 +119,7 @@ def to_json(delta: SketchDelta) -> list[Any]:
 
 
 def from_json(said: list[Any]) -> SketchDelta | None:
-    """None: of a later release's measure. Raises ValueError, TypeError for what is no sketch."""
+    """Return None for a newer version's measure. Raises ValueError or TypeError if malformed."""
     setting, measure, grain, total, error, counts = said
     if measure not in get_args(Measure) or grain not in get_args(Grain):
         return None

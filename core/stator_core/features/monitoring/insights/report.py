@@ -1,7 +1,7 @@
-"""GetInsightRuleReport: the top contributors of a rule in a span of time, period by period.
+"""Answers GetInsightRuleReport with a rule's top contributors in a span of time, by period.
 
-In: a request, and the sketches of each table or index that the rule covers, one after the other.
-Out: CloudWatch's answer. Every value of a key is a lower bound (`sketch.py`); totals are exact.
+The tables and indexes that the rule covers are added one at a time. A key's value is a lower bound
+(`sketch.py`), and totals are exact.
 """
 
 from __future__ import annotations
@@ -99,7 +99,7 @@ class Report:
         }
 
     def _datapoints(self) -> list[Members]:
-        """A sketch knows no single observations, so the statistics of those are left out."""
+        """Return the periods' statistics, but for those of single requests, which sketches lack."""
         points = []
         for at, (total, most, keys) in sorted(self._periods.items()):
             known = {
@@ -114,6 +114,6 @@ class Report:
 
 
 def _text(attributes: tuple[KeyAttribute, ...], key: Item) -> str:
-    """A key of several attributes is a JSON list."""
+    """Return a key's value as text, or as a JSON list if it has several attributes."""
     contents: list[str] = [key[each.name][each.type] for each in attributes]
     return contents[0] if len(contents) == 1 else orjson.dumps(contents).decode()

@@ -1,7 +1,7 @@
-"""The requests of CloudWatch's operations on insight rules, and their refusals.
+"""Parses the requests of CloudWatch's operations on insight rules, and makes their errors.
 
-In: bodies. Out: what they ask for. `cloudwatch/members.py` has their shapes. AWS: Amazon CloudWatch
-API Reference; it gives no texts for these refusals.
+`cloudwatch/members.py` has their shapes.
+AWS: Amazon CloudWatch API Reference, which gives no texts for these errors.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ MANAGED: Final = f"Rules named {RULE_PREFIX}* are changed by UpdateContributorIn
 
 
 def parse_put(body: Members, present: Collection[str]) -> tuple[str, str, str]:
-    """Name, definition and state. `present`: the names of the rules that people have put."""
+    """Return a rule's name, definition and state. `present` names the existing custom rules."""
     known = checked("PutInsightRule", body)
     name, definition = known["RuleName"], known["RuleDefinition"]
     if not (name.isascii() and name.isprintable() and definition.isascii()):
@@ -53,12 +53,12 @@ def parse_put(body: Members, present: Collection[str]) -> tuple[str, str, str]:
 
 
 def parse_names(body: Members) -> list[str]:
-    """Of DeleteInsightRules, or of Enable- or DisableInsightRules, which take the same."""
+    """Return the names in a DeleteInsightRules, EnableInsightRules or DisableInsightRules."""
     return list(dict.fromkeys(checked("DeleteInsightRules", body)["RuleNames"]))
 
 
 def failure(name: str) -> Members:
-    """Why one of several names was left alone: it is of no rule that somebody has put."""
+    """Return the entry of `Failures` for a name that is a managed rule's, or no rule's."""
     error = invalid_value(MANAGED) if name.startswith(RULE_PREFIX) else no_rule(name)
     return {
         "FailureResource": name,
@@ -69,7 +69,7 @@ def failure(name: str) -> Members:
 
 
 def page(body: Members, names: Iterable[str]) -> tuple[list[str], str | None]:
-    """The names that a DescribeInsightRules asks for, and the token of the rest."""
+    """Return one page of names for DescribeInsightRules, and the token of the next page."""
     known = checked("DescribeInsightRules", body)
     (after,) = place_of(known, "DescribeInsightRules", "")
     rest = sorted(name for name in names if name > after)

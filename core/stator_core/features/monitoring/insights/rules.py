@@ -1,7 +1,6 @@
-"""Insight rules: those that DynamoDB makes for a table or index, and those that people put.
+"""Defines insight rules: the managed ones of a table or index, and custom ones that users put.
 
-In: the bodies of CloudWatch's operations on rules. Out: rules, and how they are described. There
-are no logs here, so a rule of one's own is over the keys of the tables that have insights:
+Stator has no CloudWatch Logs, so a custom rule ranks the keys of the tables that have insights:
 
     {"Schema": {"Name": "DynamoDBContributorInsights", "Version": 1},
      "Metrics": [names, which are added up], "GroupBy": ["partitionKey", "sortKey"],
@@ -41,7 +40,7 @@ GROUPS: Final[dict[Grain, list[str]]] = {
 
 
 class Rule(NamedTuple):
-    """`subject`: of a managed rule. Any other covers `table_name`, or else all tables."""
+    """A managed rule has a `subject`. A custom one covers `table_name`, or else all tables."""
 
     definition: str
     weights: Weights
@@ -67,7 +66,7 @@ def names_of(subject: Subject) -> list[str]:
 
 
 def managed(subject: Subject) -> dict[str, Rule]:
-    """By name."""
+    """Return the managed rules of a table or index by name."""
     rules = {}
     for kind, name in rule_names(subject.table, subject.index).items():
         grain: Grain = "partition" if kind.startswith("PK") else "item"
@@ -79,7 +78,7 @@ def managed(subject: Subject) -> dict[str, Rule]:
 
 
 def defined(definition: str) -> Rule:
-    """Raises ServiceError."""
+    """Parse the definition of a custom rule. Raises ServiceError."""
     try:
         said = orjson.loads(definition)
     except orjson.JSONDecodeError as error:

@@ -4,8 +4,8 @@ When it has too many keys, every count is lowered by the same amount, and keys a
 are merged by adding them and lowering again (Agarwal and others, "Mergeable Summaries", 2012).
 
 Invariant, after any adding and merging: a key's true weight lies between its count (0 if it has
-none) and that plus `error`, and `error` is at most `total / (size + 1)`. Each lowering takes its
-amount from more than `size` keys, which is why.
+none) and that plus `error`, and `error` is at most `total / (size + 1)`. That holds because each
+lowering takes its amount from more than `size` keys.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ SIZE: Final = 100  # the most contributors that a report may ask for
 
 
 class Sketch:
-    """Holds up to twice `size` keys, so that lowering is rare; `size` after `trim`."""
+    """Holds up to twice `size` keys, so that lowering is rare. `trim` leaves at most `size`."""
 
     __slots__ = ("_size", "counts", "error", "total")
 
@@ -49,5 +49,5 @@ class Sketch:
             self.error += cut
 
     def top(self, number: int) -> list[tuple[bytes, float]]:
-        """The keys with the greatest counts, in falling order."""
+        """Return the keys with the greatest counts, in falling order."""
         return heapq.nlargest(number, self.counts.items(), key=lambda each: each[1])

@@ -1,1 +1,1 @@
-"""Samples of usage in CloudWatch's terms: the types that their producers and readers share."""
+"""Keeps running totals of usage by table, for Prometheus."""

@@ -1,4 +1,4 @@
-"""Running totals by table, with a limit on how many tables have their own.
+"""Keeps running totals by table, and limits how many tables have their own.
 
 Ten thousand tables' histograms would be half a million lines in every scrape. Invariants: nothing
 that is counted is left out; a table in use keeps its place, so its counters do not jump.
@@ -11,14 +11,14 @@ from collections.abc import Callable, Container, Iterator
 from typing import Final, Generic, TypeVar
 
 TABLES_MAX: Final = 250
-IDLE_SECONDS: Final = 900.0  # after which a table's place may go to another
+IDLE_SECONDS: Final = 900.0  # After so long, an idle table's place may go to another.
 OTHER: Final = "(other)"  # no table can have this name
 
 T = TypeVar("T")
 
 
 class ByTable(Generic[T]):
-    """`make` gives empty totals."""
+    """Holds the totals of up to TABLES_MAX tables. `make` returns empty totals."""
 
     def __init__(self, make: Callable[[], T]) -> None:
         self._make = make
@@ -26,7 +26,7 @@ class ByTable(Generic[T]):
         self.other = make()
 
     def of(self, table: str, now: float) -> T:
-        """The totals that a table counts in now: its own, or those of all that have no place."""
+        """Return the table's own totals, or `other` if there is no place for them."""
         own = self._own
         found = own.pop(table, None)
         if found is None and len(own) >= TABLES_MAX:
@@ -39,7 +39,7 @@ class ByTable(Generic[T]):
         return totals
 
     def keep(self, tables: Container[str]) -> None:
-        """Forget all but these."""
+        """Drop the totals of all other tables."""
         for table in [table for table in self._own if table not in tables]:
             del self._own[table]
 

@@ -16,12 +16,12 @@ from stator_core.exposition import Buckets, Family
 from stator_core.features.monitoring.usage.by_table import OTHER, ByTable
 from stator_core.model.samples import LATENCY_MILLISECONDS, Point, Sample, Series
 
-# A level that is not reported again is over. Some come every five minutes.
+# A level expires unless it is reported again. Some are reported only every five minutes.
 LEVEL_SECONDS: Final = 360.0
 _LEVEL = re.compile(
     "Provisioned|OnDemandMax|Account|MaxProvisioned|OnlineIndexPercentage|Pending|Replication"
 )
-OWN: Final = "Stator"  # so begin the names of samples that CloudWatch does not have
+OWN: Final = "Stator"  # This prefix marks the samples that CloudWatch does not have.
 _OF_ONE_TABLE: Final = ("TableName", "GlobalSecondaryIndexName", "VectorIndexName", "StreamLabel")
 
 Kept = dict[Series, tuple[float, Point]]  # with the time of the last sample
@@ -31,13 +31,13 @@ class Totals:
     """Times are seconds of a clock that never goes back."""
 
     def __init__(self) -> None:
-        # Apart, because idle tables report levels too, and would then keep their places.
+        # Levels are kept apart, because idle tables report them and would never lose their places.
         self._amounts: ByTable[Kept] = ByTable(dict)
         self._levels: ByTable[Kept] = ByTable(dict)
         self._of_account: Kept = {}
 
     def take(self, samples: Iterable[Sample], tables: Container[str], now: float) -> None:
-        """`tables` are those that exist."""
+        """Add the samples, but for Stator's own and those of tables that are not in `tables`."""
         self._keep(tables)
         for series, point in samples:
             table, is_level = dict(series.dimensions).get("TableName"), _is_level(series.metric)
@@ -81,7 +81,7 @@ class Totals:
 
 
 def _without_table(series: Series) -> Series:
-    """An index's metrics stay apart from a table's, but its name makes no series."""
+    """Replace the names of the table, index and stream by OTHER, and keep the dimensions."""
     dimensions = tuple(
         (name, OTHER if name in _OF_ONE_TABLE else each) for name, each in series.dimensions
     )

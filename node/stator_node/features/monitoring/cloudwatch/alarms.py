@@ -1,4 +1,4 @@
-"""The alarms of a pool: their operations, and their evaluation once a minute.
+"""Serves the operations on a pool's alarms, and evaluates the alarms once a minute.
 
     alarm/NAME   a record (`storage/records.py`), version 1: the alarm as it is described, with Tags
 
@@ -34,15 +34,15 @@ logger = logging.getLogger(__name__)
 KIND: Final = "alarm"
 PAGE_ALARMS: Final = 50  # unless MaxRecords says otherwise
 SAVED_AT_ONCE: Final = 200
-WAIT_SECONDS_MAX: Final = 2.0  # of a description, for the evaluation that is under way
+WAIT_SECONDS_MAX: Final = 2.0  # A description waits so long for an evaluation under way.
 
-# Alarms that follow from something else, each as the members of PutMetricAlarm with its AlarmArn,
-# and with AlarmConfigurationUpdatedTimestamp if that is known. One with a StateReason is in ALARM.
+# Gives the alarms of scaling policies. Each has the members of PutMetricAlarm, its AlarmArn, and
+# AlarmConfigurationUpdatedTimestamp if that is known. One with a StateReason is in ALARM.
 Derived = Callable[[], Iterable[Members]]
 
 
 class Alarms:
-    """`on_transitions` gets alarms as they were and will be. It may raise StorageFailed."""
+    """`on_transitions` gets each alarm before and after its change. It may raise StorageFailed."""
 
     def __init__(self, records: Records, history: History, clock: Clock) -> None:
         self.on_transitions: Callable[[list[tuple[Alarm, Alarm]]], None] = lambda _: None
@@ -55,16 +55,16 @@ class Alarms:
         self._evaluating: asyncio.Task[None] | None = None
 
     def derive(self, source: Derived) -> None:
-        """Describe these too. They are evaluated when they are described, and cannot be changed."""
+        """Add a source of read-only alarms, which are evaluated only when they are described."""
         self._sources.append(source)
 
     def resources(self, name: str) -> Iterator[Resource]:
-        """The alarm of this name, as policies see it."""
+        """Yield the ARN and tags of the alarm of this name, for policies."""
         if (alarm := self._records.get(name)) is not None:
             yield Resource(alarm["AlarmArn"], tuple(alarm["Tags"].items()))
 
     def archived(self) -> dict[str, Members]:
-        """Without their states, which follow from minutes that no other pool has."""
+        """Return the alarms without their states, whose metrics a restored pool would lack."""
         return {
             name: {member: value for member, value in alarm.items() if member not in alarms.STATE}
             for name, alarm in self._records.items()
@@ -151,7 +151,7 @@ class Alarms:
             )
 
     def evaluate_if_due(self) -> asyncio.Task[None] | None:
-        """The evaluation that is under way. One is begun in each minute, also after a jump."""
+        """Begin an evaluation unless this minute has had one, and return the one under way."""
         now = self._clock.now()
         if self._evaluating is None or self._evaluating.done():
             self._evaluating = None
@@ -194,7 +194,7 @@ class Alarms:
     def _save(self, changes: list[tuple[Alarm, Alarm]]) -> None:
         current = [(old, new) for old, new in changes if self._records.get(old["AlarmName"]) is old]
         transitions = [(old, new) for old, new in current if old["StateValue"] != new["StateValue"]]
-        self.on_transitions(transitions)  # First: a crash may repeat an action, but loses none.
+        self.on_transitions(transitions)  # It comes first, so that a crash loses no action.
         self._records.save({new["AlarmName"]: new for _, new in current})
         for old, new in transitions:
             level = logging.WARNING if new["StateValue"] == "ALARM" else logging.INFO
@@ -245,7 +245,7 @@ class Alarms:
             )
 
     def _stored(self, operation: str, body: Members) -> list[str]:
-        """Those of the request's names that exist."""
+        """Return those of the request's alarm names that exist."""
         names = members.checked(operation, body)["AlarmNames"]
         self._refuse_derived(names)
         return [name for name in names if name in self._records]

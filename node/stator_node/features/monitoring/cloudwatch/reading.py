@@ -15,7 +15,7 @@ T = TypeVar("T")
 
 
 async def done(work: Work[T], history: History, work_class: WorkClass = WorkClass.PAGES) -> T:
-    """Raises what the work raises, and StorageFailed."""
+    """Run the work to its end, and return its result. Raises its errors, and StorageFailed."""
     answer: Any = None
     while True:
         try:

@@ -1,4 +1,4 @@
-"""CloudWatch's operations by name, and its background work.
+"""Offers CloudWatch's operations by name, and runs the evaluation of alarms.
 
 Invariants: an operation that reads sees what every storage node has counted until then; only a few
 read at a time, so that dashboards cannot take the process' memory.
@@ -78,7 +78,7 @@ class Monitoring:
         return {f"{MONITORING}:{name}": each for name, each in operations.items()}
 
     async def run(self) -> None:
-        """Cancelling this ends all work."""
+        """Evaluate alarms until cancelled, and then cancel the reads under way too."""
         try:
             await periodic.restarting(self._run_rounds)
         finally:

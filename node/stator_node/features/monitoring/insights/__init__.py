@@ -1,5 +1,5 @@
-"""Contributor insights: counts keys where requests are served, and reports the hottest.
+"""Counts keys where requests are served, and reports the hottest.
 
-In: the keys that meters see; operations. Out: deltas for the process with the catalog, and there
-the answers of DynamoDB's and CloudWatch's operations, and metrics.
+The keys that meters see travel as deltas to the control role. That answers DynamoDB's and
+CloudWatch's operations on Contributor Insights from them, and exports metrics.
 """

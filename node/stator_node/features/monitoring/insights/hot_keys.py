@@ -1,6 +1,6 @@
 """Collects the sketches of all processes, and serves StatorListHotKeys and metrics from them.
 
-The history is in memory alone: a restart begins it again, and users' keys reach no further disk.
+The history is only in memory, so that users' keys reach no further disk. A restart empties it.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ from stator_node.pending import Pending, Tasks
 from stator_node.scheduler import running_scheduler
 
 METRICS_SECONDS: Final = 5.0
-ANSWER_BYTES_MAX: Final = 4 << 20  # the table or index that passes it is the last
+ANSWER_BYTES_MAX: Final = 4 << 20  # An answer ends with the table or index that exceeds this.
 SHARE_HELP: Final = "the part that the hottest partition key had of the last five minutes"
 
 ListUnsplittable = Callable[[list[Table]], Awaitable[list[dict[str, Any]]]]
 
 
 class HotKeys:
-    """`gather` takes the deltas of this moment."""
+    """Holds the history of hot keys. `gather` fetches the newest deltas into it."""
 
     def __init__(
         self, catalog: Catalog, clock: Clock, gather: Callable[[], Awaitable[None]]
@@ -49,7 +49,7 @@ class HotKeys:
                 self.history.take(delta, self._clock.now())
 
     def subjects(self, table_name: str | None = None) -> list[Subject]:
-        """What has insights, by name. Raises ResourceNotFoundException."""
+        """Return the tables and indexes with insights, sorted. Raises ResourceNotFoundException."""
         found = (it for table in self._catalog.selected(table_name) for it in subjects_of(table))
         return sorted(found, key=lambda each: each.name)
 
@@ -65,7 +65,7 @@ class HotKeys:
             await self.figure()
 
     async def figure(self) -> None:
-        """Work out the metrics, a table or index in each slice of the scheduler."""
+        """Compute the metrics, one table or index in each slice of the scheduler."""
         now, shares = self._clock.now(), list[tuple[Labels, float]]()
         self.history.forget(now)
         for subject in self.subjects() if self.history.bytes else ():

@@ -16,11 +16,11 @@ from stator_node.engine.usage.deltas import Sources
 from stator_node.engine.usage.meters import Meters
 
 TOPIC: Final = "hot_keys"
-DELTA_BYTES_MAX: Final = 1 << 20  # of keys; the counter that passes it is the last
+DELTA_BYTES_MAX: Final = 1 << 20  # A round ends with the counter whose keys exceed this.
 
 
 def attach(meters: Meters, sources: Sources) -> None:
-    """Before the first request."""
+    """Have the meters count keys. Call it before the first request."""
     counters = KeyCounters()
     meters.watcher_of = counters.watcher_of
     sources.add(TOPIC, counters.drain)
@@ -31,7 +31,7 @@ class KeyCounters:
         self._unsent: dict[str, KeyCounter] = {}  # by setting, oldest first
 
     def watcher_of(self, table: Table) -> Watcher | None:
-        # A setting as text, because text keeps its hash.
+        # The setting is keyed by its text, because a string caches its hash.
         watched = {each.index_name: (repr(each.insight), each) for each in subjects_of(table)}
         untold = self._unsent
 

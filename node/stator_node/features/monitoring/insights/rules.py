@@ -1,9 +1,9 @@
-"""CloudWatch's operations on insight rules, where the catalog is.
+"""Serves CloudWatch's operations on insight rules. Runs in the control role.
 
     insight-rule/NAME   a record of `storage/records.py`: {"definition": text, "state": text}
 
-Managed rules are not stored: they follow from the tables. A rule of one's own counts nothing
-itself. It is a way to read what insights have counted, also before it was put.
+Managed rules are not stored: they follow from the tables. A custom rule counts nothing itself.
+It reads what insights have counted, also before the rule was put.
 """
 
 from __future__ import annotations

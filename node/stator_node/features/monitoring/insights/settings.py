@@ -1,4 +1,4 @@
-"""DynamoDB's three operations on contributor insights, where the catalog is.
+"""Serves DynamoDB's three operations on contributor insights. Runs in the control role.
 
 Invariants: the setting is durable before it is answered. It is shown as ENABLED once all leaders,
 and the followers that keep up, count by it. So no request that is sent after that is missed.
@@ -17,7 +17,7 @@ from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.interfaces import ApiOperation, Caller, Clock
 from stator_node.roles.control import StorageNodes
 
-FOLLOWERS_SECONDS: Final = 5.0  # They answer eventual reads, but one may be unavailable.
+FOLLOWERS_SECONDS: Final = 5.0  # Followers are awaited only so long, since one may be down.
 
 
 class InsightSettings:

@@ -40,7 +40,7 @@ async def listed(
 
 
 async def _entry(key: Unsplittable, table: Table, calls: PartitionCalls) -> Members:
-    """It has no `Key` if the partition does not answer, or if the hot key has no item."""
+    """Return one entry. It lacks `Key` if the partition is silent or the key has no item."""
     partition = key.partition
     own = (each for each in table.global_indexes if each.identifier == partition.table_identifier)
     index = next(own, None)

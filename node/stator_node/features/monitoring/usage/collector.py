@@ -34,7 +34,7 @@ class Collector:
         sinks.add(SAMPLES, history.take)
 
     def receive(self, counts: dict[str, Any], _: Caller) -> bytes:
-        """The operation `delivery.PUSH_DELTAS`, by which gateways send theirs."""
+        """Take a gateway's deltas. This is the operation `delivery.PUSH_DELTAS`."""
         self._sinks.take(counts)
         return b"{}"
 

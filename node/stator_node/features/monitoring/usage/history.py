@@ -32,15 +32,15 @@ logger = logging.getLogger(__name__)
 MINUTE: Final = 60
 HOUR: Final = 3_600
 SLICE: Final = 250  # rows in one iteration of the loop: a few milliseconds
-LISTED_BYTES: Final = 64  # of a series' entry, besides its name
+LISTED_BYTES: Final = 64  # A series' entry takes about so much besides its name.
 
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
     hours: int = 15 * 24 + 1  # CloudWatch keeps points of one minute for 15 days
     stored_bytes: int = 256 * 1024 * 1024  # before compression; a new leading supervisor loads them
-    series: int = 100_000  # of one minute
-    unstored_minutes: int = 5  # while the store takes nothing
+    series: int = 100_000  # in one minute
+    unstored_minutes: int = 5  # So many wait in memory while the store refuses writes.
 
 
 class History:
@@ -72,7 +72,7 @@ class History:
         return sum(self._sizes.values())
 
     def take(self, encoded: list[Any]) -> None:
-        """Samples as JSON, which can be read at once."""
+        """Add encoded samples to the present minute. Readers see them at once."""
         minute = self._minute()
         points = self._unstored.setdefault(minute, {})
         if len(self._unstored) > self._bounds.unstored_minutes + 1:
@@ -92,7 +92,7 @@ class History:
                 self.dropped += 1
 
     async def settle(self) -> None:
-        """Store the minutes that are over, and remove what is too much."""
+        """Store the minutes that are over, and remove the hours that exceed the bounds."""
         try:
             while self._store_some(self._minute()):
                 self._remove_excess()
@@ -131,9 +131,9 @@ class History:
     async def listed(
         self, since: float, prefix: bytes = b"", after: bytes = b""
     ) -> AsyncIterator[tuple[bytes, Series]]:
-        """The series with a point in or after the hour of `since`, with their names, in order.
+        """Yield the names and series that have a point in or after the hour of `since`, in order.
 
-        Those whose names begin with `prefix` and are greater than `after`.
+        Only names that begin with `prefix` and are greater than `after` are included.
         """
         fresh: dict[bytes, Series] = {}
         unstored = [each for at, its in self._unstored.items() if at >= since for each in its]
@@ -165,14 +165,14 @@ class History:
         return [(hour * HOUR + minute * MINUTE, point) for minute, point in found]
 
     def _store_some(self, present: int | None) -> bool:
-        """Store a slice of a minute other than the present one. False: not now, or none is left."""
+        """Store a slice of a past minute. Return False if none is left or the store is behind."""
         minute = next((each for each in self._unstored if each != present), None)
         if minute is None:
             return False
         points, hour = self._unstored[minute], minute // HOUR
         some = list(islice(reversed(points), SLICE))
         size = self._sizes.get(hour, 0)
-        if size >= self._bounds.stored_bytes:  # One hour has taken it all.
+        if size >= self._bounds.stored_bytes:  # This hour alone has reached the bound.
             self.dropped += len(some)
         elif some:
             operations: list[Operation] = []
@@ -191,7 +191,7 @@ class History:
         return True
 
     def _append(self, operations: list[Operation], at: int, series: Series, point: Point) -> int:
-        """Returns by how many bytes the hour grows."""
+        """Add the writes of one point to `operations`, and return the bytes that the hour gains."""
         hour, minute, name = at // HOUR, at % HOUR // MINUTE, history_format.name_of(series)
         key = history_format.points_prefix(hour) + name
         try:
@@ -207,7 +207,7 @@ class History:
         return len(key) + len(row) + len(name) + LISTED_BYTES
 
     def _remove_excess(self) -> None:
-        """The hours farthest from the present go, be they past or what a wrong clock left."""
+        """Remove the hours farthest from now, also future ones that a wrong clock has left."""
         present, bounds = self._minute() // HOUR, self._bounds
         while len(self._sizes) > bounds.hours or (
             len(self._sizes) > 1 and self.stored_bytes > bounds.stored_bytes
@@ -232,7 +232,7 @@ class History:
     async def _list(
         self, prefix: bytes, after: bytes, work_class: WorkClass
     ) -> AsyncIterator[list[tuple[bytes, int]]]:
-        """Names and last hours, in slices. No cursor outlives its turn: it would hold the store."""
+        """Yield names and last hours in slices, each by a new cursor, so none pins the store."""
         start, end = SERIES + max(prefix, after + b"\0"), successor(SERIES + prefix)
         while start < end and (rows := self._store.cursor("meta", start, end).take(SLICE)):
             yield [(key[len(SERIES) :], _number(key, stored, "hour")) for key, stored in rows]
