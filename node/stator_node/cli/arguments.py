@@ -49,7 +49,7 @@ from stator_node.roles.topics import add_port, group
 NODE_NAMES = "a node's id, a prefix of its id, or its zone"
 PARTITION_NAMES = "a partition's number, as `status` shows it"
 CLUSTER_FOLDER = Path("data")
-BY_ENDPOINT = ("status", "backups", "hot")  # the actions of `stator cluster` that only read
+BY_ENDPOINT = ("status", "backups", "callers", "hot")  # These actions of `cluster` only read.
 S = TypeVar("S", bound=ServerSettings)
 
 

@@ -19,7 +19,11 @@ def ask(call: Call, settings: ClusterSettings) -> Json:
     if settings.action == "status":
         return _status(call)
     given = {"TableName": settings.subject, "Minutes": settings.minutes, "Limit": settings.top}
-    operation = {"backups": "StatorListArchive", "hot": "StatorListHotKeys"}[settings.action]
+    operation = {
+        "backups": "StatorListArchive",
+        "callers": "StatorListCallers",
+        "hot": "StatorListHotKeys",
+    }[settings.action]
     return call(operation, {name: value for name, value in given.items() if value is not None})
 
 
