@@ -192,7 +192,7 @@ def test_a_report_is_named_after_its_namespace(
     assert code == 0
     (file,) = tmp_path.glob("stator-report-music-*.tar.gz")
     assert file.name in text
-    assert "no Secrets are in it" in text
+    assert "no Secrets or items are in it" in text
 
 
 def test_a_namespace_without_pools_is_no_failure(
