@@ -13,6 +13,7 @@ from pathlib import Path
 LANES = {
     "life": (
         "test_failures_in_a_cluster.py",
+        "test_incidents_in_a_cluster.py",
         "test_ipv6_in_a_cluster.py",
         "test_lost_quorum_in_a_cluster.py",
         "test_pool_lifecycle_in_a_cluster.py",

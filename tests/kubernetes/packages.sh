@@ -3,7 +3,7 @@
 # Elsewhere it says what is missing and ends well: the tests that need it are skipped.
 set -eu
 packages="containerd runc containernetworking-plugins iproute2 iptables nftables conntrack
-    busybox-static debootstrap debian-archive-keyring buildah openssl util-linux"
+    busybox-static debootstrap debian-archive-keyring buildah openssl strace util-linux"
 
 missing=
 for package in $packages; do
