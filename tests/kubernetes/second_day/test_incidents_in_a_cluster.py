@@ -45,6 +45,12 @@ class OnCall:
         print(said := run_page_in(self.pool, page, self._folder, only=name))
         return labels, said
 
+    def run(self, command):
+        """What a command that the runbook's remedy names prints."""
+        page = self._folder.with_suffix(".md")
+        page.write_text(f"<!-- in a cluster: remedy -->\n```sh\n{command}\n```\n")
+        return run_page_in(self.pool, page, self._folder)
+
     def user(self, name, *statements):
         with self.gateway.iam() as iam:
             surely(iam.create_user, UserName=name)
@@ -101,13 +107,18 @@ def first_line_with(text, *words):
     return next(line for line in text.splitlines() if all(each in line for each in words))
 
 
-def test_a_wrong_policy_is_traced_to_its_user_and_statement(on_call):
+def test_a_wrong_policy_is_traced_to_its_user_and_the_missing_action(on_call):
     only_writes = on_call.user("reports", allow("dynamodb:PutItem"))
 
     with on_call.client(only_writes, "GetItem", {"Key": {"pk": {"S": "a"}}}, 0.1):
         _, said = on_call.paged("StatorRequestsDenied")
 
     assert "user/reports" in first_line_with(said, "Music", "GetItem")
+    request = """'{"TableName": "Music", "Key": {"pk": {"S": "a"}}}'"""
+    explained = on_call.run(
+        f"stator access explain --user reports GetItem --request {request} || :"
+    )
+    assert "no identity-based policy allows the dynamodb:GetItem action" in explained
 
 
 def test_a_noisy_client_is_named_before_a_quiet_one(on_call):
