@@ -32,6 +32,10 @@ _OF_RECORDS: Final = frozenset(
 _RECORD: Final = '{"eventVersion"'
 _LOG_LINE: Final = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3} [A-Z]+ ([\w.]+): ")
 _OF_FUNCTIONS: Final = "stator_node.features.triggers.local_functions."
+# The event loop prints a failed callback with its arguments. In further lines it prints the objects
+# involved, such as a task with its exception.
+_EVENT_LOOP: Final = "asyncio"
+_CALLBACK: Final = re.compile(r"(?<=asyncio: Exception in callback ).*")
 _FRAME: Final = re.compile(r'[ |+]*(File "[^"]+", line \d+|(Exception Group )?Traceback \(most)')
 _SOURCE: Final = re.compile(r"( *\| )?( {4,}[^ |]|  \[Previous line)")  # below a frame
 # An exception that was never raised, such as the cause of another, has no frames above it.
@@ -92,9 +96,11 @@ def _redacted_lines(lines: list[str]) -> Iterator[str]:
         if line.startswith(_RECORD):
             yield _redacted_record(line)
         elif (logged := _LOG_LINE.match(line)) is not None:
-            is_in_frames, is_in_message = False, logged[1].startswith(_OF_FUNCTIONS)
+            is_of_function = logged[1].startswith(_OF_FUNCTIONS)
+            is_in_frames, is_in_message = False, is_of_function or logged[1] == _EVENT_LOOP
             own_part = line.partition(_RECORD)[0]  # Two streams may meet in one line.
-            yield logged[0] + LEFT_OUT if is_in_message else _USER_IN_URL.sub("", own_part)
+            own_part = _CALLBACK.sub(LEFT_OUT, _USER_IN_URL.sub("", own_part))
+            yield logged[0] + LEFT_OUT if is_of_function else own_part
         elif '":' in line or _LOG_LINE.search(line):
             yield LEFT_OUT  # It is a piece of a record, or the JSON of another program.
         elif _FRAME.match(line):

@@ -1,10 +1,14 @@
 """What may hold an item or a secret is left out, and what helps to diagnose a fault stays."""
 
+import asyncio
 import json
+import logging
+from functools import partial
 
 import pytest
+import uvloop
 
-from node.cli.kubectl.marked_reports import MARK, audit_lines, marked_log, marked_objects
+from node.cli.kubectl.marked_reports import AT, MARK, audit_lines, marked_log, marked_objects
 from stator_node.cli.kubectl.redaction import LEFT_OUT, redacted_log, without_secrets
 
 
@@ -13,6 +17,25 @@ def test_a_log_keeps_its_lines_frames_and_kinds_of_errors() -> None:
 
     assert MARK in marked_log() and MARK not in kept
     for part in ("Stator is ready", "request 7, PutItem, failed", "in fail", "KeyError: ", "later"):
+        assert part in kept
+
+
+def test_the_event_loops_lines_lose_a_tasks_exception_and_a_callbacks_arguments(caplog) -> None:
+    async def failing_task() -> None:
+        raise KeyError(MARK)
+
+    async def fail_unseen() -> None:
+        loop = asyncio.get_running_loop()
+        loop.call_soon(partial(divmod, {"pk": {"S": MARK}}, 0))
+        await asyncio.wait([loop.create_task(failing_task())])
+
+    uvloop.run(fail_unseen())
+    formatter = logging.Formatter(f"{AT} %(levelname)s %(name)s: %(message)s")
+    lines = [formatter.format(each) for each in caplog.records]
+    kept = redacted_log("\n".join(lines))
+
+    assert len(lines) == 2 and all(MARK in each for each in lines) and MARK not in kept
+    for part in ("Exception in callback", "never retrieved", "in failing_task", "KeyError: "):
         assert part in kept
 
 
