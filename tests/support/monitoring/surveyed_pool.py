@@ -9,9 +9,10 @@ from stator_core.engine.placement.types import NodeState
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.reports import ReportedReplica
 from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transport.links import Address
 from stator_node.features.monitoring.pool_overview import PoolOverview
-from stator_node.memory import ManualClock
+from stator_node.memory import ManualClock, MemoryItemStore
 from support.engine.scripted_links import ScriptedLinks, music, partition
 
 ZONES = ("z1", "z2", "z3")
@@ -45,7 +46,7 @@ class SurveyedPool:
             reasons=(),
             lacking_copies=SimpleNamespace(seconds=None),
         )
-        self.overview = PoolOverview(self.view, supervisor, self.clock)
+        self.overview = PoolOverview(self.view, supervisor, Catalog(MemoryItemStore()), self.clock)
 
     def hold(self, table, descriptor) -> None:
         """Its members report it, and the first leads."""

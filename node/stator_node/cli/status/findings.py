@@ -70,6 +70,8 @@ def _of_storage(pool: Json) -> Iterator[Finding]:
     for each in map(problem_of, pool.get("Problems", ())):
         place = f"{each.where}: " if pool["Replicated"] else ""
         yield finding(each.cause, place + each.detail)
+    for table in pool.get("InaccessibleTables", ()):
+        yield finding("KeyAway", f"{table} is inaccessible, because its key is unavailable")
     if pool["Replicated"]:
         yield from _of_nodes(pool)
         yield from _of_partitions(pool)

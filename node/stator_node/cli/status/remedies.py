@@ -67,11 +67,11 @@ _PROBLEMS: Final = {
         "docs/checks/check-a-table.md",
     ),
     "TriggerFails": Remedy("Read the function's log, and check that the function can be reached."),
+    "KeyAway": Remedy("Put the key back, or enable it. Do not replace a volume."),
     # Only `kubectl stator status` finds the following, in the pool's conditions.
     "PoolNotReady": Remedy("Run `kubectl describe pod` for the pods that are not ready."),
     "NotAccepted": Remedy("Change what the message names."),
     "NoStandby": Remedy("Make room for a second supervisor in another zone, or read its log."),
-    "KeyAway": Remedy("Put the key back, or enable it. Do not replace a volume."),
     "TeamAtQuota": Remedy("Have the team delete data, or raise its `quota.storage`."),
     "UpgradeStopped": Remedy("Read that pod's log and Events, and fix the cause or roll back."),
     "Suspended": Remedy(

@@ -89,7 +89,7 @@ class Monitoring(Feature):
         self.collector.fetches.append(partial(delivery.fetch, data.view))
         found = data.supervisor.unsplittable_keys
         self.hot_keys.unsplittable = partial(unsplittable.listed, found, data.partition_calls)
-        overview = PoolOverview(data.view, data.supervisor, role.clock)
+        overview = PoolOverview(data.view, data.supervisor, role.catalog, role.clock)
         role.operations["StatorDescribePool"] = overview.describe
         self.callers.connected = data.connected
         role.internal[AWAIT_QUESTION] = self.callers.await_question
@@ -164,4 +164,4 @@ class Monitoring(Feature):
 def _describe_one_process(role: ControlRole, body: dict[str, Any], _: Caller) -> bytes:
     from stator_node.features.monitoring.pool_overview import of_one_process
 
-    return of_one_process(role.problems, body)
+    return of_one_process(role.problems, role.catalog, body)

@@ -30,6 +30,7 @@ from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import status
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.monitoring.timings import PoolTimings
 from stator_node.interfaces import Caller, Clock
 from stator_node.pending import Pending, Tasks
@@ -71,10 +72,17 @@ class Survey:
     zones: dict[str, str]  # by node
 
 
-def of_one_process(problems: Iterable[Problem], body: Members) -> bytes:
+def of_one_process(problems: Iterable[Problem], catalog: Catalog, body: Members) -> bytes:
     _parse(body)
     told = [_problem(each) for each in of_process("local", "", problems)]
-    return orjson.dumps({"Replicated": False, "Problems": told})
+    return orjson.dumps({"Replicated": False, "Problems": told} | _inaccessible(catalog))
+
+
+def _inaccessible(catalog: Catalog) -> Members:
+    """List the tables whose encryption keys are unavailable, if there are any."""
+    tables = catalog.tables.values() if catalog.keys_away else ()
+    names = sorted(each.name for each in tables if (each.key_name or "") in catalog.keys_away)
+    return {"InaccessibleTables": names[:PAGE]} if names else {}
 
 
 def _parse(body: Members) -> tuple[str | None, int]:
@@ -86,9 +94,12 @@ def _parse(body: Members) -> tuple[str | None, int]:
 
 
 class PoolOverview:
-    def __init__(self, view: ClusterView, supervisor: Supervisor, clock: Clock) -> None:
+    def __init__(
+        self, view: ClusterView, supervisor: Supervisor, catalog: Catalog, clock: Clock
+    ) -> None:
         self._view = view
         self._supervisor = supervisor
+        self._catalog = catalog
         self._clock = clock
         self._timings = PoolTimings(view)
         self._tasks, self._turn = Tasks(), asyncio.Lock()
@@ -158,6 +169,7 @@ class PoolOverview:
             "Nodes": sorted(nodes, key=_is_well)[:NODES_MAX],
             "ProblemCount": len(problems),
             "Problems": [_problem(each) for each in problems[:PAGE]],
+            **_inaccessible(self._catalog),
             "Troubled": _lines(worst, zones),
             "Hottest": _lines(heapq.nlargest(HOTTEST, warm, key=lambda each: each.heat), zones),
             "UnderReplicatedSeconds": supervisor.lacking_copies.seconds,

@@ -12,9 +12,10 @@ import pytest
 
 from cluster.separate import ZONES, Pods, client_of, create_music
 from released.releases import FOURTH, environment
+from stator_node.engine.object_store.keyring import make_keys
 from support import service_clients
 from support.access.access_policies import allow, document
-from support.blackbox import ACCESS_KEY, SECRET, Stator, boto3_client, wait_for
+from support.blackbox import ACCESS_KEY, SECRET, Stator, boto3_client, wait_for, wait_until_active
 
 pytestmark = pytest.mark.long
 SECONDS_MAX = 12  # It asks for six, and its start may be slow on a busy machine.
@@ -68,6 +69,25 @@ def test_one_process_without_room_on_its_disk(start_stator):
     server = start_stator("--disk-reserve=900000Gi")
 
     until(f"--endpoint-url={server.url}", 1, "DiskFull")
+
+
+@pytest.mark.parametrize("zones", [1, 3])
+def test_a_table_whose_key_is_unavailable_is_a_problem(start_stator, tmp_path, zones):
+    server = start_stator(f"--encryption-key={tmp_path / 'key'}", f"--zones={zones}")
+    flag, key = f"--endpoint-url={server.url}", tmp_path / "key.music"
+    make_keys(key)
+    with closing(boto3_client(server.url)) as client:
+        create_music(client)
+        encrypted = {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "alias/music"}
+        client.update_table(TableName="Music", SSESpecification=encrypted)
+        wait_until_active(client, "Music")
+    until(flag, 0)
+
+    away = key.rename(tmp_path / "away")
+    assert "Music" in until(flag, 1, "KeyAway")[1]["KeyAway"][0]
+
+    away.rename(key)
+    until(flag, 0)
 
 
 def test_an_older_release_is_not_called_well(tmp_path):

@@ -34,6 +34,7 @@ def test_a_pool_that_is_well_has_a_line_for_each_part_and_no_finding():
             "NoLeader",
             "2 partitions, of the control store, Music",
         ),
+        ("storage", {"InaccessibleTables": ["Music"]}, "KeyAway", "Music"),
         ("archive", TROUBLE, "ArchiveFails", "StoreAway: no route"),
         (
             "regions",
