@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import json
-import marshal
+import marshal  # noqa: TID251  # The script starts faster without importing json.
 import sys
 from pathlib import Path
 from typing import Any
