@@ -22,9 +22,14 @@ FRESH_MAX: Final = 1_000  # Moving this many rows takes about three milliseconds
 
 
 class Tally:
-    __slots__ = ("denied", "requests", "throttled")
+    """A row's fresh counts. Until the monotonic time `until`, its first caller may raise them."""
 
-    def __init__(self) -> None:
+    __slots__ = ("access_key", "denied", "principal", "requests", "throttled", "until")
+
+    def __init__(self, caller: Caller | None, until: float) -> None:
+        self.access_key = None if caller is None else shortened(caller.access_key)
+        self.principal: object = None if caller is None else caller.principal
+        self.until = until
         self.requests = 0
         self.denied = 0
         self.throttled = 0
@@ -52,7 +57,8 @@ class CallerCounts:
         if tally is None:
             if len(self._fresh) >= FRESH_MAX:
                 self._move_to_history()
-            tally = self._fresh.setdefault((shortened(name), table, operation), Tally())
+            row = shortened(name), table, operation
+            tally = self._fresh.setdefault(row, Tally(caller, self._fresh_until))
         tally.requests += 1
         return tally
 
@@ -64,6 +70,7 @@ class CallerCounts:
         for (name, table, operation), tally in self._fresh.items():
             row = Row(name, table, operation)
             self._history.add(self._fresh_since, row, tally.requests, tally.denied, tally.throttled)
+            tally.until = -inf
         self._fresh.clear()
         self._fresh_since = self._clock.now()
         self._fresh_until = self._clock.monotonic() + MINUTE - self._fresh_since % MINUTE

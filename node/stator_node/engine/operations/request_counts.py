@@ -16,6 +16,7 @@ from typing import Final, TypeVar
 from stator_core.exposition import Buckets, Family, Labels
 from stator_core.features.monitoring.usage.by_table import ByTable
 from stator_core.model.samples import LATENCY_MILLISECONDS, Point, Sample, Series
+from stator_node.engine.operations.caller_counts import Tally
 from stator_node.interfaces import Clock
 
 BOUNDS: Final = tuple(each / 1_000 for each in LATENCY_MILLISECONDS)  # in seconds
@@ -26,11 +27,12 @@ FRESH_MAX: Final = 1_000  # adding up this many takes about three milliseconds
 class Timing:
     """How long some requests took, in seconds."""
 
-    __slots__ = ("counts", "least", "most", "total")
+    __slots__ = ("counts", "last_caller", "least", "most", "total")
 
     def __init__(self) -> None:
         self.counts = [0] * (len(BOUNDS) + 1)
         self.total, self.least, self.most = 0.0, inf, 0.0
+        self.last_caller: Tally | None = None  # spares a lookup while one key sends the requests
 
     def add(self, seconds: float) -> None:
         self.counts[bisect_left(BOUNDS, seconds)] += 1

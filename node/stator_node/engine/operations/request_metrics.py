@@ -106,7 +106,16 @@ class CountedExecutor:
             sent = body.get("TableName", "") if find is None else find(body)
             if (timing := usual.get(sent)) is not None:
                 timing.add(seconds)
-                self.callers.count(caller, sent, operation, began)
+                tally = timing.last_caller
+                if (
+                    tally is not None
+                    and tally.access_key == caller.access_key
+                    and tally.principal is caller.principal
+                    and began < tally.until
+                ):
+                    tally.requests += 1
+                else:
+                    timing.last_caller = self.callers.count(caller, sent, operation, began)
                 return
             if table := self._existing(sent):
                 self._counts.of_usual(operation, table).add(seconds)

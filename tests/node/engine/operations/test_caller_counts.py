@@ -106,3 +106,14 @@ def test_many_long_key_ids_are_not_held():
         counts.count(Caller("k" * 9_000 + str(number), "1", "r"), "", "Scan", clock.monotonic())
 
     assert len(counts._fresh) == 10 and max(len(name) for name, _, _ in counts._fresh) <= 200
+
+
+def test_runs_of_one_caller_are_counted_exactly_across_other_callers_and_looks():
+    counted, other = counted_executor(), Caller("other", "1", "r")
+    her_key_alone = Caller(ANN.access_key, "1", "r")
+    for _ in range(2):
+        for caller in (KEY, KEY, KEY, other, ANN, ANN, her_key_alone, KEY, KEY):
+            counted.execute("GetItem", MUSIC, caller)
+        counts = {row.split()[0]: count for row, (count, _, _) in rows(counted.callers).items()}
+
+    assert counts == {"key": 10, "other": 2, "user/ann": 4, "her-key": 2}
