@@ -33,7 +33,6 @@ BOUNDS_ANNOTATION: Final = f"{naming.GROUP_LABEL}/account-policies"
 # The facts of a policy's and of a key's record.
 BOUNDS_ACCOUNT: Final = "bounds_account"
 UID_WITH_SECRET: Final = "uid_with_secret"
-REVOKED: Final = "revoked"  # The key was deleted, though the declaration may still have it.
 SECRET_WAIT_MINUTES: Final = 10
 SECRET_AWAITED: Final = "SecretAwaited"
 _BUILT_IN: Final = frozenset(each.lower() for each in managed.NAMES)
@@ -112,12 +111,19 @@ class Past:
 
         Only a stored record can show that a key was lost, and not deleted on purpose.
         """
-        if record.state is None or REVOKED in record.facts:
+        if record.state is None:
             return None
         for key_id, key in self.keys.items():
             if key.get("uid") == record.identity:
                 return {KEY_ID: key_id, SECRET_KEY: key["secret"]}
         return None
+
+
+def without_identities(declaration: Members, identities: Collection[str]) -> Members:
+    """Return a declaration whose keys of these identities still work, but are given to nobody."""
+    keys = declaration.get(KINDS[KEY], {})
+    changed = {name: it | {"uid": ""} for name, it in keys.items() if it.get("uid") in identities}
+    return declaration | {KINDS[KEY]: keys | changed} if changed else declaration
 
 
 def lost_bound(policy: str) -> Flaw:

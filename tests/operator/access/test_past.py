@@ -1,10 +1,15 @@
 """Access objects and their Secrets come back in any order, and nobody gains or loses by it."""
 
 import asyncio
+from contextlib import contextmanager
 
 from model.access_scene import KEY, TEAM_SECRET, join, played, team_secret, team_users
 from model.objects import apply_from_git, delete, lose, restore, rewind, snapshot
+from stator_node.features.operator_api.object_records import Room
 from stator_operator.access.account_sync import ACCESS_KINDS
+from stator_operator.object_records import ObjectRecords
+from stator_operator.pools.leaders import Leaders
+from stator_operator.pools.observe import Observer
 from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
 
 BOUND = {"Statement": [{"Effect": "Allow", "Action": "dynamodb:GetItem", "Resource": "*"}]}
@@ -154,19 +159,66 @@ async def test_a_new_object_of_a_terminating_pool_holds_up_no_revocation(scene):
     assert not scene.signers()
 
 
-@played
-async def test_a_deleted_key_does_not_return_if_the_first_declaration_without_it_is_lost(scene):
-    async def lose_declarations(address, method, path, members, *, seconds, ask=scene.ask):
+@contextmanager
+def losing_declarations(scene):
+    async def lose_them(address, method, path, members, *, seconds, ask=scene.ask):
         if (method, path) == ("PUT", "/v1/access"):
             raise SupervisorAway("it has restarted")
         return await ask(address, method, path, members, seconds=seconds)
 
-    scene.ask = lose_declarations
-    await bring(scene, restore, lose(scene.server, "AccessKey", "Secret"), "AccessKey")
+    scene.ask = lose_them
+    yield
     del scene.ask
+
+
+def fill_the_records(scene):
+    """Leave only a few bytes free, because the fake API's later UIDs are longer."""
+    records = scene.records["GET", "objects", 1].__self__
+    records._room = Room(namespace=sum(records._sizes.values()) + 5)
+
+
+@played
+async def test_a_deleted_key_does_not_return_if_the_first_declaration_without_it_is_lost(scene):
+    with losing_declarations(scene):
+        await bring(scene, restore, lose(scene.server, "AccessKey", "Secret"), "AccessKey")
     await asyncio.sleep(5)
 
     assert (scene.signers(), scene.ready(*KEY)) == ([], "SecretAwaited")
+
+
+@played
+async def test_a_deleted_key_does_not_return_with_full_records_and_a_lost_declaration(scene):
+    fill_the_records(scene)
+    with losing_declarations(scene):
+        await bring(scene, restore, lose(scene.server, "AccessKey", "Secret"), "AccessKey")
+    await asyncio.sleep(5)
+
+    assert (scene.signers(), scene.ready(*KEY)) == ([], "SecretAwaited")
+
+
+@played
+async def test_a_deleted_key_does_not_return_if_the_sweep_has_noted_its_deletion_first(scene):
+    await scene.end()
+    saved, api = lose(scene.server, "AccessKey", "Secret"), scene.server.client()
+    observer = Observer(api, Leaders(scene))
+    await ObjectRecords(api, observer.supervisors, observer.supervisor).sweep("shop", "default")
+    scene.begin()
+    await bring(scene, restore, saved, "AccessKey")
+
+    assert (scene.signers(), scene.ready(*KEY)) == ([], "SecretAwaited")
+
+
+@played
+async def test_deleting_the_secret_replaces_a_restored_key_while_the_records_are_full(scene):
+    fill_the_records(scene)
+    (before,), saved = scene.signers(), lose(scene.server, "StoragePool", "AccessKey")
+    await bring(scene, restore, saved, "StoragePool", "AccessKey")
+    assert scene.signers() == [before]
+
+    scene.server.remove("secrets", "shop", "report-key")
+    await asyncio.sleep(5)
+
+    assert len(scene.signers()) == 1 and scene.signers() != [before]
 
 
 @played

@@ -16,6 +16,7 @@ from model.routes import answer, record_handlers
 from shared_pool import SHARED, team
 from stator_node.features.access.accounts.account_store import AccountStore
 from stator_node.features.operator_api.access import get_access, put_access
+from stator_node.features.operator_api.http_messages import Refused
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_operator import naming
 from stator_operator.access.account_sync import ACCESS_KINDS, AccountSync
@@ -28,6 +29,7 @@ from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.metrics import Metrics
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import Observer
+from stator_operator.pools.supervisor_client import SupervisorRefused
 from support import virtual_time
 from support.blackbox import ROOT
 
@@ -90,7 +92,11 @@ class Scene:
             return {"holders": {}}
         handler = put_access if method == "PUT" else partial(get_access, has_tls=True)
         access = partial(handler, self.book)
-        return await answer(self.records | {(method, "access", 1): access}, method, path, members)
+        handlers = self.records | {(method, "access", 1): access}
+        try:
+            return await answer(handlers, method, path, members)
+        except Refused as refused:
+            raise SupervisorRefused(refused.status, refused.reason, str(refused)) from None
 
     def put(self, kind, name, metadata=(), **members):
         own = {"name": name, "namespace": "shop", **dict(metadata)}

@@ -42,6 +42,7 @@ from stator_node.roles.archived_records import ArchivedRecords, ByName
 
 DELETED_SECONDS: Final = RECOVERY_DAYS_MAX * 86_400
 ALL: Final = "all"
+FACTS_BYTES_MIN: Final = 64  # Each record counts with so many, which hold a name and a UID.
 _SIGHTING: Final = {"uid": str, "created": str, "subject": str, "claimed": str, "is_archived": bool}
 
 
@@ -159,6 +160,8 @@ class OperatorObjects:
     def _make_room(self, key: str, record: StoredRecord) -> None:
         """Drop the oldest records of deleted objects until this one fits, or raise Refused."""
         size, namespace = _size(key, record), key.split("/")[1]
+        if size <= self._sizes.get(key, 0):  # A restore may have filled the pool beyond its bound.
+            return
         if size > self._room.record:
             raise _no_room(f"a record has at most {self._room.record} bytes")
         for whose, part, most in (
@@ -216,11 +219,12 @@ def _seen(request: OperatorRequest) -> int:
 
 
 def _size(key: str, record: StoredRecord) -> int:
-    """Return a record's bytes without its two numbers.
+    """Return a record's bytes without its two numbers, and with room for small facts.
 
-    A full pool can therefore still rebind or delete a record.
+    A full pool can therefore still rebind or delete a record, and save an access object's facts.
     """
-    return len(key) + len(orjson.dumps(replace(record, number=UNNUMBERED, deleted_at=None)))
+    size = len(key) + len(orjson.dumps(replace(record, number=UNNUMBERED, deleted_at=None)))
+    return size + max(0, FACTS_BYTES_MIN - len(orjson.dumps(record.facts)))
 
 
 def _no_room(message: str) -> Refused:

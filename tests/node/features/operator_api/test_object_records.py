@@ -1,6 +1,7 @@
 """The records of objects outlast their supervisor, and stay within their bytes."""
 
 from types import SimpleNamespace
+from uuid import UUID
 
 import pytest
 
@@ -8,6 +9,7 @@ from stator_node.features.operator_api.http_messages import OperatorRequest, Ref
 from stator_node.features.operator_api.object_records import DELETED_SECONDS, OperatorObjects, Room
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
+from stator_operator.access.past import UID_WITH_SECRET
 from support.virtual_time import run
 
 
@@ -26,7 +28,7 @@ class Pool:
     def started(self):
         store = SimpleNamespace(cursor=self.store.cursor, write=self.write)
         life, clock = SimpleNamespace(storage_failed=print), SimpleNamespace(now=lambda: self.now)
-        return OperatorObjects(store, life, clock, Room(record=200, namespace=400, pool=550))
+        return OperatorObjects(store, life, clock, Room(record=260, namespace=520, pool=730))
 
     def ask(self, method, name, **members):
         path, query = ("objects", "Backup", *name.split("/")), {"seen": str(self.seen)}
@@ -48,13 +50,24 @@ def test_only_deleted_objects_make_room_and_a_full_team_leaves_room_for_another(
     pool.bind("blue/a")
     with pytest.raises(Refused, match="of the pool"):
         pool.bind("blue/b")
-    with pytest.raises(Refused, match="at most 200"):
+    with pytest.raises(Refused, match="at most 260"):
         pool.ask("POST", "blue/a", uid="1", facts={"a": "x" * 100})
 
     pool.ask("DELETE", "red/a", uid="1")
     pool.bind("red/c")
 
     assert pool.ask("GET", "red/a") == []
+
+
+def test_a_pool_that_a_restore_has_overfilled_still_saves_that_a_key_has_its_secret():
+    old, new = Pool(), Pool()
+    old.bind("red/c"), new.bind("red/a"), new.bind("red/b")
+    new.started().archived().restore(old.started().archived().offer())
+    facts = {UID_WITH_SECRET: str(UUID(int=1))}
+
+    new.ask("POST", "red/a", uid="1", facts=facts)
+
+    assert new.ask("GET", "red/a")[0]["facts"] == facts
 
 
 def test_the_record_of_a_deleted_object_expires():
