@@ -96,8 +96,9 @@ class Controller:
             self._note_drained(agreement, member, state)
             if link.digest == digest:
                 rewinding.set_unconfirmed(agreement, context.clock.now(), is_so=False)
-            # A peer that has not heard of a loss speaks of a round from before it.
-            if link.has_filled_us and (link.digest == digest or not rewinding.is_rewound(table)):
+            # A peer that knew other facts may have spoken of an older round: one from before a
+            # loss here, or from before it was filled itself.
+            if link.has_filled_us and link.digest == digest:
                 received.append(member.key)
             if state.is_filled and link.digest == digest:
                 completed.append(peer.round)

@@ -129,6 +129,22 @@ async def test_a_round_of_a_replica_that_was_still_empty_fills_nobody(west, east
 
 
 @in_regions
+async def test_nor_does_that_round_count_once_its_sender_is_full_and_silent(west, east, south):
+    await lose_during_fill(west, east, south)
+    await asyncio.sleep(3)
+    south.takes_items, south.cut, west.cut = False, {"east"}, set()
+    await until(lambda: east.table.shown_status == "ACTIVE")
+    await asyncio.sleep(2)  # South hears that from west.
+    south.cut = {"west", "east"}
+
+    await south.steer("GIVE_UP", "west")
+    await asyncio.sleep(3)
+
+    assert south.table.shown_status == "CREATING"
+    assert "--accept-loss" in await refusal(south.steer("GIVE_UP", "east"))
+
+
+@in_regions
 async def test_a_source_that_leaves_in_order_leaves_a_full_table(west, east):
     await lose_during_fill(west, east)
     want(west)
