@@ -1,12 +1,15 @@
 """How a strong table begins and ends, and the descriptor that follows from its agreement.
 
-    strong     the group, its Regions and the witness
-    ends:KEY   this member wants to remain alone, and does not wait for these Regions
-    sealed     the key of the member that has sealed the log first, and has applied all of it
+    strong       the group, its Regions and the witness
+    ends:KEY     this member wants to remain alone, and does not wait for these Regions
+    orphan:KEY   this FILLED member has found that the founder is no member any more
+    sealed       the key of the member that has sealed the log first, and has applied all of it
 
 A member is FILLING until it is known to be empty, and then FILLED. The founder is ACTIVE when all
 are FILLED, and the others follow. Invariants: only an ACTIVE member has peers, so a beginning that
-fails has taken no write; only who sealed the log first, and has all of it, has others deleted.
+fails has taken no write; only who sealed the log first, and has all of it, has others deleted; a
+FILLED member other than the founder withdraws only when the others have answered that the table has
+not begun, because it may be the only one that can apply their log.
 """
 
 from __future__ import annotations
@@ -52,6 +55,23 @@ def withdraw(agreement: Agreement) -> None:
     agreement.move(agreement.own, State.DELETING if agreement.me.is_made else State.GONE)
 
 
+def may_have_begun(agreement: Agreement) -> bool:
+    """Return whether the table may have taken writes, with or without this member's knowledge."""
+    me = agreement.me
+    return me.state > State.FILLED or (me.state is State.FILLED and bool(me.source))
+
+
+def note_founder_missing(agreement: Agreement, now: float) -> None:
+    """Record that as a fact, so that no member counts as agreed by an earlier answer."""
+    agreement.put(f"orphan:{agreement.own}", True, now)
+
+
+def wants_to_withdraw(agreement: Agreement) -> bool:
+    """Return whether this member only waits to hear that the table has not begun."""
+    has_cause = given_up(agreement) is not None or agreement.get(f"orphan:{agreement.own}")
+    return agreement.me.state is State.FILLED and bool(has_cause)
+
+
 def given_up(agreement: Agreement) -> list[str] | None:
     """Return the Regions that this member gives up as it ends the table, or None if it does not."""
     regions: list[str] | None = agreement.get(f"ends:{agreement.own}")
@@ -69,9 +89,8 @@ def end(agreement: Agreement, lost: Collection[str], now: float) -> None:
     A witness stays while there is a replica that may need its vote. A FILLED member stays until it
     knows that the other two have not begun without it.
     """
-    me, lost = agreement.me, lost_with(agreement, lost)
-    may_have_begun = me.state > State.FILLED or (me.state is State.FILLED and me.source and lost)
-    if not may_have_begun or (is_witness(agreement) and len(lost) > 1):
+    lost = lost_with(agreement, lost)
+    if not may_have_begun(agreement) or (is_witness(agreement) and len(lost) > 1):
         withdraw(agreement)
     else:
         agreement.put(f"ends:{agreement.own}", lost, now)

@@ -16,7 +16,7 @@ import asyncio
 import logging
 
 from stator_core.errors import DynamoDBError
-from stator_core.features.global_tables.membership import membership, repair_rounds
+from stator_core.features.global_tables.membership import membership, repair_rounds, strong
 from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
@@ -93,12 +93,14 @@ class Exchange:
         context, messages = self._context, {}
         for table, agreement in context.replicas():
             may_invite = not table.strong or agreement.me.state is State.FILLED
+            # A member that is known only as invited may have joined, and taken writes since.
+            asks_all = agreement.is_strong and strong.wants_to_withdraw(agreement)
             # An invitation goes first, since it has to end one way or the other.
             for member in sorted(agreement.others(), key=lambda each: -each.state):
                 is_ours = member.state > State.INVITED or (
                     may_invite and member.source == agreement.own
                 )
-                if member.region == region and is_ours:
+                if member.region == region and (is_ours or asks_all):
                     messages[table.name] = self._message(table, agreement, member)
             await asyncio.sleep(0)
         began = context.clock.monotonic()
@@ -146,7 +148,7 @@ class Exchange:
         }
         if link.digest != message["digest"] or member.state is State.GONE:
             message["facts"] = agreement.facts
-        if member.state is State.INVITED:
+        if member.state is State.INVITED and member.source == agreement.own:
             message["invites"] = settings.likeness_of(table)
         return message
 

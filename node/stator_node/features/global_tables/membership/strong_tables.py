@@ -45,7 +45,7 @@ class StrongTables:
         elif me.state is State.FILLED:
             if strong.may_begin(agreement):
                 agreement.move(me.key, State.ACTIVE if is_ready else me.state)
-            elif strong.given_up(agreement) is not None and self._is_agreed(agreement):
+            elif strong.wants_to_withdraw(agreement) and self._is_agreed(agreement):
                 strong.withdraw(agreement)
         elif me.state is State.ACTIVE and agreement.get("sealed") == me.key:
             if self._is_agreed(agreement):
@@ -58,16 +58,9 @@ class StrongTables:
 
     def _is_agreed(self, agreement: Agreement) -> bool:
         """Return whether every member that is not given up knows the same, or does not exist."""
-        context, digest = self._context, agreement.digest()
-
-        def agrees(member: Member) -> bool:
-            link, contact = context.links[member.key], context.contacts.get(member.region)
-            if member.state is State.INVITED:  # It is asked nothing, but would speak if it existed.
-                return contact is not None and contact.is_up
-            return link.digest == digest or link.is_missing
-
-        lost = strong.given_up(agreement) or ()
-        return all(agrees(each) for each in agreement.others() if each.region not in lost)
+        digest, lost = agreement.digest(), strong.given_up(agreement) or ()
+        links = (self._context.links[it.key] for it in agreement.others() if it.region not in lost)
+        return all(each.digest == digest or each.is_missing for each in links)
 
     async def _work(self, name: str, key: str) -> None:
         own = self._context.links[key]
@@ -139,7 +132,11 @@ def receive_end(
     """Handle another Region's answer that it does not have this member."""
     me, link = agreement.me, context.links[member.key]
     link.is_missing = True
-    if me.state < State.ACTIVE and me.source in ("", member.key):
+    if me.state is State.FILLED and me.source == member.key:
+        # The founder may have been lost after it began the table with the third member.
+        strong.note_founder_missing(agreement, context.clock.now())
+        link.trouble = member_missing(member.region)
+    elif me.state < State.ACTIVE and me.source in ("", member.key):
         strong.withdraw(agreement)
         if not me.source:
             why = word.get("why") if word["end"] == "refused" else "Its table has items or is gone"

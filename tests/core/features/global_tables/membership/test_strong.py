@@ -39,11 +39,21 @@ def test_only_an_active_member_has_peers_and_a_witness_never_serves(own, state, 
 
 @pytest.mark.parametrize("is_made, state", [(True, State.DELETING), (False, State.GONE)])
 def test_a_failed_beginning_deletes_only_a_table_that_was_made_for_it(is_made, state):
-    agreement = group("east", State.FILLED, is_made=is_made)
+    agreement = group("east", State.FILLING, is_made=is_made)
 
     strong.end(agreement, (), NOW)
 
     assert agreement.me.state is state
+
+
+@pytest.mark.parametrize("lost", [[], ["west"]])
+def test_a_member_that_may_have_missed_the_beginning_waits_before_it_withdraws(lost):
+    agreement = group("east", State.FILLED)
+    assert not strong.wants_to_withdraw(agreement)
+
+    strong.end(agreement, lost, NOW)
+
+    assert (agreement.me.state, strong.wants_to_withdraw(agreement)) == (State.FILLED, True)
 
 
 @pytest.mark.parametrize(

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from stator_core.model.replicas.agreement import Agreement, State
+from stator_node.features.global_tables.links.calls import RegionUnreachable
 from support.global_tables.virtual_regions import (
     DAY,
     in_regions,
@@ -16,6 +17,7 @@ from support.global_tables.virtual_regions import (
     until,
     want,
 )
+from support.storage.slow_disk import SlowDisk
 
 
 async def lose_amid_deletion(lost, leaving, *others):
@@ -192,15 +194,36 @@ async def test_a_closed_strong_replica_opens_when_the_one_that_remained_is_lost(
     assert (await east.held(), await east.problems()) == ("a", {"east": "Incomplete"})
 
 
+async def unreachable(*_):
+    raise RegionUnreachable("it is away")
+
+
+async def invite_slow_witness(founder, replica, witness, *, has_joined):
+    """The replica is ready. The witness is still being made, or has not heard its invitation."""
+
+    async def before_invitation(sender, members):
+        return await (unreachable if "tables" in members else witness.tables.receive)(
+            sender, members
+        )
+
+    await founder.create()
+    witness.node.life._delay_seconds = 1
+    witness.answers = None if has_joined else before_invitation
+    await make_strong(founder, replica, witness, witness=witness)
+    await until(lambda: Agreement.of(founder.table).in_region(replica.name).state is State.FILLED)
+
+
+async def begin_without(replica, founder, witness, *, knows_witness=True):
+    """The replica is cut off before it hears that the table has begun and has the item `a`."""
+    await invite_slow_witness(founder, replica, witness, has_joined=knows_witness)
+    replica.cut, witness.answers = {founder.name, witness.name}, None
+    await asyncio.sleep(8)
+    await founder.put("a")
+
+
 @in_regions
 async def test_a_strong_replica_that_missed_the_beginning_gets_its_writes(west, east, south):
-    await west.create()
-    south.node.life._delay_seconds = 1
-    await make_strong(west, east, south, witness=south)
-    await until(lambda: Agreement.of(west.table).in_region("east").state is State.FILLED)
-    east.cut = {"west", "south"}
-    await asyncio.sleep(8)
-    await west.put("a")
+    await begin_without(east, west, south)
     west.cut = {"east", "south"}
 
     await east.steer("GIVE_UP", "west")
@@ -209,3 +232,54 @@ async def test_a_strong_replica_that_missed_the_beginning_gets_its_writes(west, 
 
     await together(east)
     assert (await east.held(), await east.problems()) == ("a", {})
+
+
+@in_regions
+async def test_it_asks_a_member_of_whose_joining_it_has_not_heard(west, east, south):
+    await begin_without(east, west, south, knows_witness=False)
+    west.cut = {"east", "south"}
+    await east.steer("GIVE_UP", "west")
+
+    east.cut, east.answers = set(), unreachable  # Its own link is the first to connect again.
+    await asyncio.sleep(3)
+    east.answers = None
+
+    await together(east)
+    assert await east.held() == "a"
+
+
+@in_regions
+async def test_it_stays_although_the_founder_s_region_has_come_back_empty(west, east, south):
+    await begin_without(east, west, south)
+    await west.crash(put_back=SlowDisk())
+
+    east.cut = {"south"}
+    await asyncio.sleep(3)
+    assert (await east.problems())["west"] == "ReplicaMissing"
+    east.cut = set()
+    await asyncio.sleep(3)
+    await east.steer("GIVE_UP", "west")
+
+    await together(east)
+    assert await east.held() == "a"
+
+
+@in_regions
+async def test_it_gets_the_writes_if_an_object_names_it_as_the_one_to_keep(west, east, south):
+    await begin_without(east, west, south)
+
+    want(east, west, east, south, Consistency="STRONG", Witness="south", Ends=True)
+    east.cut = set()
+
+    await together(east)
+    assert await east.held() == "a"
+
+
+@pytest.mark.parametrize("has_joined", [False, True])
+@in_regions
+async def test_it_goes_once_the_third_says_that_nothing_has_begun(has_joined, west, east, south):
+    await invite_slow_witness(west, east, south, has_joined=has_joined)
+    await west.crash(put_back=SlowDisk())
+    south.answers = None
+
+    await until(lambda: east.table is south.table is None)
