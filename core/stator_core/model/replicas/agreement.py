@@ -6,7 +6,6 @@
     legacy         when CreateGlobalTable made the table  unguarded:KEY  it may be disassociated
     evacuated:KEY  a person has sent its Region's clients away; see `region_health.py`
     merges:KEY     a person has accepted that it joins with its items
-    separated:KEY  it has given up all others, which each of them reports
 
 The others are those of `settings.py`, `time_to_live.py` and the modules of `membership/`. Of two
 facts with one name the greater stays, so Regions agree whatever the order of their messages, and

@@ -13,6 +13,8 @@ from stator_core.model.tables.table import Table
 INCOMPLETE: Final = "Incomplete"  # It may lack items that these Regions had.
 ONLY_FULL_COPY: Final = "OnlyFullCopy"  # These Regions lack its items.
 NOT_DELETED: Final = "NotDeleted"  # Its deletion was cancelled, because it lost these Regions.
+SEPARATED: Final = "Separated"  # These Regions have given up all others, and gone on alone.
+FORGOTTEN: Final = "Forgotten"  # The tables of these Regions do not remember being its replicas.
 PARTED: Final = "Parted"  # It has left an agreement; see `memberships.py`.
 AUDIT_KEY_NAMES: Final = ("tableName", "moment")  # Only gateways know that table's name.
 

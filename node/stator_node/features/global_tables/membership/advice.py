@@ -9,9 +9,11 @@ from __future__ import annotations
 from stator_core.features.global_tables.membership.membership import ALONE, GIVEN_UP, TOO_OLD
 from stator_core.features.global_tables.membership.repair_rounds import TOMBSTONE_DAYS
 from stator_core.model.replicas.marks import (
+    FORGOTTEN,
     INCOMPLETE,
     NOT_DELETED,
     ONLY_FULL_COPY,
+    SEPARATED,
     mark_of,
 )
 from stator_core.model.tables.replication import UNCONFIRMED
@@ -57,11 +59,24 @@ def refused(region: str, why: str) -> Problem:
     return Problem("ReplicaRefused", f"{region} has refused the new replica: {why}")
 
 
-def separated(region: str) -> Problem:
+def separated(table: Table) -> Problem | None:
+    """Return the problem if another Region's table has stopped being a replica of this one."""
+    said = []
+    if mark := mark_of(table, SEPARATED):
+        said.append(
+            f"{mark.regions} has given up all Regions that it knew of. Its table is now a plain one"
+        )
+    if mark := mark_of(table, FORGOTTEN):
+        said.append(
+            f"The table in {mark.regions} does not remember being a replica, as after a quorum "
+            "recovery"
+        )
+    if not said:
+        return None
     return Problem(
         "RegionSeparated",
-        f"{region} has given up all Regions that it knew of. Its table is now a plain one, and no "
-        f"writes are replicated to or from it. {_CHOOSE}",
+        f"{'. '.join(said)}. No writes are replicated to or from it. {_CHOOSE}. If it needs no "
+        f"replica, run `stator regions dismiss-loss --table {table.name}`",
     )
 
 
@@ -71,14 +86,6 @@ def rejoined(region: str) -> Problem:
         f"This table had gone back to a time before it was replicated with {region}, and has "
         "joined again. Items that were deleted while it was a plain table may have come back, so "
         "repeat those deletions",
-    )
-
-
-def forgotten(region: str) -> Problem:
-    return Problem(
-        "RegionSeparated",
-        f"The table in {region} does not remember being a replica, as after a quorum recovery. No "
-        f"writes are replicated to or from it. {_CHOOSE}",
     )
 
 

@@ -11,12 +11,12 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from stator_core.errors import DynamoDBError, InternalServerError
-from stator_core.features.global_tables.membership import membership, strong
+from stator_core.features.global_tables.membership import membership, separation, strong
 from stator_core.features.global_tables.membership.deletion import replica_left
 from stator_core.json_types import Members
 from stator_core.model.replicas import memberships
 from stator_core.model.replicas.agreement import Agreement, State
-from stator_core.model.replicas.marks import INCOMPLETE, mark_of
+from stator_core.model.replicas.marks import FORGOTTEN, INCOMPLETE, SEPARATED, mark_of
 from stator_core.model.tables.replication import Peer, unconfirmed
 from stator_core.model.tables.status import not_found
 from stator_core.model.tables.table import Table
@@ -145,7 +145,8 @@ class RegionsContext:
 
     def described(self, table: Table, agreement: Agreement, why: str = membership.ALONE) -> Table:
         describe = strong.described if agreement.is_strong else membership.described
-        after = describe(table, agreement, self.endpoints, self.clock.now(), why)
+        table = separation.noted(table, agreement, now := self.clock.now())
+        after = describe(table, agreement, self.endpoints, now, why)
         return after if Agreement.of(after) else memberships.left(after, agreement.me)
 
     def save(self, table: Table, agreement: Agreement, why: str = membership.ALONE) -> Table:
@@ -168,6 +169,9 @@ class RegionsContext:
                 logger.error(
                     "table %s is incomplete: it may lack items of %s", table.name, mark.regions
                 )
+            for kind in (SEPARATED, FORGOTTEN):
+                if (mark := mark_of(after, kind)) and mark != mark_of(table, kind):
+                    logger.error("table %s is not replicated with %s", table.name, mark.regions)
             if after.replication is None and after.status != "DELETING":
                 why = after.parted or "nobody has joined"
                 logger.warning("table %s is a plain table again (%s)", table.name, why)

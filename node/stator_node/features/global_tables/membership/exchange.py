@@ -16,10 +16,16 @@ import asyncio
 import logging
 
 from stator_core.errors import DynamoDBError
-from stator_core.features.global_tables.membership import membership, repair_rounds, strong
+from stator_core.features.global_tables.membership import (
+    membership,
+    repair_rounds,
+    separation,
+    strong,
+)
 from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
+from stator_core.model.replicas.marks import FORGOTTEN, SEPARATED
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.membership import advice, joining, rejoining, strong_tables
@@ -198,34 +204,16 @@ class Exchange:
             was_dropped = why == membership.ALONE
             is_told = was_dropped or why in advice.PARTINGS or member.state > State.ACTIVE
             is_forgotten = end == "parted" and member.state > State.INVITED and not is_told
+            if was_dropped or is_forgotten:
+                kind = SEPARATED if was_dropped else FORGOTTEN
+                separation.note(agreement, member, kind, self._context.clock.now())
             reason = membership.GIVEN_UP if was_dropped else membership.ALONE
-            if was_dropped:
-                agreement.put(f"separated:{member.key}", True, self._context.clock.now())
-            after = self._context.save(table, agreement, reason)
-            if was_dropped:
-                self._report_separation(after, agreement, region)
-            elif is_forgotten and agreement.me.state <= State.ACTIVE:
-                # That Region runs an older version.
-                self._context.note_dropped(table, advice.forgotten(region))
+            self._context.save(table, agreement, reason)
         elif end == "absent":
             link.trouble = member_missing(region)
         elif end == "later":
             has_items = word.get("reason") == advice.HAS_ITEMS
             link.trouble = Problem(advice.HAS_ITEMS if has_items else "NotReady", str(why))
-
-    def _report_separation(self, table: Table, agreement: Agreement, region: str) -> None:
-        if table.replication and agreement.me.state <= State.ACTIVE:
-            logger.error("table %s is no longer replicated with %s", table.name, region)
-            self._context.note_dropped(table, advice.separated(region))
-
-    def _follow_separations(self, table: Table, before: Agreement, after: Agreement) -> None:
-        """Report what only a peer has been told, until that Region has a replica again."""
-        for each in before.others():
-            if after.get(f"separated:{each.key}"):
-                self._report_separation(table, after, each.region)
-        for each in after.others():
-            if self._context.dropped.get(table.table_id) == advice.separated(each.region):
-                del self._context.dropped[table.table_id]
 
     def _take(self, region: str, table: Table, before: Agreement, word: Members) -> None:
         context, key, merged = self._context, word["from"], Agreement(before.own, before.facts)
@@ -239,7 +227,7 @@ class Exchange:
             merged.move(merged.own, State.GONE)
             context.save(table, merged, membership.TOO_OLD)
         elif merged.facts != before.facts:
-            self._follow_separations(context.save(table, merged), before, merged)
+            context.save(table, merged)
         link = context.links[key]
         if said[:2] != (link.digest, link.has_filled_us):
             context.news.set()

@@ -22,7 +22,7 @@ from dataclasses import replace
 
 from stator_core.errors import ValidationException
 from stator_core.features.global_tables import region_health
-from stator_core.features.global_tables.membership import incomplete, membership, strong
+from stator_core.features.global_tables.membership import incomplete, membership, separation, strong
 from stator_core.json_types import Members
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.replicas.marks import (
@@ -123,7 +123,9 @@ class StatorOperations:
         self._strong.put(name, desired if is_whole else [], body.get("Witness"))
         if name not in context.tables:
             return self._table(name)
-        table, joins = context.tables[name], stays and not is_strong
+        if (table := separation.limited_to(context.tables[name], desired)) != context.tables[name]:
+            context.life.save(table)
+        joins = stays and not is_strong
         context.dropped.pop(table.table_id, None)  # Each Region of a spec has its own reason.
         agreement, refusal = Agreement.of(table), None
         accepted = body.get("AcceptLossOf", ())
@@ -222,10 +224,13 @@ class StatorOperations:
 
     def _dismiss_loss(self, table: Table) -> Members:
         context, agreement = self._context, Agreement.of(table)
-        if not (mark_of(table, INCOMPLETE) or mark_of(table, NOT_DELETED)):
+        if mark_of(table, INCOMPLETE) or mark_of(table, NOT_DELETED):
+            table = marked(table, NOT_DELETED, None)
+            table = incomplete.dismissed(table, agreement, context.clock.now())
+        elif advice.separated(table):  # The status shows it only after those.
+            table = separation.limited_to(table, ())
+        else:
             raise ValidationException(f"Table {table.name} is not marked as incomplete")
-        table = marked(table, NOT_DELETED, None)
-        table = incomplete.dismissed(table, agreement, context.clock.now())
         if agreement:
             context.save(table, agreement)
         else:
@@ -259,6 +264,7 @@ class StatorOperations:
             if table.replication
             or table.awaits_regions
             or advice.of_table(table, self._context.region)
+            or advice.separated(table)
             or self._specs.regions(name)
             or name in self._strong.specs
             or table.table_id in self._context.failures
@@ -284,7 +290,7 @@ class StatorOperations:
         problem = problem or advice.of_table(table, context.region)
         problem = problem or self._strong.trouble(name, context.region)
         if not self._specs.missing(name):  # Each of those has its own reason.
-            problem = problem or context.dropped.get(table.table_id)
+            problem = problem or context.dropped.get(table.table_id) or advice.separated(table)
         if waiting := self._unconfirmed.problem(table):
             problem = _together(problem, waiting)
         others = dict.fromkeys(each.region for each in agreement.others()) if agreement else {}

@@ -118,3 +118,24 @@ async def test_the_others_report_a_region_that_has_gone_on_alone(west, east, sou
     await east.change("Create", "west")
     await together(west, east, south)
     assert await south.problems() == {}
+
+
+@in_regions
+async def test_that_report_lasts_until_it_is_dismissed(west, east, south):
+    await linked(west, east, south)
+    west.cut = {"east", "south"}
+    for name in west.cut:
+        await west.steer("GIVE_UP", name)
+    west.cut = set()
+    await together(east, south)
+
+    await east.crash()
+    await east.change("Delete", "south")
+    await together(east)
+    assert await east.problems() == {"east": "RegionSeparated"}
+    assert "Trouble" not in want(east, east, west), "the Region has a reason of its own there"
+    await east.crash()
+    assert await east.problems() == {"east": "RegionSeparated"}
+
+    await east.steer("DISMISS_LOSS")
+    assert await east.problems() == {}

@@ -144,6 +144,7 @@ async def test_a_peer_of_an_earlier_release_that_has_forgotten_is_reported(west,
     west.answers = as_a_plain_table
 
     await together(east)
+    await east.crash()
     assert await east.problems() == {"east": "RegionSeparated"}
 
 
