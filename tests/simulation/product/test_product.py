@@ -78,6 +78,22 @@ def test_every_promise_holds_while_two_disasters_overlap(regions, first, second)
     assert outcome.counts["overlapping disasters"]
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "steps, event",
+    [
+        ((Step("add_two_replicas", 1), Step("lose_region", 7, 6, "fill")), "is incomplete"),
+        ((Step("create_strong_table", 1), Step("lose_region", 5, aim="joining")), "again (Kept"),
+        ((Step("give_up_all_others", 1),), "is not replicated with"),
+    ],
+)
+def test_a_region_that_has_missed_news_of_two_others_keeps_every_promise(steps, event):
+    outcome = simulate(Plan(1, (1, 1, 1), ("get", "delete"), {"feed_batch_entries": 3}, steps))
+
+    assert outcome.failure == ""
+    assert event in str(outcome.journal)
+
+
 def test_every_promise_holds_for_the_whole_product(product_seed):
     assert simulate(draw(product_seed)).failure == ""
 

@@ -22,7 +22,7 @@ from simulation.product.steps.regions import is_deleted, replication_of
 from simulation.promise import PromiseBroken
 
 OF_REPLICAS = {"add_replica", "remove_replica", "compare_regions", "pause_replication"}
-OF_REPLICAS |= {"switch_time_to_live_apart"}
+OF_REPLICAS |= {"add_two_replicas", "switch_time_to_live_apart"}
 EXCHANGE_SECONDS = 5.0  # for the few messages by which a table rejoins
 PATIENCE_SECONDS = 10.0  # with a Region that has a disaster of its own
 WHY_APART = "GivenUp|NotDeleted|Incomplete"

@@ -13,6 +13,7 @@ from simulation.product.steps import backups, strong_tables, tables
 from simulation.product.steps.kinds import fault
 from simulation.product.steps.regions import (
     NO_MEMBER,
+    add_replica,
     cut_off,
     is_deleted,
     replicate,
@@ -23,6 +24,8 @@ from simulation.product.steps.regions import (
 from simulation.promise import PromiseBroken
 from stator_core.features.backups.archive.objects import TIMELINES
 from stator_core.features.backups.archive.pool_objects import RECORDS
+
+COMMAND_SECONDS = 0.5  # between two commands of a person
 
 
 @fault(causes=("fill", "election"), weight=1.2)
@@ -70,6 +73,7 @@ async def _give_up_for_good(scene, lost, eventual):
     for copy in eventual:
         for survivor in list(copy.table.copies):
             await _give_up(survivor, copy.region)
+        await asyncio.sleep(COMMAND_SECONDS if len(lost) > 1 else 0)
     for table, is_at_rest in list(strong.items()):
         if len(lost) == 1:
             await strong_tables.keep_one_replica(scene, table, *lost, is_at_rest=is_at_rest)
@@ -348,3 +352,39 @@ async def _merge(scene, returned, values):
         write.may_be_lost = False
         if all(each.value and each.expires_at is None for each in table.writes[key]):
             table.writes[key].remove(again[key])  # Without a deletion, later writes must win.
+
+
+@fault("three regions", causes=("restart",), weight=0.5)
+async def give_up_all_others(scene):
+    """A Region that is cut off goes on alone. The others must say so, also after a restart."""
+    table = scene.copy(lambda it: not it.table.is_strong).table
+    for _ in range(3 - len(table.copies)):
+        await add_replica(scene)
+    await _until_acquainted(scene, table)
+    if sum(each.serves for each in table.copies) < 3:
+        raise Refused("the table does not serve in three Regions")
+    copy = scene.one_of(table.copies)
+    async with scene.run.disasters.hitting(scene, copy.region) as disasters:
+        disasters.unreachable.append(copy.region)
+        await disasters.while_alone(_go_on_alone, scene, copy)
+
+
+async def _go_on_alone(scene, copy):
+    run, table, region = scene.run, copy.table, copy.region
+    with cut_off(run, region):
+        _forget(copy)
+        for other in list(table.copies):
+            body = {"Action": "GIVE_UP", "RegionName": other.region.name, "done_if": "has no"}
+            await Copy(table, region).call("StatorUpdateReplication", **body)
+    for other in list(table.copies):
+        while region.name in str((shown := await replication_of(other))["Regions"]):
+            await scene.client.wait(f"a Region that has gone on alone is still a member: {shown}")
+    other = scene.one_of(table.copies)
+    with run.harm("crash_everything", other.region.processes()):
+        for each in other.region.processes():
+            each.crash()
+        shown = await replication_of(other)
+    if other.serves and "Trouble" not in shown:
+        raise PromiseBroken(f"Regions are apart, and no status says so: {shown}")
+    run.allow_time()
+    await join_again(scene, table, region)

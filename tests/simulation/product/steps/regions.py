@@ -14,6 +14,7 @@ from simulation.promise import PromiseBroken
 
 TABLES_MAX = 3
 NO_MEMBER = ("PLAIN", "ABSENT")
+HELD_FILL_SECONDS = (0.2, 3, 8, 1)
 APART_SECONDS = (1, 13, 13)  # In the longer time items fall due, and a sweep finds them.
 
 
@@ -69,6 +70,11 @@ async def replicate(scene, source, region):
         if copy in table.copies and not source.is_lost:
             table.copies.remove(copy)
         raise
+    await _until_filled(scene, source, copy)
+
+
+async def _until_filled(scene, source, copy):
+    table, region = copy.table, copy.region
     try:
         await until_joined(scene, copy)
     except KeyIsDisabled as error:
@@ -93,6 +99,50 @@ async def add_replica(scene):
         await tables.create_table(scene)
     source = scene.copy(fits)
     await replicate(scene, source, scene.one_of(_without_replica(scene, source.table)))
+
+
+@operation("three regions", causes=("fill",), weight=0.5)
+async def add_two_replicas(scene):
+    """Both are filled at once. Then they lose contact, and one is full long before the other."""
+
+    def fits(copy):
+        return len(_without_replica(scene, copy.table)) == 2 and not copy.table.is_strong
+
+    run, source = scene.run, scene.copy(fits)
+    table, regions = source.table, scene.chance.sample(_without_replica(scene, source.table), 2)
+    table.copies += (copies := [Copy(table, each, source.region, run.now) for each in regions])
+    group = [{"RegionName": each.name} for each in (source.region, *regions)]
+    try:
+        body = {"GlobalTableName": table.name, "ReplicationGroup": group}
+        await tables.when_free(source, "CreateGlobalTable", done_if="Already", **body)
+    except Refused:
+        table.copies = [it for it in table.copies if source.is_lost or it not in copies]
+        raise
+    run.start(_hold_fills(scene, source, *regions))
+    await asyncio.sleep(sum(HELD_FILL_SECONDS))
+    for copy in copies:
+        with contextlib.suppress(Refused):  # The other may still be filled.
+            await _until_filled(scene, source, copy)
+
+
+async def _hold_fills(scene, source, early, late):
+    async def steer(action, region):
+        with contextlib.suppress(Refused):  # It has not joined yet, or one of them is lost.
+            body = {"TableName": source.table.name, "Action": action, "RegionName": region.name}
+            await scene.client.call(source.region, "StatorUpdateReplication", **body)
+
+    run, (to_join, together, apart, at_risk) = scene.run, HELD_FILL_SECONDS
+    await asyncio.sleep(to_join)
+    for region in (early, late):
+        await steer("PAUSE", region)
+    await asyncio.sleep(together)
+    with cut_off(run, early, late):
+        await steer("RESUME", early)
+        await asyncio.sleep(apart)
+        for each in source.region.processes()[:1]:
+            run.moments.announce("fill", each)
+        await asyncio.sleep(at_risk)
+    await steer("RESUME", late)
 
 
 async def _replicated(scene):
@@ -201,8 +251,10 @@ async def switch_time_to_live_apart(scene):
 
 
 @contextlib.contextmanager
-def cut_off(run, region):
-    others = [it for each in run.regions if each is not region for it in each.processes()]
+def cut_off(run, region, *from_regions):
+    """Cut the Region off from these, or from all."""
+    regions = from_regions or run.regions
+    others = [it for each in regions if each is not region for it in each.processes()]
     with run.harm("cut_regions"), contextlib.ExitStack() as stack:
         for one, other in itertools.product(region.processes(), others):
             run.world.network.cut(one.name, other.name)

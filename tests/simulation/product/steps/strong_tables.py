@@ -10,19 +10,23 @@ from simulation.product.steps import tables
 from simulation.product.steps.kinds import operation
 from simulation.product.steps.regions import (
     NO_MEMBER,
+    cut_off,
     replication_of,
     until_joined,
     until_state,
     updates,
 )
+from simulation.product.workload import Request
 from simulation.promise import PromiseBroken
 
 REQUEST_SECONDS = 10.0  # until an UpdateTable whose step was interrupted has ended
+READY_SECONDS = 4.0  # for a new member to be made, or for a log to elect its leader
+ABSENT_SECONDS = 24.0
 
 
 @operation("three regions", causes=(*tables.CHANGE, "joining", "leaving"), weight=2)
 async def create_strong_table(scene):
-    run = scene.run
+    run, is_apart = scene.run, scene.maybe(0.25)
     home, *others = scene.chance.sample(run.regions, 3)
     table = tables.new_table(scene, home)
     table.is_strong, table.cold, first = True, table.cold[:10], Copy(table, home)
@@ -35,6 +39,8 @@ async def create_strong_table(scene):
     await first.call("UpdateTable", **body)
     names = [each.name for each in others]  # A lost Region may have been replaced meanwhile.
     table.copies = [*(Copy(table, each) for each in run.regions if each.name in names), first]
+    if is_apart:
+        await _begin_without_a_replica(scene, first)
     run.moments.announce("joining", scene.one_of(scene.one_of(run.regions).processes()))
     for copy in table.copies:
         await until_joined(scene, copy)
@@ -43,6 +49,32 @@ async def create_strong_table(scene):
         await scene.a_while()
         await _end(scene, table)
         run.strong_tables.remove(table)
+
+
+async def _begin_without_a_replica(scene, first):
+    """One replica is ready, and is cut off before it hears that the third member has joined."""
+    run, absent = scene.run, first.table.copies[0].region
+    (third,) = (it for it in run.regions if it.name not in (absent.name, first.region.name))
+    with cut_off(run, third):
+        await asyncio.sleep(READY_SECONDS)
+    run.start(_stay_apart(run, absent, third))
+    await asyncio.sleep(2 * READY_SECONDS)
+    await Request(run, first, scene.chance).attempt("put", first.table.cold[0])
+    run.moments.announce("joining", scene.one_of(first.region.processes()))
+
+
+async def _stay_apart(run, absent, third):
+    """It outlasts its step. The absent Region's own calls are the first to pass again."""
+    with cut_off(run, absent):
+        await asyncio.sleep(ABSENT_SECONDS)
+    links = [(it.name, each.name) for it in third.processes() for each in absent.processes()]
+    with run.harm("cut_regions"):
+        for each in links:
+            run.world.network.block_calls(*each)
+        await asyncio.sleep(READY_SECONDS)
+        for each in links:
+            run.world.network.heal(*each)
+    run.allow_time()
 
 
 async def _end(scene, table):
