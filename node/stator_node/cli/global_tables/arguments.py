@@ -52,7 +52,9 @@ def add(parser: argparse.ArgumentParser) -> None:
     merge.add_argument("region", metavar="REGION")
     purpose = "accept that its items may replace newer ones, and that deleted items come back"
     merge.add_argument("--accept-loss", action="store_true", help=purpose)
-    dismiss = actions.add_parser("dismiss-loss", help="stop reporting a table as incomplete")
+    dismiss = actions.add_parser(
+        "dismiss-loss", help="stop reporting a table as incomplete, not deleted or separated"
+    )
     for action in (merge, dismiss):
         action.add_argument("--table", required=True, help="the table's name")
     conflicts = actions.add_parser(
