@@ -20,6 +20,7 @@ from stator_core.features.triggers.trigger import ENDLESS, Settings, Target, Tri
 from stator_core.json_types import Json
 from stator_core.model.feeds.stream import horizon_at
 from stator_core.model.tables.arn import ResourceArn, parse_resource_arn, stream_arn
+from stator_core.model.tables.description import moment_of
 from stator_core.model.tables.table import Table, TableTrigger
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.tables.tags import tags_of
@@ -28,6 +29,7 @@ from stator_core.services import ServiceError
 PATTERNS_MAX: Final = 10  # what Lambda grants on request
 STRICT_PATTERNS_MAX: Final = 5
 RECORD_AGE_SECONDS_MIN: Final = 60
+CLOCKS_APART_SECONDS: Final = 5  # A label is by the control role's clock, and changes are not.
 
 _SETTINGS: Final = {
     "BatchSize": "batch_size",
@@ -62,6 +64,11 @@ def created(
     if table.stream_view is None or table.status == "DELETING":
         raise invalid(f"Stream {source.text} is Disabled. Choose a stream that is enabled.")
     has_items = asked["StartingPosition"] == EXISTING_ITEMS
+    if has_items and table.is_being_filled:  # A replica's copy leaves no records in its stream.
+        raise invalid(
+            f"Table {table.name} is still being filled, so {EXISTING_ITEMS} would miss items. "
+            "Create the mapping when the table is ACTIVE."
+        )
     feed = TableTrigger(uuid, source.stream_label, start, has_items=has_items)
     shown: Json = {name: asked[name] for name in _START if name in asked}
     new = Trigger(feed, table.name, table.table_id, "", now, shown=shown)
@@ -81,6 +88,12 @@ def restored(trigger: Trigger, table: Table, now: float) -> Trigger:
     start = zip(_START, (stream_arn(table.arn, label), "TRIM_HORIZON", None), strict=True)
     moved = replace(trigger, feed=feed, table_id=table.table_id, modified=now, is_enabled=False)
     return _showing(moved, dict(start))
+
+
+def from_start_of_stream(trigger: Trigger) -> Trigger:
+    """Return a new trigger so that it also gets the changes that its stream has already."""
+    began = moment_of(trigger.feed.stream_label or "") - CLOCKS_APART_SECONDS
+    return replace(trigger, feed=replace(trigger.feed, start=stamp_at(int(began * 1000))))
 
 
 def tagged(trigger: Trigger, added: Mapping[str, str], removed: Container[str] = ()) -> Trigger:

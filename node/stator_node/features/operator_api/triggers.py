@@ -117,6 +117,11 @@ class OperatorTriggers:
             self._service.kept.remove(kept.uuid)
         if self._is_moved(owner, members, target):
             self._created(owner, members, target)  # A wrong spec must leave the old mapping.
+        elif (old := self._mapping_of(owner)) and target and self._has_sent_all(old, members):
+            new = mappings.limited(self._created(owner, members, target), members.get("limit"))
+            if new.feed.has_items:  # Its items do not show what was deleted in the meantime.
+                new = mappings.from_start_of_stream(new)
+            await self._service.save(new, replacing=old.uuid)
         # First, or the records of an earlier object of this name could reach this one's target.
         while (old := self._mapping_of(owner)) and self._is_over(old, members, target):
             await self._service.delete(old.uuid)
@@ -137,6 +142,9 @@ class OperatorTriggers:
         label = table.latest_stream_label or ""
         named = {"EventSourceArn": stream_arn(table.arn, label), "FunctionName": "function"}
         has_items = members["mapping"].get("StartingPosition") == EXISTING_ITEMS
+        if has_items and table.is_being_filled:
+            text = f"table {table.name} is still being filled: its items are sent when it is ACTIVE"
+            raise Refused(HTTPStatus.CONFLICT, "TableUnknown", text)
         place = target.place if target and has_items else ""
         its_uuid, now = _uuid_of(members["uid"], table.table_id, label, place), self._clock.now()
         new = mappings.created(members["mapping"] | named, {table.name: table}, its_uuid, now)
@@ -162,14 +170,15 @@ class OperatorTriggers:
         return mappings.place_of(old) != target.place and _is_own(old, members)
 
     def _is_over(self, trigger: Trigger, members: Members, target: Target | None) -> bool:
-        """Return whether a mapping should be deleted, so that a new one can take its place.
-
-        The mapping of a stream that has a successor stays until it has sent the last record.
-        """
-        table, label = self._service.table_of(trigger), trigger.feed.stream_label or ""
+        """Return whether a mapping should be deleted, so that a new one can take its place."""
         is_moved = self._is_moved(trigger.owner, members, target)
-        if table is None or is_moved or not _is_own(trigger, members):
-            return True
+        return self._service.table_of(trigger) is None or is_moved or not _is_own(trigger, members)
+
+    def _has_sent_all(self, trigger: Trigger, members: Members) -> bool:
+        """Return whether this object's mapping has sent all of a stream that has a successor."""
+        table, label = self._service.table_of(trigger), trigger.feed.stream_label
+        if table is None or not _is_own(trigger, members):
+            return False
         if table.latest_stream_label == label or trigger.ended is None:
             return False
         status = self._service.statuses[trigger.uuid]

@@ -4,6 +4,7 @@
                         in the archive: {"version": 1}
 
 Invariant: records go only to a table that was made here, so nobody gets them by taking the name.
+It has its source's own encryption key, so its records are unreadable whenever the items are.
 """
 
 from __future__ import annotations
@@ -38,14 +39,31 @@ class DeadLetterKeeping:
         size = self._role.life.shown(table).size_bytes
         return "full" if size >= dead_letters.TABLE_BYTES_MAX else "ready"
 
-    async def make(self, source: str) -> None:
-        """Take one step towards a `ready` table. Raises DynamoDBError or StorageFailed."""
+    def lacks_key(self, source: str) -> bool:
+        """Return whether the source has got a key of its own that its dead letters do not have."""
+        # A name that had to be cut is not found, because sources with different keys may share it.
+        of, table = self._catalog.tables.get(source), self._own(source + dead_letters.SUFFIX)
+        if of is None or table is None or table.status != "ACTIVE":
+            return False
+        return bool(of.key_name) and of.key_name != table.key_name
+
+    async def give_key(self, source: str) -> None:
+        """Give the table its source's key, if it `lacks_key`. Raises as `make` does."""
+        if self.lacks_key(source):
+            name, key = dead_letters.table_name(source), self._catalog.tables[source].sse
+            await self._ask("UpdateTable", {"TableName": name, "SSESpecification": key})
+
+    async def make(self, source: str, of: Table | None) -> None:
+        """Take one step towards a `ready` table. Raises DynamoDBError or StorageFailed.
+
+        `of` is the last description of the source, which may be deleted.
+        """
         name = dead_letters.table_name(source)
         table, record = self._catalog.tables.get(name), self._records.get(name)
         if table is None:
             self._records.save({name: {"table_id": None, "is_ready": False}})
-            of = self._catalog.tables.get(source)
-            key = {"SSESpecification": of.sse} if of and of.sse else {}
+            # A key that was named before encryption was on is not the table's, and may not exist.
+            key = {"SSESpecification": of.sse} if of and of.sse and of.key_name != "" else {}
             try:
                 await self._ask("CreateTable", dead_letters.definition(source) | key)
             except DynamoDBError as error:

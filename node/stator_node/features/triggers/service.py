@@ -12,9 +12,10 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import Counter, defaultdict
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Final
 
 import orjson
@@ -106,18 +107,19 @@ class TriggerService:
         self._not_made: dict[str, str] = {}  # why not
         role.before_undeletion.append(self._before_undeletion)
 
-    async def save(self, trigger: Trigger) -> None:
+    async def save(self, trigger: Trigger, *, replacing: str | None = None) -> None:
         """Store a new or changed trigger, and wait up to `SETTLE_SECONDS` until it is in force.
 
-        It is on record before anything is awaited. Raises DynamoDBError, StorageFailed.
+        It is on record before anything is awaited. The trigger with the UUID `replacing` is deleted
+        in the same write. Raises DynamoDBError, StorageFailed.
         """
         uuid = trigger.uuid
         if uuid not in self.triggers:
             self._leaders.check_able()
             others = sum(each.table_id == trigger.table_id for each in self.triggers.values())
-            if others >= TRIGGERS_OF_A_TABLE_MAX:
+            if others >= TRIGGERS_OF_A_TABLE_MAX and replacing is None:
                 raise LimitExceededException(f"A table has at most {others} triggers")
-        self._store(trigger)
+        self._store(trigger, [replacing] if replacing else [])
         self.statuses[uuid].is_settled = False
         await self._spread(lambda: uuid not in self.statuses or self.statuses[uuid].is_settled)
 
@@ -228,10 +230,12 @@ class TriggerService:
         arn = mappings.destination_of(trigger.shown)
         return functions[name] if arn and (name := functions.bound_to(arn)) else None
 
-    def _store(self, trigger: Trigger) -> None:
+    def _store(self, trigger: Trigger, deleted: Sequence[str] = ()) -> None:
         record = self._records.get(trigger.uuid, {"counts": {}})
         stored = orjson.loads(orjson.dumps(trigger))
-        self._records.save({trigger.uuid: record | {"trigger": stored}})
+        self._records.save({**dict.fromkeys(deleted), trigger.uuid: record | {"trigger": stored}})
+        for uuid in deleted:
+            del self.triggers[uuid], self.statuses[uuid]
         self.triggers[trigger.uuid] = trigger
         self.statuses.setdefault(trigger.uuid, Status())
 
@@ -327,22 +331,29 @@ class TriggerService:
                 self._life.save(table.changed(triggers=feeds))
 
     def _with_dead_letters(self, trigger: Trigger, told: Progress) -> Progress:
-        """Have their table made where leaders wait for it. Their report then says why it is not."""
-        source = trigger.table_name
+        """Have their table made where leaders wait for it, or given its source's key.
 
-        async def make() -> None:
+        The report then says why that has failed.
+        """
+        source, keeping = trigger.table_name, self._dead_letters
+
+        async def take(step: Callable[[], Awaitable[None]], failure: str) -> None:
             try:
-                await self._dead_letters.make(source)
+                await step()
                 self._not_made.pop(source, None)
             except (DynamoDBError, StorageFailed) as error:
-                self._not_made[source] = f"The table for dead letters cannot be made: {error}"
+                self._not_made[source] = f"The table for dead letters {failure}: {error}"
             finally:
                 del self._making[source]
 
-        if not told.needs_dead_letters:
+        if told.needs_dead_letters:
+            work = partial(keeping.make, source, self.last_table_of(trigger)), "cannot be made"
+        elif keeping.lacks_key(source):
+            work = partial(keeping.give_key, source), "cannot get its source's key"
+        else:
             return told
         if source not in self._making:
-            self._making[source] = asyncio.create_task(make())
+            self._making[source] = asyncio.create_task(take(*work))
         return replace(told, problem=self._not_made.get(source, told.problem))
 
 

@@ -6,12 +6,15 @@ import uuid
 import pytest
 
 from stator_core.features.triggers.trigger import CONCURRENCY_MAX
+from stator_core.model.tables.table import Fill
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
 from stator_node.features.operator_api.triggers import OperatorTriggers
-from support.triggers.triggering import AWAY, in_one_process
+from support.one_node import item
+from support.triggers.triggering import AWAY, STREAM, in_one_process
 
 TARGET = {"url": "http://f", "protocol": "invoke", "timeout_seconds": 3, "headers": {}}
 SPEC = {"uid": "1", "table": "Music", "mapping": {"StartingPosition": "LATEST"}, "target": TARGET}
+WITH_ITEMS = {"StartingPosition": "EXISTING_ITEMS"}
 
 
 async def put(music, **members):
@@ -63,3 +66,32 @@ async def test_a_new_object_of_the_same_name_gets_no_record_that_waited_for_the_
 
     await music.has_taken(2)
     assert [*music.service.triggers] == [new["uuid"]]
+
+
+@in_one_process
+async def test_an_object_with_existing_items_waits_until_its_table_is_filled(music):
+    music.process.life.save(music.table.changed(fill=Fill()))
+
+    with pytest.raises(Refused, match="being filled") as refused:
+        await put(music, mapping=WITH_ITEMS)
+
+    assert (refused.value.reason, music.service.triggers) == ("TableUnknown", {})
+
+
+@in_one_process
+async def test_a_delete_in_a_new_stream_arrives_though_the_old_stream_was_sent_first(music):
+    await music.put(1)
+    old = await put(music, mapping=WITH_ITEMS)
+    await music.has_taken(1)
+    for stream in ({"StreamEnabled": False}, STREAM):
+        await music.call("UpdateTable", TableName="Music", StreamSpecification=stream)
+        await music.until(lambda: music.table.status == "ACTIVE")
+    await music.call("DeleteItem", TableName="Music", Key=item("a"))
+    await asyncio.sleep(60)
+
+    new = await put(music, mapping=WITH_ITEMS)
+    await asyncio.sleep(2)
+
+    assert [each["eventName"] for each in music.function.taken] == ["INSERT", "REMOVE"]
+    await music.restart()
+    assert [*music.service.triggers] == [new["uuid"]] != [old["uuid"]]

@@ -1,16 +1,32 @@
-"""When a table of dead letters takes none."""
+"""When a table of dead letters takes none, and which key it has."""
 
 import asyncio
 
 import pytest
 
 from stator_core.features.triggers import dead_letters
+from stator_core.model.tables.encryption import wanted_name
 from stator_node.engine.tables import lifecycle
 from support.triggers.triggering import (
+    AWAY,
     backlog,
     in_one_process,
     poisoned,
 )
+
+OWN_KEY = {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "own"}
+
+
+async def give_own_key(music):
+    music.process.life.keys.selected = lambda table: table.changed(key_name=wanted_name(table))
+    await music.call("UpdateTable", TableName="Music", SSESpecification=OWN_KEY)
+    await music.until(lambda: music.table.status == "ACTIVE")
+
+
+async def key_of_letters(music):
+    await music.until(lambda: music.status.counts["DeadLetters"])
+    await asyncio.sleep(3)
+    return music.process.catalog.tables["Music.dead-letters"].key_name
 
 
 @in_one_process
@@ -52,3 +68,39 @@ async def test_a_table_that_somebody_else_made_after_a_refused_creation_gets_non
 
     assert not (await music.call("Scan", TableName="Music.dead-letters"))["Items"]
     assert "Somebody else has made a table" in music.status.progress.problem
+
+
+@in_one_process
+async def test_dead_letters_get_the_key_that_their_source_is_given_later(music):
+    music.function.handler = poisoned(1)
+    await backlog(music, 1, retries=0)
+    assert not await key_of_letters(music)
+
+    await give_own_key(music)
+
+    assert await key_of_letters(music) == "own"
+    assert music.status.progress.problem is None
+
+
+@in_one_process
+async def test_the_dead_letters_of_a_deleted_table_get_its_key(music):
+    await give_own_key(music)
+    music.function.handler = lambda _: AWAY
+    await backlog(music, 1, retries=0)
+    await music.call("DeleteTable", TableName="Music")
+    await music.until(lambda: "Music" not in music.process.catalog.tables)
+
+    music.function.handler = poisoned(1)
+
+    assert await key_of_letters(music) == "own"
+
+
+@in_one_process
+async def test_a_key_that_was_named_before_encryption_was_on_is_not_asked_for(music):
+    await give_own_key(music)
+    music.process.life.save(music.table.changed(key_name=""))
+    music.function.handler = poisoned(1)
+
+    await backlog(music, 1, retries=0)
+
+    assert not await key_of_letters(music)

@@ -4,9 +4,11 @@ import asyncio
 import contextlib
 import itertools
 import re
+from functools import partial
 
 from simulation.product.client import Refused
-from simulation.product.ledger import Copy, Kept
+from simulation.product.ledger import Copy, Kept, Trigger
+from simulation.product.outside import FUNCTIONS
 from simulation.product.steps import tables
 from simulation.product.steps.kinds import fault, operation
 from simulation.product.workload import Request, insist
@@ -44,7 +46,7 @@ def _check_key(run, copy):
             raise KeyIsDisabled(line)
 
 
-async def until_joined(scene, copy):
+async def until_joined(scene, copy, meanwhile=None):
     """Wait until a new replica serves. Its Region may not have heard of it yet."""
     while copy in copy.table.copies:
         shown = await replication_of(copy)
@@ -57,10 +59,12 @@ async def until_joined(scene, copy):
             _check_key(scene.run, copy)
         if shown["State"] == "JOINING" and copy.source and not copy.source.is_lost:
             scene.run.moments.announce("fill", scene.one_of(copy.source.processes()))
+        if shown["State"] == "JOINING" and meanwhile:
+            await meanwhile(copy)
         await scene.client.wait(f"a replica does not join: {copy}: {shown}")
 
 
-async def replicate(scene, source, region):
+async def replicate(scene, source, region, meanwhile=None):
     table = source.table
     table.copies.append(copy := Copy(table, region, source.region, scene.run.now))
     try:
@@ -76,7 +80,7 @@ async def replicate(scene, source, region):
 async def _until_filled(scene, source, copy):
     table, region = copy.table, copy.region
     try:
-        await until_joined(scene, copy)
+        await until_joined(scene, copy, meanwhile)
     except KeyIsDisabled as error:
         await scene.client.wait(error)
         if copy in table.copies:
@@ -90,6 +94,15 @@ def _without_replica(scene, table):
     return [each for each in run.regions if each.name not in taken and not each.is_lost]
 
 
+async def _map_early(scene, mapped, copy):
+    """Ask for the existing items of a replica that is being filled. That may be refused."""
+    with contextlib.suppress(Refused):
+        if not mapped and (arn := (await copy.describe()).get("LatestStreamArn")):
+            body = {"FunctionName": FUNCTIONS[0], "StartingPosition": "EXISTING_ITEMS"}
+            made = await scene.client.call(copy.region, "lambda:POST", EventSourceArn=arn, **body)
+            mapped.append((copy, arn, made["UUID"]))
+
+
 @operation("regions", causes=("fill", "fill", "fill", "record", "backfill", "files"), weight=4)
 async def add_replica(scene):
     def fits(copy):
@@ -97,8 +110,15 @@ async def add_replica(scene):
 
     if not scene.run.copies(fits) and len(scene.run.tables) < TABLES_MAX:
         await tables.create_table(scene)
-    source = scene.copy(fits)
-    await replicate(scene, source, scene.one_of(_without_replica(scene, source.table)))
+    source, mapped = scene.copy(fits), []
+    meanwhile = partial(_map_early, scene, mapped) if "trigger" in scene.run.plan.features else None
+    await replicate(scene, source, scene.one_of(_without_replica(scene, source.table)), meanwhile)
+    for copy, arn, uuid in mapped:
+        with contextlib.suppress(Refused):  # A quorum recovery may have taken it since.
+            await scene.client.call(copy.region, f"lambda:PUT {uuid}", Enabled=True)
+            if stream := copy.streams.get(arn):
+                now = scene.run.now
+                stream.triggers.append(Trigger(uuid, "EXISTING_ITEMS", now, now))
 
 
 @operation("three regions", causes=("fill",), weight=0.5)
