@@ -105,6 +105,7 @@ class RealSupervisor:
             self.asks,
             clock,
             note_deletion=self.teams.note_deletion,
+            holders_of_deleted=self.teams.holders,
         )
         of_backups = OperatorBackups(backups, archive_manager, CALLER)
         others = cluster.tables.operations() | backups  # The audit's table needs no object here.

@@ -299,6 +299,22 @@ async def test_an_older_table_with_the_prefix_is_not_undeleted_into_the_team(kep
 
 
 @with_two_teams
+async def test_a_deleted_tables_stream_is_withheld_from_the_team_of_its_prefix(kept, red, blue):
+    set_teams(kept)
+    home, stream = Namespace(kept, NAMESPACE), {"streamViewType": "NEW_IMAGE"}
+    await home.table("red.a", **DELETE, streamSpecification=stream | {"streamEnabled": True})
+    pool = set_teams(kept, team("red"))
+    await home.delete("Table", "red.a")
+    await asyncio.sleep(HOLDERS_SECONDS)
+
+    shares = await kept.observer.sharing.shares(pool)
+    assert "red.a" in shares.withheld(shares.teams["red"])
+    assert await red.apply("Table", "red.a") == "NameInUse"
+    annotate_as_told(pool, red.event("NameInUse"))
+    await red.table("red.a")
+
+
+@with_two_teams
 async def test_a_table_does_not_change_hands_while_its_object_is_lost(kept, red, blue):
     set_teams(kept)
     home = Namespace(kept, NAMESPACE)

@@ -5,6 +5,7 @@ What can never be made good raises PromiseBroken at once. Anything else is a fla
 
 import asyncio
 import base64
+import contextlib
 from collections import Counter
 
 from simulation.operated.manifests import HOME, TEAMS
@@ -140,7 +141,9 @@ class Judge:
             items = _ids(await self._ask("Scan", data.pool, TableName=name, ConsistentRead=True))
             require(data.items <= items, "items are gone", f"{name} lacks {data.items - items}")
             require(items <= data.sent, "a table has wrong items", f"{name}: {items - data.sent}")
-            data.table_id = data.table_id or (await self.describe(name, data.pool))["TableId"]
+            if not data.table_id:
+                shown = await self.describe(name, data.pool)
+                data.table_id, data.stream_arn = shown["TableId"], shown.get("LatestStreamArn", "")
         for name in sorted(self._people.deleted_tables):
             if await self.describe(name):
                 yield f"the deleted table {name} exists"
@@ -186,6 +189,14 @@ class Judge:
                         yield f"the key of {namespace} cannot read {name}: {error}"
                 else:
                     require(may_read, "a table changes hands", f"{namespace} reads {name}")
+            await self._check_deleted_streams(namespace, key)
+
+    async def _check_deleted_streams(self, namespace, key):
+        for data in self._people.given_up:
+            if data.stream_arn and namespace not in (HOME, data.namespace):
+                with contextlib.suppress(Refused):
+                    await self._ask("DescribeStream", key=key, StreamArn=data.stream_arn)
+                    raise PromiseBroken(f"a stream changes hands: {namespace} reads {data}")
 
     async def _deliveries(self):
         for wish in self._people.of("Trigger"):

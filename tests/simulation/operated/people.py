@@ -17,6 +17,7 @@ class Data:
     namespace: str
     pool: str = "default"
     table_id: str = ""
+    stream_arn: str = ""
     has_index: bool = False
     items: set[str] = field(default_factory=set)
     sent: set[str] = field(default_factory=set)
@@ -61,6 +62,7 @@ class People:
         self.past = []  # the wishes that were withdrawn
         self.tables = {}  # by name
         self.deleted_tables = set()  # the names that must have no table
+        self.given_up = []  # the deleted tables, whose streams last for a day
         self.backups = set()  # the ARNs of those that must exist
 
     def of(self, *kinds):
@@ -111,6 +113,7 @@ class People:
 
     def give_up_table(self, name):
         self.deleted_tables.add(name)
+        self.given_up.append(self.tables[name])
         return self.tables.pop(name)
 
     def _has_namesake(self, wish):

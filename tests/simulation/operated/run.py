@@ -82,6 +82,7 @@ class OperatedRun(run.Run):
         except Refused as error:
             raise PromiseBroken(f"a valid request is refused: {error}") from None
         self.operator.kill_after(0, [])
+        await steps.delete_held_table(self)
         await self.judge.await_rest()
         await self.judge.settle()
 

@@ -65,6 +65,20 @@ async def install(run, chance):
     await write_items(run)
 
 
+async def delete_held_table(run):
+    """After the last step, delete the table that has a team's prefix, unless an object needs it."""
+    people = run.people
+    named = [it for it in people.of("Table", *OF_A_TABLE) if it.table_name == HELD]
+    if {each.kind for each in named} == {"Table"}:
+        for wish in filter(people.is_intruder, named):
+            people.prune(wish)
+        (held,) = (each for each in named if each.namespace == HOME)
+        people.edit(held, deletionPolicy="Delete", deletionProtectionEnabled=False)
+        await run.judge.settle()
+        people.prune(held)
+        await run.judge.settle()
+
+
 async def _join_regions(run, chance):
     table = _new_table(run, chance, HOME, "global")
     body = manifest("GlobalTable", HOME, "global", tableName="global", regions=manifests.ENDPOINTS)

@@ -45,8 +45,9 @@ class Holders:
         return Holder() if self._has_expired(name, holder) else holder
 
     def namespaces(self) -> dict[str, str]:
-        """Return the namespace that holds each table. A name without a table is free."""
-        found = {name: self.get(name).namespace for name in self._catalog.tables}
+        """Return the namespace that holds each table, also a deleted one that is not yet gone."""
+        names = *self._catalog.tables, *(each.name for each in self._catalog.deleted.values())
+        found = {name: self.get(name).namespace for name in names}
         return {name: each for name, each in found.items() if each is not None}
 
     def save(self, name: str, holder: Holder | None, *along: Operation) -> None:
@@ -76,6 +77,7 @@ class Holders:
             self._offered = {
                 name: {it: self._records[name][it] for it in ("namespace", "name", "table_id")}
                 for name in self.namespaces()
+                if name in self._catalog.tables
             }
         return self._offered
 

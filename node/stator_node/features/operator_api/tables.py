@@ -53,6 +53,7 @@ class OperatorTables:
     clock: Clock
     last_check: Callable[[Table], tuple[float, str] | None] = lambda _: None
     note_deletion: Callable[[Table, str], None] = lambda _table, _namespace: None
+    holders_of_deleted: Callable[[float], dict[str, str]] = lambda _now: {}
 
     async def list_tables(self, request: OperatorRequest) -> Members:
         """List the tables that exist or have a spec, or only those that no object has named."""
@@ -129,7 +130,8 @@ class OperatorTables:
         return self._accepted(request.path[1], members)
 
     async def list_holders(self, _: OperatorRequest) -> Members:
-        return {"holders": self.wanted.holders.namespaces()}
+        of_deleted = self.holders_of_deleted(self.clock.now())
+        return {"holders": of_deleted | self.wanted.holders.namespaces()}
 
     async def retain(self, request: OperatorRequest) -> Members:
         known = {"uid": str, "releases": bool}

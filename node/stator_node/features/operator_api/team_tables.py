@@ -1,4 +1,4 @@
-"""Keeps a deleted table in its team: it is undeleted only under one of that team's names.
+"""Keeps a deleted table in its team: no other gets its name, its stream or its undeletion.
 
     teams/prefixes          a record of the control store, version 1: {"namespaces": by prefix}
     deleted-by/TABLE_ID     likewise: {"namespace"} of the Table object that has deleted a table
@@ -9,11 +9,14 @@ object is gone. The teams are recorded too, because an undeletion must work with
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Final
 
 from stator_core.errors import ValidationException
 from stator_core.features.triggers import dead_letters
 from stator_core.json_types import Members
+from stator_core.limits import STREAM_RETENTION_SECONDS
+from stator_core.model.tables.former import former_tables
 from stator_core.model.tables.table import Table
 from stator_node.engine.storage.records import Record, Records
 from stator_node.engine.tables.catalog import Catalog
@@ -44,13 +47,33 @@ class TeamTables:
         return {}
 
     def note_deletion(self, table: Table, namespace: str) -> None:
-        """Record whose the table is, and forget those that were purged or undeleted."""
+        """Record whose the table is, and forget those of which nothing is left."""
         if self._deleted_by.get(table.table_id, {}).get("namespace") == namespace:
             return
-        left = {it.table_id for it in (*self._catalog.tables.values(), *self._catalog.kept())}
+        tables = *self._catalog.tables.values(), *self._catalog.deleted.values()
+        left = {each.table_id for each in tables}
+        left |= {former.table_id for each in tables for former in former_tables(each)}
         changes: dict[str, Record | None] = {it: None for it in self._deleted_by if it not in left}
         changes[table.table_id] = {"namespace": namespace}
         self._deleted_by.save(changes)
+
+    def holders(self, now: float) -> dict[str, str]:
+        """Return the namespace of each name under which a deleted table or its stream is left."""
+        return {
+            name: self._deleted_by[table_id]["namespace"]
+            for _, name, table_id in sorted(self._remains(now))
+            if table_id in self._deleted_by
+        }
+
+    def _remains(self, now: float) -> Iterator[tuple[int, str, str]]:
+        """Yield their identifiers, names and ids. An undeleted table's old stream keeps its ARN."""
+        for table in (*self._catalog.tables.values(), *self._catalog.deleted.values()):
+            for former in former_tables(table):
+                is_recent = now - former.undeleted < 2 * STREAM_RETENTION_SECONDS
+                if is_recent and former.latest_stream_label and former.name != table.name:
+                    yield table.identifier, former.name, former.table_id
+        for table in self._catalog.deleted.values():
+            yield table.identifier, table.name, table.table_id
 
     def before_undeletion(self, kept: Table, table: Table) -> list[str]:
         """Raise ValidationException if the new name is not of the deleted table's team.

@@ -141,6 +141,7 @@ def _tables(
         regions.change_by(changes.operations())
         role.operations |= regions.operations()
     cluster = role.catalog, data.view, data.supervisor
+    of_teams = teams.note_deletion, teams.holders
     return OperatorTables(
-        *cluster, role.life.shown, specs, changes, role.clock, role.last_check, teams.note_deletion
+        *cluster, role.life.shown, specs, changes, role.clock, role.last_check, *of_teams
     )

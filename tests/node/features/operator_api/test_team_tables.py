@@ -6,11 +6,14 @@ from types import SimpleNamespace
 import pytest
 
 from stator_core.errors import ValidationException
+from stator_core.limits import STREAM_RETENTION_SECONDS
+from stator_core.model.tables.deleted import table_purged, table_undeleted
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.operator_api.http_messages import OperatorRequest
 from stator_node.features.operator_api.team_tables import TeamTables
 from stator_node.memory import MemoryItemStore
 from support.access.kept_tables import kept
+from support.table_bodies import NOW
 from support.virtual_time import run
 
 
@@ -50,3 +53,18 @@ def test_only_kept_tables_and_the_latest_stay_on_record():
 
     keys = [key for key, _ in store.cursor("meta", b"deleted-by/", b"deleted-by0")]
     assert keys == [b"deleted-by/1", b"deleted-by/4"]
+
+
+def test_a_name_is_held_while_a_purged_or_renamed_table_has_a_stream_under_it():
+    catalog = Catalog(store := MemoryItemStore())
+    purged = table_purged(kept(name="red.a", table_id="1", identifier=1))
+    renamed = kept(name="red.b", table_id="2", identifier=2)
+    for table in (purged, renamed):
+        catalog.save_deleted(table)
+        started(store).note_deletion(table, "home")
+    catalog.save(table_undeleted(renamed, "plain", "3", NOW))
+    started(store).note_deletion(kept(table_id="4"), "blue")
+
+    assert started(store).holders(NOW) == {"red.a": "home", "red.b": "home"}
+    catalog.remove_deleted(purged)
+    assert started(store).holders(NOW + 2 * STREAM_RETENTION_SECONDS) == {}
