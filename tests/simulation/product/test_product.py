@@ -52,6 +52,14 @@ def test_nodes_become_ready_although_a_table_was_deleted_after_its_key():
 
 
 @pytest.mark.long
+def test_a_window_that_has_begun_to_move_is_exact_in_its_oldest_second():
+    outcome = simulate(Plan(1, (1,), (), {}, (Step("switch_recovery", 1),)))
+
+    assert outcome.failure == ""
+    assert outcome.counts["oldest second exported"]
+
+
+@pytest.mark.long
 def test_a_scaling_policy_an_alarm_and_a_session_work_through_a_crash():
     kinds = "scale_by_policy", "raise_alarm", "use_session"
     steps = *(Step(each, 1) for each in kinds), Step("crash", 2, pause=1.5)

@@ -19,6 +19,7 @@ from simulation.product.judge import (
     history,
     kept,
     teardown,
+    windows,
 )
 from simulation.product.steps import backups
 from simulation.product.steps.cluster import HOUR, skip_time
@@ -74,6 +75,8 @@ async def pass_judgement(scene):
         await _eventually(run, teardown.everything_is_deleted, run.regions)
         for clause, region in itertools.product(teardown.CLAUSES, run.regions):
             await _eventually(run, clause, region)
+    else:
+        await windows.the_oldest_second_is_exact(scene)
     availability.requests_are_served(run)
 
 

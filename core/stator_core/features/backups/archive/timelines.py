@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from stator_core.clock import milliseconds_of, stamp_at
 from stator_core.features.backups.archive.unsure_times import Spans
 from stator_core.model.tables.table import Table
 
@@ -32,6 +33,15 @@ class Window(NamedTuple):
     days: int
     unsure: Spans = ()
     present: int = 0
+
+
+def horizon_of(now: int, days: int) -> int:
+    """Return the oldest timestamp that a window of so many days keeps.
+
+    It begins a second. Clients are shown it without a fraction, and may ask for any time from then
+    on, so the window must have all of that second.
+    """
+    return stamp_at((milliseconds_of(now) // 1000 - days * 86_400) * 1000)
 
 
 @dataclass(frozen=True, slots=True)

@@ -159,9 +159,11 @@ def needed(shown: Members, table: Table, window: Window | None) -> tuple[Moment,
             raise InvalidExportTimeException(why)
         return max(stamp_at(milliseconds) - 1, window.earliest)
 
-    if period:
-        return Moment(window.timeline, before(_milliseconds(period["ExportToTime"]))), before(first)
-    return Moment(window.timeline, before(first + 1)), 0
+    if not period:
+        return Moment(window.timeline, before(first + 1)), 0
+    end, since = before(_milliseconds(period["ExportToTime"])), before(first)
+    # A write may have the window's very first timestamp, and belongs to a period that begins there.
+    return Moment(window.timeline, end), since - 1 if since == stamp_at(first) else since
 
 
 def _milliseconds(seconds: float) -> int:

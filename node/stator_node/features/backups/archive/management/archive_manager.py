@@ -19,7 +19,7 @@ from stator_core.clock import stamp_at
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
 from stator_core.features.backups.archive import unsure_times
-from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Window
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Window, horizon_of
 from stator_core.features.backups.evidence import PointEvidence, point_of_job
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables import status as table_status
@@ -35,7 +35,6 @@ from stator_node.features.backups.archive.management.removal import CLAIM_SECOND
 from stator_node.features.backups.archive.management.retained_points import RetainedPoints
 from stator_node.features.backups.archive.management.stored_windows import StoredWindows
 from stator_node.features.backups.archive.management.timeline_maintenance import (
-    DAY,
     RETRY_SECONDS,
     TimelineContext,
     TimelineMaintenance,
@@ -129,7 +128,7 @@ class ArchiveManager:
         unsure = unsure_times.with_future(self._record.unsure.get(timeline, ()), latest, now)
         if work and any(each.is_open for each in unsure):
             latest = max(latest, work.newest)  # The least would leave out writes of others.
-        earliest = min(max(kept.earliest, now - days * DAY), latest)
+        earliest = min(max(kept.earliest, horizon_of(now, days)), latest)
         return Window(timeline, earliest, latest, days, unsure, now if latest > now else 0)
 
     def stored_window(self, table: Table) -> Window | None:

@@ -19,7 +19,7 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects, retention, unsure_times
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.schedule import days_between_bases
-from stator_core.features.backups.archive.timelines import Timeline
+from stator_core.features.backups.archive.timelines import Timeline, horizon_of
 from stator_core.features.backups.evidence import outside_windows
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE
@@ -337,7 +337,7 @@ class TimelineMaintenance:
         if not kept.days:
             return
         aged = min(self._shared.now(), kept.aged + stamp_at(int(passed * AGING_RATE_MAX * 1000)))
-        horizon = 0 if self._record.wary_seconds else aged - kept.days * DAY
+        horizon = 0 if self._record.wary_seconds else horizon_of(aged, kept.days)
         earliest = max(kept.earliest, min(horizon, self.watermark))
         days = 0 if 0 < kept.ended < horizon else kept.days
         change = {"aged": aged, "earliest": earliest, "days": days, "weight": self._weight}

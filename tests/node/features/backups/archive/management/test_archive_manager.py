@@ -365,7 +365,8 @@ async def test_a_window_is_as_long_as_its_days_and_keeps_its_beginning_when_they
     assert stale.earliest == stale.latest < earliest + DAY
     await asyncio.sleep(1)
     window = it.manager.window(it.table)
-    assert (window.earliest, *window[3:]) == (it.shared.now() - 2 * DAY, 2, (), 0)
+    whole_second = stamp_at(int(it.clock.now()) * 1000)
+    assert (window.earliest, *window[3:]) == (whole_second - 2 * DAY, 2, (), 0)
 
 
 @in_virtual_time

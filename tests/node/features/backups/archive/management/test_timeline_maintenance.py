@@ -131,6 +131,13 @@ async def test_a_window_never_begins_after_its_segments_end(it):
 
 
 @in_virtual_time
+async def test_a_window_keeps_all_of_its_first_second(it):
+    await it.step(2 + 0.5 / 86_400, BEGAN + 2 * DAY)
+
+    assert it.work.kept.earliest == BEGAN + DAY
+
+
+@in_virtual_time
 async def test_a_window_follows_a_clock_that_has_jumped_only_slowly(it):
     it.jump = 300
 

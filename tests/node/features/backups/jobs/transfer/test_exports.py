@@ -260,3 +260,26 @@ def test_a_store_that_cannot_use_the_kms_key_fails_the_export_with_its_cause(tmp
 
         assert (done["ExportStatus"], done["FailureCode"]) == ("FAILED", "KmsNotFoundException")
         assert "is not in S3" in done["FailureMessage"] and not [*tmp_path.iterdir()]
+
+
+@pytest.mark.parametrize("late_seconds", [0, 0.75])
+def test_exports_are_exact_in_the_oldest_second_of_a_window_that_moves(late_seconds):
+    """A daily export of a window of one day begins in the second that is just leaving it."""
+
+    @in_a_harbour
+    async def _(harbour):
+        since = await fill(harbour)
+        await put(harbour, boat("at once"))
+        await harbour.node.archive_manager.set_recovery(harbour.node.catalog.tables["boats"], 1)
+        await harbour.let_pass(0.25)
+        await put(harbour, boat("later"))
+        await harbour.let_pass(86_400 - 0.25 + late_seconds)
+        period = {"ExportFromTime": since, "ExportToTime": since + 86_400}
+
+        full = await start(harbour, ExportTime=since)
+        await start(harbour, ExportType="INCREMENTAL_EXPORT", IncrementalExportSpecification=period)
+        await harbour.let_pass(20)
+
+        rows = await lines(harbour, full)
+        assert [it["Item"] for it in rows if "Item" in it] == [*ITEMS, boat("at once")]
+        assert [it["NewImage"] for it in rows if "Keys" in it] == [boat("at once"), boat("later")]
