@@ -191,3 +191,14 @@ async def test_a_deletion_makes_its_backup_although_the_feed_is_damaged():
     assert not it.process.catalog.tables
     (last,) = it.archive_manager.retained_points.values()
     assert await it.restored(last.moment) == it.items
+
+
+@in_virtual_time
+async def test_recovery_that_is_switched_on_as_a_deletion_begins_comes_back_with_the_table():
+    it = await archived_node.music(days=0)
+    switching = asyncio.create_task(it.archive_manager.set_recovery(it.table, 7))
+    await asyncio.sleep(0)
+    await it.process.call("DeleteTable", TableName="Music")
+    await switching
+
+    assert it.table.deletion.recovery_days == it.table.recovery_days == 7

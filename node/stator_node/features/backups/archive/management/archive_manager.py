@@ -13,6 +13,7 @@ import logging
 from collections import defaultdict
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
 from typing import Any
 
 from stator_core.clock import stamp_at
@@ -177,7 +178,10 @@ class ArchiveManager:
                     self._record.change_timeline(timeline, days=days, earliest=stamp, aged=now)
         present = self._existing(table)
         if present.recovery_days != days:
-            self._catalog.save(present.changed(recovery_days=days))
+            deletion = present.deletion
+            if days and deletion is not None:  # It has begun meanwhile. An undeletion reads this.
+                deletion = replace(deletion, recovery_days=days)
+            self._catalog.save(present.changed(recovery_days=days, deletion=deletion))
             self.shared.news.set()
 
     async def retain_now(self, name: str, table: Table, note: dict[str, Any]) -> RetainedPoint:
