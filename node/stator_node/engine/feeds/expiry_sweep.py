@@ -87,6 +87,10 @@ class Pass(ABC):
 
     _partition: SweptPartition
 
+    @property
+    def partition_id(self) -> int:
+        return self._partition.partition_id
+
     async def slice(self) -> bool:
         """Do some work in the scheduler's slices, and return whether the pass is over.
 
@@ -150,10 +154,11 @@ class SweepPass(Pass):
         self._clock = clock
         self._counts = counts
         self._position = b""
-        counts.backlog_seconds = 0.0
 
     async def _advance(self) -> bool:
         batch, is_over = _Batch(SLICE_ENTRIES), False
+        if not self._position:
+            self._counts.backlog_seconds = 0.0
         while not is_over and batch.entries_left > 0 and batch.item_bytes < SLICE_BYTES_MAX:
             await running_scheduler().next_slice(WorkClass.EXPIRY)
             if (table := self._partition.table()) is None:
@@ -305,16 +310,22 @@ class Rounds:
             await rest(self._woken, self._round_seconds)
 
     async def round(self) -> None:
-        """Run every pass until it is over or fails."""
-        left: list[Pass] = []
-        failures = 0
-        try:
-            left += self._passes()
-        except Exception as error:  # noqa: BLE001  # The next round asks again.
-            failures += 1
-            self._complain(error)
-        while left:
-            for each in tuple(left):
+        """Run every pass until it is over or fails.
+
+        A backlog may take hours. Meanwhile the other partitions get new passes as often as usual.
+        """
+        left: dict[int, Pass] = {}  # by partition
+        now, failures = asyncio.get_running_loop().time, 0
+        begins_at = now()
+        while True:
+            if now() >= begins_at:
+                begins_at = now() + self._round_seconds
+                try:
+                    left = {each.partition_id: each for each in self._passes()} | left
+                except Exception as error:  # noqa: BLE001  # The next round asks again.
+                    failures += 1
+                    self._complain(error)
+            for each in tuple(left.values()):
                 try:
                     is_over = await each.slice()
                 except Exception as error:  # noqa: BLE001  # The next round tries again.
@@ -322,7 +333,9 @@ class Rounds:
                     self._complain(error)
                     is_over = True
                 if is_over:
-                    left.remove(each)
+                    del left[each.partition_id]
+            if not left:
+                break
         if not failures:
             self._warning = ""
 

@@ -380,7 +380,7 @@ class Counted:
     """A pass that wants so many slices."""
 
     def __init__(self, slices: int) -> None:
-        self.left = slices
+        self.left = self.partition_id = slices
 
     async def slice(self) -> bool:
         self.left -= 1
@@ -426,5 +426,38 @@ def test_an_item_stays_that_is_no_longer_due_when_it_has_been_loaded(meanwhile: 
         await (ending(node, "a", 100) if meanwhile == "more time" else enable(node, on=False))
         await sweep
         assert names(node) == {"a"}
+
+    run(main())
+
+
+def test_a_long_backlog_holds_up_no_other_table(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(expiry_sweep, "SLICE_ENTRIES", 1)
+
+    async def main() -> None:
+        node = Node()
+        await expiring(node)
+        for number in range(20):
+            await ending(node, f"old {number}", -10)
+        await node.create(table_body("Other"))
+        setting = {"Enabled": True, "AttributeName": "ends"}
+        await node.call("UpdateTimeToLive", TableName="Other", TimeToLiveSpecification=setting)
+        await node.expiries._filling.round()
+        slice_of = expiry_sweep.SweepPass.slice
+
+        async def slowly(self: expiry_sweep.SweepPass) -> bool:
+            await asyncio.sleep(1)
+            return await slice_of(self)
+
+        monkeypatch.setattr(expiry_sweep.SweepPass, "slice", slowly)
+        sweep = asyncio.create_task(node.expiries._sweeping.round())
+        await asyncio.sleep(3)  # The other table had nothing due, so its pass is over.
+        due = key("late") | {"ends": {"N": repr(node.clock.now() - 2)}}
+        await node.call("PutItem", TableName="Other", Item=due)
+        await asyncio.sleep(2 * ROUND_SECONDS)
+
+        assert names(node) and counts(node).backlog_seconds > 0
+        assert (await node.call("Scan", TableName="Other"))["Count"] == 0
+        await sweep
+        await node.crash()
 
     run(main())
