@@ -60,6 +60,14 @@ def test_a_window_that_has_begun_to_move_is_exact_in_its_oldest_second():
 
 
 @pytest.mark.long
+def test_a_deleted_tables_stream_has_a_transaction_whose_locks_outlasted_its_gateway():
+    outcome = simulate(Plan(1, (3,), ("NEW_IMAGE",), {}, (Step("end_stream_amid_locks", 6),)))
+
+    assert outcome.failure == ""
+    assert outcome.counts["request transact_in_two_tables"] and outcome.counts["step delete_table"]
+
+
+@pytest.mark.long
 def test_a_scaling_policy_an_alarm_and_a_session_work_through_a_crash():
     kinds = "scale_by_policy", "raise_alarm", "use_session"
     steps = *(Step(each, 1) for each in kinds), Step("crash", 2, pause=1.5)

@@ -302,6 +302,12 @@ class Request:
         body = {"TransactItems": actions, "ClientRequestToken": self._value}
         await self._send("TransactWriteItems", is_idempotent=True, **body)
 
+    async def transact_in_two_tables(self, second):
+        self._second, tables = second, (self._table, second.table)
+        actions = [{"Put": self._put(self._chance.choice(it.cold), it)} for it in tables]
+        body = {"TransactItems": actions, "ClientRequestToken": self._value}
+        await self._send("TransactWriteItems", is_idempotent=True, **body)
+
     async def get(self, key=None):
         key = key or self._some_key()
         answer = await self._send("GetItem", **self._address(key), ConsistentRead=True)

@@ -127,6 +127,15 @@ def described(shards: Shards, partition_id: int, table: Table, stamp: int) -> Sh
     return opened(shards, partition_id, label, table.stream_view, stamp, is_dated=is_dated)
 
 
+def is_ending(shards: Shards, table: Table) -> bool:
+    """Return whether this description closes the open shard, or begins the table's deletion."""
+    present = open_shard(shards)
+    if present is None:
+        return False
+    is_kept_open = table.stream_view is not None and table.latest_stream_label == present.label
+    return not is_kept_open or table.status == "DELETING"
+
+
 def opened(
     shards: Shards,
     partition_id: int,

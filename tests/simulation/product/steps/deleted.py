@@ -9,9 +9,11 @@ from simulation.product.judge import active_indexes, rewound
 from simulation.product.ledger import Copy, Kept, Period
 from simulation.product.steps import access, backups, tables
 from simulation.product.steps.kinds import fault, operation
+from simulation.product.workload import Request
 from simulation.promise import PromiseBroken
 
 WRAPPING_SECONDS = 2.5  # until a new table's data keys depend on its own key
+STALL_SECONDS = 10  # longer than a restart and the end of a stream take
 
 
 async def delete(copy):
@@ -87,6 +89,35 @@ async def delete_table(scene):
     if is_alone and all(it.ended < inf for writes in table.writes.values() for it in writes):
         run.free_names.append(table.name)
     await tables.create_table(scene)
+
+
+@fault("pool", causes=tables.CHANGE, weight=0.7)
+async def end_stream_amid_locks(scene):
+    """A transaction is answered, but its locks still stand when their table's stream is to end.
+
+    The older table decides the transaction. Its partitions stall, and all that could end the locks
+    at once is killed.
+    """
+    run, older = scene.run, scene.copy(lambda it: it.region.size > 1 and not it.table.is_strong)
+    await tables.create_table(scene, pool := older.region)
+    alone = run.copies(lambda it: it.region is pool and it.table.copies == [it])
+    newer = scene.one_of(it for it in alone[-1:] if it is not older and not it.table.is_strong)
+    await tables.with_stream(scene, newer)
+    if not (older.serves and newer.serves):
+        raise Refused("another step has taken one of the tables")
+    await Request(run, newer, scene.chance).attempt("transact_in_two_tables", older)
+    replicas = [it for each in pool.processes("node") for it in each.replicas if it.state]
+    stalled = {it.partition_id for it in replicas if it.state.table.name == older.table.name}
+    scene.victims += pool.processes()
+    with contextlib.ExitStack() as stack:
+        for number in sorted(stalled):
+            pool.stalled.append(number)
+            stack.callback(pool.stalled.remove, number)
+        for each in pool.processes("gateway", "node"):
+            each.crash()
+        run.focus = newer
+        run.begin_step(scene.one_of(("switch_stream", "delete_table")), scene.chance.randrange(999))
+        await asyncio.sleep(STALL_SECONDS)
 
 
 async def _create_under(scene, region, key):

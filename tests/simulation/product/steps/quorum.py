@@ -36,6 +36,7 @@ OF_RECORDS = (
     "deny_stream",
     "destroy_key",
     "delete_table",
+    "end_stream_amid_locks",
     "undelete_table",
     "purge_table",
     "race_on_one_name",

@@ -25,6 +25,7 @@ from stator_node.engine.storage_node.requests.control_requests import (
     led,
     open_to_change,
 )
+from stator_node.engine.transactions.stream_ends import StreamEnds
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 
@@ -33,7 +34,7 @@ def handlers(host: ReplicaHost) -> dict[int, Handler]:
     """For `NodeRequests.register`."""
     return {
         OperationCode.SPLIT: partial(_split, host),
-        OperationCode.DESCRIBE: partial(_describe, host),
+        OperationCode.DESCRIBE: partial(_describe, host, StreamEnds(host)),
         OperationCode.FREEZE: partial(_freeze, host),
         OperationCode.TAKE_OVER: partial(_take_over, host),
         OperationCode.REFUSE_MERGE: partial(_refuse_merge, host),
@@ -58,7 +59,7 @@ def _split(host: ReplicaHost, request: Request) -> None:
     request.answer(Status.RESULT, OK)
 
 
-def _describe(host: ReplicaHost, request: Request) -> None:
+def _describe(host: ReplicaHost, stream_ends: StreamEnds, request: Request) -> None:
     members = orjson.loads(request.body)
     description, epoch = table.from_json(members["table"]), int(members["epoch"])
     hosted = open_to_change(host, request)
@@ -70,6 +71,8 @@ def _describe(host: ReplicaHost, request: Request) -> None:
             raise ValueError(f"meant for description {epoch}, this is {present}")
         # A second entry for this epoch would be ignored, and writes would wait for it in vain.
         if not hosted.awaits_description:
+            if stream_ends.must_wait(hosted, description):
+                raise ValueError("its stream ends after the locks of earlier transactions")
             body = partition_changes.describe_body(description, epoch)
             hosted.propose_change(EntryKind.DESCRIBE, body)
     request.answer(Status.RESULT, OK)

@@ -1,0 +1,78 @@
+"""A leader ends its stream only after the locks that it had when it was first asked to."""
+
+import asyncio
+
+import pytest
+
+from stator_core.model.formats.transaction_format import LOCK, lock_write, removal
+from stator_core.model.tables import table
+from stator_core.model.tables.table import StreamSpecification
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.transactions import stream_ends
+from stator_node.pending import as_pending
+from support.engine.held_commit import lock_on
+from support.engine.lone_pod import HIGH, LOW, TABLE, on_lone_pod, settled, stored_key
+
+STREAMING = TABLE.changed(
+    stream=StreamSpecification(True, "NEW_IMAGE"), latest_stream_label="2027-01-15T08:00:00.000"
+)
+DISABLED = STREAMING.changed(stream=None)
+
+
+async def is_described(pod, description):
+    body = {"table": table.to_json(description), "epoch": pod.hosted.state.description_epoch}
+    pod.ask(OperationCode.DESCRIBE, body)
+    await settled()
+    return pod.hosted.state.table == description
+
+
+async def commit(pod, write):
+    await pod.hosted.commit.answer_after(pod.hosted.commit.stage_together([write]), b"")
+
+
+async def lock(pod, name):
+    """Lock an item for a transaction whose primary does not answer."""
+    pod.node.items._lock_resolver.settle = lambda *_, **__: as_pending(False)
+    await commit(pod, lock_write(lock_on(stored_key(name), pod.host.stamps.next(0))))
+
+
+@pytest.mark.parametrize(
+    "ending",
+    [
+        DISABLED,
+        STREAMING.changed(latest_stream_label="2027-01-15T09:00:00.000"),
+        STREAMING.changed(status="DELETING"),
+    ],
+    ids=["disabled", "replaced", "deleted"],
+)
+@on_lone_pod
+async def test_a_stream_ends_after_earlier_locks_and_despite_later_ones(pod, ending):
+    assert await is_described(pod, STREAMING)
+    await lock(pod, LOW)
+    assert not await is_described(pod, ending)
+
+    await lock(pod, HIGH)
+    assert not await is_described(pod, ending)
+    await commit(pod, removal(LOCK + stored_key(LOW)))
+    assert await is_described(pod, ending)
+
+
+@on_lone_pod
+async def test_locks_delay_no_description_that_ends_no_stream(pod):
+    await lock(pod, LOW)
+
+    assert await is_described(pod, TABLE.changed(status="DELETING"))
+    assert await is_described(pod, STREAMING)
+    assert await is_described(pod, STREAMING.changed(deletion_protection=True))
+
+
+@on_lone_pod
+async def test_a_lock_that_does_not_end_delays_a_stream_only_for_a_while(pod, monkeypatch, caplog):
+    monkeypatch.setattr(stream_ends, "WAIT_SECONDS_MAX", 0.5)
+    assert await is_described(pod, STREAMING)
+    await lock(pod, LOW)
+    assert not await is_described(pod, DISABLED)
+
+    await asyncio.sleep(0.5)
+    assert await is_described(pod, DISABLED)
+    assert "ends without a transaction" in caplog.text
