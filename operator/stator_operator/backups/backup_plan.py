@@ -10,6 +10,7 @@ from stator_core.times import time_text
 from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Blocked, Outcome, succeeded
 from stator_operator.kubernetes.conditions import Condition, condition_of
 from stator_operator.kubernetes.kinds import Object
+from stator_operator.object_records import ObjectRecord
 from stator_operator.resources.custom_resource import GROUP
 
 FINALIZER: Final = f"{GROUP}/backup"
@@ -86,6 +87,30 @@ def is_gone(body: Object) -> bool:
 
 def takes_backup_along(body: Object) -> bool:
     return bool(body["spec"]["deletionPolicy"] == "Delete")
+
+
+def policy_of(body: Object, record: ObjectRecord) -> Object:
+    """Return whether the object `deletes` its backup, and the spec that was seen last.
+
+    Only an edit turns Retain into Delete. A spec that was restored may be older than that Retain.
+    """
+    asked, own = takes_backup_along(body), body["metadata"]
+    seen = {"deletes": asked, "asked": asked, "uid": own["uid"], "generation": own["generation"]}
+    last = record.facts.get("policy", seen)
+    is_edited = last["uid"] == own["uid"] and last["generation"] < own["generation"]
+    if is_edited and asked != last["asked"]:
+        return seen
+    return seen | {"deletes": asked and last["deletes"]}
+
+
+def policy_withheld(body: Object, record: ObjectRecord) -> Outcome:
+    if policy_of(body, record)["deletes"] == takes_backup_along(body):
+        return Outcome()
+    text = (
+        "spec.deletionPolicy was Retain before this object was restored, so its backup stays when"
+        " it is deleted: set Retain, and then Delete again if the backup is to go"
+    )
+    return Outcome((Condition("Accepted", False, "ChangesWithheld", text),))
 
 
 def request(body: Object) -> Object:

@@ -203,6 +203,9 @@ class ReconcileContext:
         metadata = body["metadata"]
         await self._api.delete(body["kind"], self.namespace, metadata["name"], metadata["uid"])
 
+    async def remove_label(self, body: Object, label: str) -> None:
+        await self._api.merge_if_unchanged(body, {"metadata": {"labels": {label: None}}})
+
     async def set_finalizer(self, body: Object, finalizer: str, *, holds: bool) -> None:
         """Add or remove one finalizer, and leave those of others as they are."""
         present = body["metadata"].get("finalizers", [])

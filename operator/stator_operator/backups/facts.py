@@ -11,9 +11,9 @@ import json
 from datetime import datetime
 from typing import Final
 
-from stator_operator.backups.backup_plan import GONE, NAME_REUSED, arn_of, takes_backup_along
+from stator_operator.backups.backup_plan import GONE, NAME_REUSED, arn_of, policy_of
 from stator_operator.backups.outcome import Outcome, status_of, succeeded
-from stator_operator.backups.scheduled_plan import history_of, schedule_of
+from stator_operator.backups.scheduled_plan import HAS_LEFT, has_left, history_of, schedule_of
 from stator_operator.kubernetes.conditions import Condition, conditions_of, is_true
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.object_records import ObjectRecord, claimed_identity
@@ -61,14 +61,15 @@ def to_record(body: Object, record: ObjectRecord) -> Object:
     if body["kind"] == "ScheduledBackup":
         return lasting | {"history": history_of(body, record)}
     if body["kind"] == "Backup" and lasting:
-        return lasting | {"has_finalizer": takes_backup_along(body)}
+        left = {HAS_LEFT: True} if has_left(body, record) else {}
+        return lasting | {"policy": policy_of(body, record), **left}
     return lasting
 
 
 def undeleted_arn(record: ObjectRecord) -> str | None:
     """Return the backup that the earlier object's finalizer has deleted, if that ever ran."""
     earlier = record.earlier or {}
-    return arn_of(earlier) if earlier.get("has_finalizer") else None
+    return arn_of(earlier) if earlier.get("policy", {}).get("deletes") else None
 
 
 def earlier_result(body: Object) -> Outcome:

@@ -41,6 +41,8 @@ from stator_operator.teams.shares import NO_ACCESS
 
 logger = logging.getLogger(__name__)
 
+_OUT_OF_REACH = ("PoolUnknown", "NoArchive", *NO_ACCESS)
+
 
 def concerned(body: Object) -> Iterable[Key]:
     """Yield the keys that a change concerns: the object, and the schedule that has made it."""
@@ -81,6 +83,8 @@ class BackupReconcile(ObjectReconcile):
         except Blocked as held:
             outcome = held.outcome()
         await _remember(context, pool, record, facts.after(body, known.then(outcome), now))
+        if kind == "Backup":
+            known = known.then(backup_plan.policy_withheld(body, record))
         return known.then(outcome)
 
 
@@ -179,9 +183,12 @@ async def _find_or_take(context: ReconcileContext, body: Object, look: _Look) ->
 
 async def _let_go(context: ReconcileContext, body: Object) -> None:
     if body["kind"] == "Backup":
-        if evidence := backup_object_deleted(body):
+        evidence = backup_object_deleted(body)
+        record = await _record_of(context, body) if evidence else None
+        if evidence and (record is None or backup_plan.policy_of(body, record)["deletes"]):
             await drop_backup(context, body, evidence)
-        elif backup_plan.arn_of(body):
+        elif arn := backup_plan.arn_of(body):
+            logger.info("backup %s stays, because its last known deletionPolicy is Retain", arn)
             await _note_retained(context, body["status"]["pool"], body)
         await context.set_finalizer(body, backup_plan.FINALIZER, holds=False)
 
@@ -192,9 +199,22 @@ async def _note_retained(context: ReconcileContext, pool: str, backup: Object) -
     No deletion waits for a pool to hear of that.
     """
     with suppress(Blocked):
+        if record := await _record_of(context, backup):
+            await _remember(context, pool, record, backup)
+
+
+async def _record_of(context: ReconcileContext, backup: Object) -> ObjectRecord | None:
+    """Return a Backup's record, or None if no pool within reach has one. Raises Blocked."""
+    if backup_plan.arn_of(backup) is None:
+        return None
+    pool = backup["status"]["pool"]
+    try:
         async with context.records(pool) as records:
-            if record := await records.awaiting(await context.any_pool(pool), backup):
-                await _remember(context, pool, record, backup)
+            return await records.awaiting(await context.pool(pool), backup)
+    except Blocked as held:
+        if held.reason not in _OUT_OF_REACH:
+            raise
+        return None
 
 
 async def drop_backup(
@@ -223,8 +243,7 @@ async def _run_on(
     try:
         answer = await context.run(backup["status"]["pool"], operation, {"BackupArn": arn}, query)
     except Blocked as held:
-        is_out_of_reach = held.reason in ("PoolUnknown", "NoArchive", *NO_ACCESS)
-        if not is_out_of_reach and held.error != "BackupNotFoundException":
+        if held.reason not in _OUT_OF_REACH and held.error != "BackupNotFoundException":
             raise
         return None
     description: Object = answer["BackupDescription"]
@@ -260,6 +279,11 @@ async def _prune(
     newer = [it["status"]["backupArn"] for it in plan.kept if await _is_available(context, it)]
     for backup in plan.delete:
         evidence: BackupObjectEvidence | None
+        if (record := await _record_of(context, backup)) and scheduled_plan.has_left(
+            backup, record
+        ):
+            await context.remove_label(backup, scheduled_plan.SCHEDULE_LABEL)
+            continue
         if has_failed(backup):
             evidence = never_completed(backup, is_available=await _is_available(context, backup))
         else:

@@ -29,6 +29,7 @@ from stator_operator.object_records import ObjectRecord
 from stator_operator.resources.custom_resource import GROUP
 
 SCHEDULE_LABEL: Final = f"{GROUP}/scheduled-backup"
+HAS_LEFT: Final = "has_left_schedule"  # the fact in a Backup's record
 FAILURES_KEPT = 3
 
 
@@ -101,6 +102,12 @@ def history_withheld(body: Object, kept: int) -> Outcome:
 def schedule_of(backup: Object) -> str | None:
     name: str | None = backup["metadata"].get("labels", {}).get(SCHEDULE_LABEL)
     return name
+
+
+def has_left(backup: Object, record: ObjectRecord) -> bool:
+    """Return whether a person has ever removed the Backup's label, which a restore brings back."""
+    is_removed = record.facts.get("schedule") and schedule_of(backup) is None
+    return bool(is_removed or record.facts.get(HAS_LEFT))
 
 
 def forgotten(body: Object, labelled: list[Object], records: list[ObjectRecord]) -> list[Object]:

@@ -9,6 +9,7 @@ from model.objects import apply_from_git, delete, lose, restore, rewind, snapsho
 from real_supervisor import NAMESPACE, play
 from samples.sample_backups import body_of
 from stator_operator.backups.reconcile import BACKUP_KINDS
+from stator_operator.backups.scheduled_plan import SCHEDULE_LABEL
 from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.pools.supervisor_client import SupervisorRefused
 
@@ -324,5 +325,58 @@ def test_a_shorter_history_that_comes_back_deletes_no_more_until_it_is_edited(is
         await set_history(kept, 2)
         assert await run_schedule(kept, days=0) == [23, 24]
         assert await reason(kept, "ScheduledBackup", "Accepted") == "Accepted"
+
+    play(scene, archive=True)
+
+
+@pytest.mark.parametrize("how", [rewind, restore])
+@pytest.mark.parametrize("is_object_deleted", [False, True])
+def test_a_backup_that_was_taken_out_of_its_schedule_stays_when_its_label_comes_back(
+    how, is_object_deleted
+):
+    async def scene(kept):
+        await begin(kept, "ScheduledBackup", immediate=True, history=1)
+        await run_schedule(kept)
+        saved, name = snapshot(kept.server), "one-20261121030000"
+        unlabelled = {"metadata": {"labels": {SCHEDULE_LABEL: None}}}
+        await kept.api.merge("Backup", NAMESPACE, name, unlabelled)
+        assert await run_schedule(kept) == [21, 22]
+        if is_object_deleted:
+            kept.server.remove("backups", NAMESPACE, name)
+            await kept.observer.records.sweep(NAMESPACE, "default")
+        newer = [it for it in lose(kept.server, "Backup") if it["metadata"]["name"] != name]
+        how(kept.server, saved + newer)
+
+        assert await run_schedule(kept, days=0) == [21, 22]
+        assert await run_schedule(kept) == [21, 23]
+        assert SCHEDULE_LABEL not in (await kept.look("Backup", name))["metadata"]["labels"]
+
+    play(scene, archive=True)
+
+
+@pytest.mark.parametrize("how", [rewind, restore])
+@pytest.mark.parametrize("then", ["pruned at once", "pruned", "edited"])
+def test_a_policy_of_delete_that_comes_back_counts_only_once_it_is_edited(how, then):
+    async def set_policy(kept, policy):
+        await kept.api.merge("Backup", NAMESPACE, "one", {"spec": {"deletionPolicy": policy}})
+        return await reason(kept, "Backup", "Accepted")
+
+    async def scene(kept):
+        await begin(kept, "Backup", deletionPolicy="Delete")
+        await arn(kept)
+        saved = snapshot(kept.server)
+        await set_policy(kept, "Retain")
+        delete(kept.server, *kept.server.of("Backup"))
+        await kept.observer.records.sweep(NAMESPACE, "default")
+        how(kept.server, saved)
+        said = [] if then == "pruned at once" else [await reason(kept, "Backup", "Accepted")]
+        if then == "edited":
+            assert [await set_policy(kept, it) for it in ("Retain", "Delete")] == ["Accepted"] * 2
+
+        delete(kept.server, *kept.server.of("Backup"))
+
+        assert await kept.look("Backup") is None
+        assert await stored(kept) == ([] if then == "edited" else ["one"])
+        assert set(said) <= {"ChangesWithheld"}
 
     play(scene, archive=True)
