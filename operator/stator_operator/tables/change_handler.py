@@ -48,7 +48,13 @@ from stator_operator.tables.object import (
     table_object,
 )
 from stator_operator.tables.observing import TableObserver
-from stator_operator.tables.revisions import claim_query, is_sent, next_claim, why_outdated
+from stator_operator.tables.revisions import (
+    claim_query,
+    is_sent,
+    may_keep_indexes,
+    next_claim,
+    why_outdated,
+)
 from stator_operator.tables.writing import note
 from stator_operator.teams.shares import NotAllowed
 
@@ -182,7 +188,8 @@ class _Change:
         table = table_object(body)
         if pool is None or is_sent(table, entry):
             return nullcontext()
-        return self._observer.sharing.admitting(pool, table.namespace, table.body)
+        sharing, keeps = self._observer.sharing, may_keep_indexes(table, entry)
+        return sharing.admitting(pool, table.namespace, table.body, keeps_indexes=keeps)
 
     async def _placed(self, pool: Object | None, bodies: tuple[Object, ...]) -> tuple[Object, ...]:
         """Return the bodies, which in a table's own pool get that table as their owner.

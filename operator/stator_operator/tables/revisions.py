@@ -32,10 +32,15 @@ def is_sent(table: TableObject, entry: SupervisorEntry) -> bool:
 
 
 def is_behind(table: TableObject, entry: SupervisorEntry) -> bool:
-    """Return whether the pool has heard from a later state of this object."""
+    """Return whether the pool has heard from a later state of this object.
+
+    Under 0.4.0 only the generation rises, so that counts too while the UID is the same.
+    """
+    is_earlier = table.generation < entry.generation
     if entry.holder is None or not table.seen.revision:
-        return table.generation < entry.generation
-    return table.seen.revision < entry.holder.revision
+        return is_earlier
+    is_rewound = is_earlier and entry.object_uid == table.uid
+    return is_rewound or table.seen.revision < entry.holder.revision
 
 
 def why_outdated(table: TableObject, entry: SupervisorEntry) -> str | None:
@@ -77,13 +82,22 @@ def _is_old_copy(table: TableObject, entry: SupervisorEntry, holder: Holder) -> 
 
     A bare manifest is not: it is what somebody wants now. A new table's revisions may begin again.
     """
+    if entry.object_uid == table.uid and is_behind(table, entry):
+        return True
     if not (holder.name and holder.uid):
         return False
     if (table.seen.table_id or table.table_id) not in (None, entry.table_id):
         return True
-    if table.seen.revision:
-        return is_behind(table, entry) or bool(holder.withheld)
-    return entry.object_uid == table.uid and is_behind(table, entry)
+    return bool(table.seen.revision and (is_behind(table, entry) or holder.withheld))
+
+
+def may_keep_indexes(table: TableObject, entry: SupervisorEntry) -> bool:
+    """Return whether the pool may withhold the deletion of indexes that this spec lacks."""
+    origin = next_claim(table, entry)[0].origin
+    if entry.holder is None or origin is Origin.CONFIRMED:
+        return False
+    is_same_table = entry.holder.table_id in ("", entry.table_id)
+    return not (origin is Origin.EDITED and is_same_table) or bool(entry.holder.withheld)
 
 
 def claim_query(claim: Claim) -> str:

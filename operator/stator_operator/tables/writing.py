@@ -54,6 +54,7 @@ from stator_operator.tables.plan import (
 from stator_operator.tables.revisions import (
     claim_query,
     loss_refused,
+    may_keep_indexes,
     next_claim,
     seen_now,
     why_outdated,
@@ -135,8 +136,9 @@ async def _put(
         members["replaces"] = action.replaces
     if table.change_request_id:
         members["ask"] = table.change_request_id
-    assert found.pool is not None
-    async with sharing.admitting(found.pool, table.namespace, table.body):
+    assert found.pool is not None and found.observed.entry is not None
+    keeps = may_keep_indexes(table, found.observed.entry)
+    async with sharing.admitting(found.pool, table.namespace, table.body, keeps_indexes=keeps):
         return supervisor_entry(await _tell(writer, found, "PUT", "tables", members, query))
 
 

@@ -30,11 +30,16 @@ class Usage(TypedDict):
     is_filling: NotRequired[bool]
 
 
-def check_quota(team: Team, body: Object, tables: Mapping[str, Usage]) -> None:
-    """Raise NotAllowed unless the table in `body` fits the quota beside the team's `tables`."""
+def check_quota(
+    team: Team, body: Object, tables: Mapping[str, Usage], *, keeps_indexes: bool = False
+) -> None:
+    """Raise NotAllowed unless the table in `body` fits the quota beside the team's `tables`.
+
+    `keeps_indexes` says that the table's indexes may stay even if `body` lacks them.
+    """
     _check_tables(team, body["TableName"], tables)
     for direction, asked in reserved_units(body).items():
-        _check_units(team, body["TableName"], direction, asked, tables)
+        _check_units(team, body["TableName"], direction, asked, tables, keeps_indexes=keeps_indexes)
 
 
 def check_restore(team: Team, body: Object, tables: Mapping[str, Usage], source: str) -> None:
@@ -72,7 +77,13 @@ def _check_tables(team: Team, name: str, tables: Mapping[str, Usage]) -> None:
 
 
 def _check_units(
-    team: Team, name: str, direction: str, asked: dict[str, int], tables: Mapping[str, Usage]
+    team: Team,
+    name: str,
+    direction: str,
+    asked: dict[str, int],
+    tables: Mapping[str, Usage],
+    *,
+    keeps_indexes: bool = False,
 ) -> None:
     field = f"{direction}Units"
     limit, own = team.spec.get("quota", {}).get(field), tables.get(name)
@@ -80,8 +91,9 @@ def _check_units(
     if limit is None or all(units <= granted.get(part, 0) for part, units in asked.items()):
         return
     present = _in(own["present"], direction) if own else {}
-    # Indexes that the spec no longer has are deleted before any units rise.
-    needed = _total(asked, {part: present.get(part, 0) for part in asked})
+    if not keeps_indexes:  # Those that the spec lacks are then deleted before any units rise.
+        present = {part: present.get(part, 0) for part in asked}
+    needed = _total(asked, present)
     others = _used({other: each for other, each in tables.items() if other != name}, direction)
     if needed + others <= limit:
         return

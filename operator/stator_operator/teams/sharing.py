@@ -102,7 +102,13 @@ class Sharing:
 
     @asynccontextmanager
     async def admitting(
-        self, pool: Object, namespace: str, body: Object, *, source: str | None = None
+        self,
+        pool: Object,
+        namespace: str,
+        body: Object,
+        *,
+        source: str | None = None,
+        keeps_indexes: bool = False,
     ) -> AsyncIterator[None]:
         """Check a table against its team's quota and KMS keys. Raises NotAllowed.
 
@@ -120,7 +126,7 @@ class Sharing:
             if source is None and (own is None or own["kms_key"] != key):
                 team.check_key(key)
             if source is None:
-                check_quota(team, body, tables)
+                check_quota(team, body, tables, keeps_indexes=keeps_indexes)
             else:
                 check_restore(team, body, tables, source)
             yield

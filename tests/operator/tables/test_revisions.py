@@ -252,6 +252,30 @@ def test_an_earlier_supervisor_that_ignores_a_rewound_spec_is_reported():
     assert withheld_changes(a_table(), entry).reason == "PoolTooOld"
 
 
+@story
+async def test_upgrading_such_a_supervisor_does_not_carry_out_the_rewound_spec(kept):
+    usual = kept.supervisor.ask
+
+    async def as_earlier_release(address, method, path, *more, **options):
+        answer = await usual(address, method, path.partition("?")[0], *more, **options)
+        return {name: each for name, each in answer.items() if name != "holder"}
+
+    kept.supervisor.ask = as_earlier_release
+    await applied(kept, **PLAIN)
+    await applied(kept, **OLD)
+    saved = snapshot(kept.server)
+    await applied(kept, **NEW, deletionProtectionEnabled=True)
+    before = parts(kept)
+    rewind(kept.server, saved)
+    assert await look(kept) == "PoolTooOld"
+
+    del kept.supervisor.ask
+
+    said = await look(kept)
+    await asyncio.sleep(10)
+    assert (parts(kept), music(kept).deletion_protection, said) == (before, True, "ChangesWithheld")
+
+
 @pytest.mark.parametrize(
     "since, how",
     [("retained", rewind), ("released", restore), ("protected", rewind), ("recreated", restore)],

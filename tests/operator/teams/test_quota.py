@@ -8,6 +8,7 @@ from stator_core.features.operator_api.specs.reserved_units import reserved_unit
 from stator_core.model.tables.storage_quota import OVER_QUOTA
 from stator_operator.teams.quota import check_quota
 from stator_operator.teams.shares import NotAllowed, Team
+from table_stories import annotate_as_told
 
 
 def table(name, units=None, index=None):
@@ -86,3 +87,19 @@ async def test_a_teams_table_says_that_its_storage_quota_is_used_up(kept, red, b
 
     assert await red.look("Table", "red.a", "WithinStorageQuota") == "StorageQuotaExceeded"
     assert "quota.storage" in red.event("StorageQuotaExceeded")
+
+
+@with_two_teams
+async def test_an_index_that_the_pool_withholds_from_deletion_still_counts(kept, red, blue):
+    set_teams(kept, entry("red", quota={"readUnits": 10}))
+    key, everything = [{"attributeName": "Artist", "keyType": "HASH"}], {"projectionType": "ALL"}
+    index = {"indexName": "one", "keySchema": key, "projection": everything} | capped(9)
+    await red.table("red.a", **capped(1), globalSecondaryIndexes=[index])
+    await red.delete("Table", "red.a")
+
+    assert await red.apply("Table", "red.a", **capped(10)) == "QuotaExceeded"
+    assert await red.apply("Table", "red.a", **capped(1)) == "ChangesWithheld"
+    assert await red.apply("Table", "red.a", **capped(10)) == "QuotaExceeded"
+
+    annotate_as_told(red.get("Table", "red.a"), red.event("ChangesWithheld"))
+    await red.until("Table", "red.a", "Progressing", "AsWanted")
