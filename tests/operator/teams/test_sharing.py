@@ -20,6 +20,7 @@ from shared_pool import (
 from stator_core.errors import ValidationException
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.tables.adoption import TableAdoption
+from stator_operator.teams.shares import RELEASED_ANNOTATION
 from stator_operator.teams.sharing import HOLDERS_SECONDS, Sharing
 from support.table_bodies import create_body
 from table_stories import annotate_as_told
@@ -332,3 +333,29 @@ async def test_a_table_does_not_change_hands_while_its_object_is_lost(kept, red,
     lose(kept.server, "Table")
     annotate_as_told(kept.server.of("StoragePool")[0], red.event("NameInUse"))
     await red.table("red.a")
+
+
+@with_two_teams
+async def test_deleting_an_older_table_with_the_prefix_gives_nothing_to_the_team(kept, red, blue):
+    set_teams(kept)
+    home, recovery = Namespace(kept, NAMESPACE), {"enabled": True, "recoveryPeriodInDays": 7}
+    for name in ("red.a", "red.b"):
+        await home.table(name, **DELETE, pointInTimeRecovery=recovery)
+    set_teams(kept, team("red"))
+    await kept.supervisor.ask(None, "PUT", "/v1/teams", {"red.": "red"})
+    await home.delete("Table", "red.a")
+    kept.server.remove("tables", NAMESPACE, "red.b")
+    await as_administrator(kept, "DeleteTable", TableName="red.b")
+    await asyncio.sleep(2 * HOLDERS_SECONDS)
+
+    for name in ("red.a", "red.b"):
+        source = {"pool": SHARED, "source": {"tableName": name}}
+        assert await red.apply("Restore", f"{name}2", "Feasible", **source) == "NameInUse"
+
+    annotate_as_told(kept.server.of("StoragePool")[0], red.event("NameInUse"))
+    await red.table("red.b")
+    del kept.server.of("StoragePool")[0]["metadata"]["annotations"][RELEASED_ANNOTATION]
+    await red.table("red.b", **DELETE)
+    await red.delete("Table", "red.b")
+    await asyncio.sleep(2 * HOLDERS_SECONDS)
+    await red.table("red.b")

@@ -260,7 +260,12 @@ async def restore_backup(run, chance):
 
 @step(2)
 async def prune(run, chance):
-    run.people.prune(await _deletable(run, chance, "Restore"))
+    """A person may first change a Backup's policy, to keep its backup."""
+    wish = await _deletable(run, chance, "Restore")
+    if wish.kind == "Backup" and wish.deletes_data and chance.random() < 0.5:
+        run.people.edit(wish, deletionPolicy="Retain")
+        await run.judge.settle()
+    run.people.prune(wish)
 
 
 @step(2)

@@ -116,7 +116,7 @@ class OperatorTables:
 
         The query's `table_id` is of the table that the operator saw, and empty if it saw none. A
         request that was under way during an undeletion thus leaves the undeleted table alone.
-        Its `namespace` is the object's.
+        Its `namespace` is the object's, and empty if the object is gone.
         """
         members = check_members(request.members, _DELETE, frozenset({"uid"}))
         generation, table = members.get("generation", 0), members.get("table")
@@ -125,7 +125,9 @@ class OperatorTables:
         if present is None or seen in (None, present.table_id):
             is_final = "ask" in members or "final" in request.query
             self.wanted.delete(request.path[1], spec, is_final=is_final)
-            if present is not None and (namespace := request.query.get("namespace")):
+            held_by = self.wanted.holders.get(request.path[1]).namespace
+            namespace = request.query.get("namespace") or held_by
+            if present is not None and namespace is not None:
                 self.note_deletion(present, namespace)
         return self._accepted(request.path[1], members)
 

@@ -1,10 +1,14 @@
 """Keeps a deleted table in its team: no other gets its name, its stream or its undeletion.
 
     teams/prefixes          a record of the control store, version 1: {"namespaces": by prefix}
-    deleted-by/TABLE_ID     likewise: {"namespace"} of the Table object that has deleted a table
+    deleted-by/TABLE_ID     likewise: {"namespace"} that has held a deleted table, and its "name"
+                            unless a later table of that name was deleted
 
 A table without an object goes with its prefix. So the object's namespace is recorded before the
 object is gone. The teams are recorded too, because an undeletion must work without the operator.
+
+A table's backups outlive it under its name. So a name with another team's prefix stays on record
+for good. Only the tables that existed when a prefix was given can have such a name.
 """
 
 from __future__ import annotations
@@ -43,23 +47,41 @@ class TeamTables:
     async def put(self, request: OperatorRequest) -> Members:
         if not all(isinstance(each, str) for each in request.members.values()):
             raise malformed("each member is a prefix, with the name of a namespace")
+        self._deleted_by.save(self._needless())
         self._teams.save({PREFIXES: {"namespaces": request.members}})
         return {}
 
     def note_deletion(self, table: Table, namespace: str) -> None:
-        """Record whose the table is, and forget those of which nothing is left."""
-        if self._deleted_by.get(table.table_id, {}).get("namespace") == namespace:
+        """Record whose the table is, and forget those that need no record any more."""
+        record = {"namespace": namespace, "name": table.name}
+        if self._deleted_by.get(table.table_id) == record:
             return
+        earlier = {
+            table_id: {"namespace": each["namespace"]}
+            for table_id, each in self._deleted_by.items()
+            if each.get("name") == table.name
+        }
+        self._deleted_by.save({**earlier, **self._needless(), table.table_id: record})
+
+    def _with_foreign_prefixes(self) -> dict[str, Record]:
+        return {
+            table_id: each
+            for table_id, each in self._deleted_by.items()
+            if self.team_of(each.get("name", "")) not in (None, each["namespace"])
+        }
+
+    def _needless(self) -> dict[str, Record | None]:
+        """Return the removal of the records that protect nothing any more."""
         tables = *self._catalog.tables.values(), *self._catalog.deleted.values()
         left = {each.table_id for each in tables}
         left |= {former.table_id for each in tables for former in former_tables(each)}
-        changes: dict[str, Record | None] = {it: None for it in self._deleted_by if it not in left}
-        changes[table.table_id] = {"namespace": namespace}
-        self._deleted_by.save(changes)
+        left |= self._with_foreign_prefixes().keys()
+        return {each: None for each in self._deleted_by if each not in left}
 
     def holders(self, now: float) -> dict[str, str]:
-        """Return the namespace of each name under which a deleted table or its stream is left."""
-        return {
+        """Return the namespace of each name that a deleted table keeps from its prefix."""
+        for_good = {it["name"]: it["namespace"] for it in self._with_foreign_prefixes().values()}
+        return for_good | {
             name: self._deleted_by[table_id]["namespace"]
             for _, name, table_id in sorted(self._remains(now))
             if table_id in self._deleted_by

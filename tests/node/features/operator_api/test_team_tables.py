@@ -68,3 +68,14 @@ def test_a_name_is_held_while_a_purged_or_renamed_table_has_a_stream_under_it():
     assert started(store).holders(NOW) == {"red.a": "home", "red.b": "home"}
     catalog.remove_deleted(purged)
     assert started(store).holders(NOW + 2 * STREAM_RETENTION_SECONDS) == {}
+
+
+def test_only_a_name_with_a_foreign_prefix_is_held_when_nothing_of_its_table_is_left():
+    teams = started(store := MemoryItemStore())
+    teams.note_deletion(kept(name="red.earlier", table_id="0"), "home")
+    run(teams.put(OperatorRequest("PUT", ("teams",), members={"red.": "red"})))
+    deletions = ("red.a", "home"), ("red.b", "home"), ("red.b", "red"), ("plain", "home")
+    for number, (name, namespace) in enumerate(deletions, 1):
+        teams.note_deletion(kept(name=name, table_id=str(number)), namespace)
+
+    assert started(store).holders(NOW) == {"red.a": "home"}
