@@ -28,7 +28,7 @@ export STATOR_CACHE ?= $(HOME)/.cache/stator
 export HYPOTHESIS_STORAGE_DIRECTORY ?= $(STATOR_CACHE)/hypothesis
 
 BIN := .venv/bin
-# COMPILED=1 is for `run`, `fuzz` and benchmarks. Tests have SERVERS=compiled, because some call `make run`.
+# COMPILED=1 is for `run`, `search`, `fuzz` and benchmarks. Tests have SERVERS=compiled, because some call `make run`.
 IF_COMPILED := $(if $(filter-out 0,$(COMPILED)),compiled)
 IN_BUILD := $(if $(IF_COMPILED),env PYTHONPATH=$(CURDIR)/.compiled )
 STATOR := $(IN_BUILD)$(BIN)/stator
@@ -94,7 +94,7 @@ test-long-processes: setup .venv/installed-release $(SERVERS) # clusters of proc
 		tests $(addprefix --ignore=,tests/differential $(SEEDED))
 
 test-compiled: setup compiled # the two builds give the same answers and histories, and work in one cluster
-	$(PYTEST) -n $(WORKERS) --dist loadgroup --timeout 400 tests/compiled
+	$(PYTEST) -n $(WORKERS) --dist loadgroup --timeout 400 $(if $(ALL),,-m "not thorough") tests/compiled
 
 test-kubernetes: setup kubernetes-packages ## the operator and the chart in a real cluster (THOROUGH=0)
 	$(PYTEST) -n auto --dist loadgroup $(if $(ALL),,-m "not thorough") tests/kubernetes
@@ -145,8 +145,8 @@ guides: setup # the commands and snippets of DynamoDB guides, through the AWS CL
 faults: setup # kill -9 under load, damaged files, full disks
 	$(PYTEST) tests/faults
 
-search: setup ## simulate the whole product, and shrink what fails (MINUTES=10)
-	PYTHONPATH=tests $(BIN)/python -m simulation.product.search $(addprefix --minutes=,$(MINUTES)) \
+search: setup $(IF_COMPILED) ## simulate the whole product, and shrink what fails (MINUTES=10 COMPILED=0)
+	PYTHONPATH=$(if $(IF_COMPILED),.compiled:)tests $(BIN)/python -m simulation.product.search $(addprefix --minutes=,$(MINUTES)) \
 		$(addprefix --seeds=,$(SEEDS)) $(addprefix --first=,$(FIRST)) $(OPTIONS)
 
 simulate: setup # seeds of the simulations of single protocols: SEEDS=20000 FIRST=0

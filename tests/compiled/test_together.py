@@ -50,6 +50,15 @@ def test_a_seed_has_the_same_history(compiled, interpreted, seed):
     assert journals[0] == journals[1]
 
 
+@pytest.mark.thorough
+@pytest.mark.parametrize("first", range(1_000, 1_040, 10))
+def test_further_seeds_keep_every_promise_in_the_compiled_build(compiled, first):
+    words = [sys.executable, "-m", "simulation.product.search", f"--first={first}", "--seeds=10"]
+    words += ["--workers=1", "--shrink=0"]
+
+    subprocess.run(words, env=os.environ | compiled, cwd=blackbox.ROOT / "tests", check=True)
+
+
 def test_both_builds_serve_one_table_and_open_each_others_folders(compiled, interpreted, tmp_path):
     def start_node(zone, variables):
         pods.environment = variables

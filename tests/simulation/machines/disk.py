@@ -55,14 +55,14 @@ class SimulatedDisk(MemoryItemStore):
         chance: random.Random,
         settings: DiskSettings | None = None,
         *,
-        record: Callable[..., None] = lambda *_: None,
+        record: Callable[..., None] | None = None,
         busy: Callable[[float], None] = lambda _: None,
     ) -> None:
         """`record` takes what happens into the trace; `busy` lets the calling thread take time."""
         super().__init__()
         self.settings = settings or DiskSettings()
         self._chance = chance
-        self._record = record
+        self._trace = record
         self._busy = busy
         self._batches: list[int] = []  # length of _unsynced after each unsynced batch
 
@@ -70,7 +70,8 @@ class SimulatedDisk(MemoryItemStore):
         self._maybe_fail("write", self.settings.write_failure)
         super().write(operations, sync=False)
         self._batches.append(len(self._unsynced))
-        self._record("write", len(operations), _digest(operations))
+        if self._trace is not None:
+            self._trace("write", len(operations), _digest(operations))
         self._busy(self.settings.write_seconds * self.settings.slowness)
         if sync:
             self._busy(self.sync_seconds())
@@ -120,7 +121,7 @@ class SimulatedDisk(MemoryItemStore):
 
     def successor(self) -> SimulatedDisk:
         """The same content for the next life of the node; this object refuses from now on."""
-        heir = SimulatedDisk(self._chance, self.settings, record=self._record, busy=self._busy)
+        heir = SimulatedDisk(self._chance, self.settings, record=self._trace, busy=self._busy)
         heir.fail_with = self.fail_with
         heir._values, heir._keys = self._values, self._keys
         heir._unsynced, heir._batches = self._unsynced, self._batches
@@ -173,6 +174,10 @@ class SimulatedDisk(MemoryItemStore):
     def content(self, family: Family) -> list[tuple[bytes, bytes]]:
         """All entries of a family, for the checkers; they see the disk whatever its faults."""
         return [(key, self._values[family][key]) for key in self._keys[family]]
+
+    def _record(self, *details: Any) -> None:
+        if self._trace is not None:
+            self._trace(*details)
 
     def _maybe_fail(self, call: str, failure: float) -> None:
         if failure and self._chance.random() < failure:

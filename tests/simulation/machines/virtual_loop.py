@@ -103,10 +103,10 @@ class NodeLoop(asyncio.AbstractEventLoop):
         self, callback: Callable[..., Any], *args: Any, context: Context | None = None
     ) -> VirtualHandle:
         handle = VirtualHandle(callback, args, context)
-        if self.in_turn and not self.dead:  # The end of the turn plans the next one.
+        if not self.dead:
             self._ready.append(handle)
-        else:
-            self._push(handle)
+            if not (self.in_turn or self._planned):  # The end of a turn plans the next one.
+                self._plan_turn()
         return handle
 
     call_soon_threadsafe = call_soon  # type: ignore[assignment]
@@ -118,10 +118,10 @@ class NodeLoop(asyncio.AbstractEventLoop):
         *args: Any,
         context: Context | None = None,
     ) -> VirtualHandle:
-        handle = VirtualHandle(callback, args, context, self.time() + delay)
+        clock, world = self.node.clock, self.world
+        handle = VirtualHandle(callback, args, context, clock.monotonic() + delay)
         if not self.dead:
-            wait = self.node.clock.true_nanoseconds(delay)
-            self.world.at(self.world.now + wait, self._push, handle)
+            world.at(world.now + clock.true_nanoseconds(delay), self._push, handle)
         return handle
 
     def call_at(  # type: ignore[override]
@@ -137,7 +137,8 @@ class NodeLoop(asyncio.AbstractEventLoop):
         if self.dead or handle._cancelled:
             return
         self._ready.append(handle)
-        self._plan_turn()
+        if not self._planned:
+            self._plan_turn()
 
     def _plan_turn(self) -> None:
         if self._planned or self.in_turn or self.frozen or self.dead or not self._ready:
@@ -149,7 +150,8 @@ class NodeLoop(asyncio.AbstractEventLoop):
         while pause > TURN_NANOSECONDS_MAX:
             pause = TURN_NANOSECONDS_MIN + world.random.getrandbits(TURN_BITS)
         when = world.now + pause
-        world.at(max(when, self._busy_until), self.context.run, self._turn)
+        busy = self._busy_until
+        world.at(when if when > busy else busy, self.context.run, self._turn)
 
     def _turn(self) -> None:
         self._planned = False
@@ -158,13 +160,15 @@ class NodeLoop(asyncio.AbstractEventLoop):
         before = asyncio._get_running_loop()
         asyncio._set_running_loop(self)
         self.in_turn = True
-        ready, record, name = self._ready, self.world.record_callback, self.node.name
+        ready, is_traced = self._ready, self.world.is_traced
         try:
             for _ in range(len(ready)):
                 handle = ready.popleft()
                 if not handle._cancelled:
                     callback = handle._callback
-                    record(name, getattr(callback, "__qualname__", None) or type(callback).__name__)
+                    if is_traced:
+                        label = getattr(callback, "__qualname__", None) or type(callback).__name__
+                        self.world.record_callback(self.node.name, label)
                     if handle._context is None:
                         callback(*handle._args)
                     else:

@@ -45,6 +45,8 @@ class SimulationFailed(AssertionError):
 class Simulator:
     """See the module. `now` is true time in nanoseconds since the beginning."""
 
+    is_traced = True  # Otherwise callbacks and writes are not even described for `record`.
+
     def __init__(
         self,
         seed: int,
@@ -116,12 +118,13 @@ class Simulator:
         """
         end = None if seconds is None else self.now + round(seconds * NANOSECONDS)
         last_event = self.events + events_max
-        while self._heap:
+        heap = self._heap
+        while heap:
             if until is not None and until():
                 return True
-            if end is not None and self._heap[0][0] > end:
+            if end is not None and heap[0][0] > end:
                 break
-            self.now, _, action, args = heappop(self._heap)
+            self.now, _, action, args = heappop(heap)
             self.events += 1
             if self.events > last_event:
                 self.fail("world", f"more than {events_max} events", None)
@@ -198,7 +201,8 @@ class Node:
             uptime=chance.uniform(0, 1000),
         )
         self.time: Any = self.clock  # what its process goes by: in a cluster, an AgreedClock
-        self.disk = SimulatedDisk(chance, disk, record=self._record_disk, busy=self._busy)
+        record = self._record_disk if world.is_traced else None
+        self.disk = SimulatedDisk(chance, disk, record=record, busy=self._busy)
         self.loop = NodeLoop(self)
         self.loop.die()
         self.product: Any = None

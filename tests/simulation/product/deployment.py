@@ -16,6 +16,7 @@ from simulation.invariants.durability_checker import check_durable
 from simulation.machines.disk import DiskSettings
 from simulation.product import hardware
 from simulation.product.outside import FUNCTIONS, KMS_FAILURE
+from simulation.product.real_reads import RealReads
 from stator_core.model.formats.raft_message_format import BATCH, decode_batch
 from stator_node import machine
 from stator_node.cli import commands
@@ -95,6 +96,11 @@ class Process:
             words.append("--kinesis-endpoint=https://kinesis.invalid")
             words.append(f"--kinesis-credentials={self.region.outside.key_file.parent}")
         return commands.parse([self.command, *words])
+
+    @cached_property
+    def real_reads(self):
+        reads = RealReads(self._run.directory / "rocksdb" / self.name, self._run.plan.seed)
+        return self._run.resources.enter_context(contextlib.closing(reads))
 
     def _stand_ins(self):
         return hardware.stand_ins(self, self._run.plan)

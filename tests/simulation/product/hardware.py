@@ -91,13 +91,13 @@ def stand_ins(process, plan):
     reads = RandomReads(node.loop, random.Random(node.world.random.getrandbits(64)))
     in_memory = SimpleNamespace(of_keys=lambda _: [], of_walk=lambda _: [])
     items = {
-        RocksItemStore: partial(Database, process),
+        RocksItemStore: partial(RealDatabase if "rocksdb" in plan.features else Database, process),
         RocksMisses: lambda _: reads if "slow reads" in plan.features else in_memory,
     }
     return {
         **basic_stand_ins(node),
         **_limits(plan.limits),
-        **({} if "rocksdb" in plan.features else items),  # No seed draws that: see `metered.py`.
+        **({} if "metered" in plan.features else items),
         DataFolder: _unlocked_folder,
         ControlStore: partial(Database, process),
         ReaderThreads: reads.threads,
@@ -196,6 +196,27 @@ class Database:
     def offer_deletion(self, family, start, end):
         self.delete_range(family, start, end)
         return True
+
+
+class RealDatabase(Database):
+    """A simulated disk whose reads come from RocksDB."""
+
+    def __init__(self, process, path, **_):
+        super().__init__(process, path)
+        self._real = real = process.real_reads
+        real.follow(process.node.disk)
+        self.get, self.get_from, self.cursor = real.get, real.get_from, real.cursor
+
+    def write(self, operations, *, sync):
+        self._disk.write(operations, sync=sync)
+        self._real.write(operations)
+        self._process.on_write(self._process, operations)
+
+    def delete_range(self, family, start, end):
+        operations = [(family, key, None) for key, _ in self._disk.cursor(family, start, end)]
+        self._disk.write(operations, sync=False)
+        self._real.delete_range(family, start, end)
+        self._process.on_write(self._process, operations)
 
 
 class Staging(MemoryStaging):

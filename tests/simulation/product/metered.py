@@ -89,7 +89,7 @@ REQUESTS = {
 class MeteredRun(run.Run):
     def __init__(self, case, waves, directory, calls):
         nodes, features, self._kinds = CASES[case]
-        plan = Plan(1, (nodes,), ("rocksdb", "metered", *features))
+        plan = Plan(1, (nodes,), ("metered", *features))
         super().__init__(plan, directory, is_verbose=False)
         self._case, self._calls, self._chance = case, calls, random.Random(1)
         self._key, self._wave_count = ADMINISTRATOR, waves

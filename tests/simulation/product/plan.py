@@ -52,6 +52,7 @@ FEATURES = {
     "plain links": 0.15,
     "some plain links": 0.25,
     "slow reads": 0.2,
+    "rocksdb": 0.2,
     "invariants": 0.4,
     "edges": 0.4,
     "consumed capacity": 0.3,

@@ -87,14 +87,14 @@ class QuietWorld(Simulator):
     No timing depends on a message's length, which varies with the secrets that stay truly random.
     """
 
+    is_traced = False
+
     def __init__(self, seed):
         super().__init__(seed, links=LinkSettings(bytes_per_second=math.inf))
         self.random = _Chance(seed)
 
     def record(self, *_):
         pass
-
-    record_callback = record
 
     def fail(self, actor, message, error):
         if self._failure is None:
@@ -126,6 +126,7 @@ class Run(logging.Handler):
         self.under_way = []  # the names of steps
         self.counts, self.journal = Counter(), []
         self.large_collections = LargeCollections(self)
+        self.resources = contextlib.ExitStack()  # the real ones, which end with the run
         self._tasks = {}
         self._deadline = ENDING_SECONDS
         keys = f"{ADMINISTRATOR.access_key_id} {ADMINISTRATOR.secret_access_key}\n"
@@ -381,6 +382,7 @@ def outcome_of(run):
     fingerprint = f"{run.now:.0f} s, {run.world.events} events, {run.world.random.random()}"
     outcome = Outcome(failure, fingerprint, run.counts, list(run.journal))
     run.world.end()
+    run.resources.close()
     return outcome
 
 

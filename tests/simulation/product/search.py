@@ -18,11 +18,13 @@ from concurrent.futures import FIRST_COMPLETED, ProcessPoolExecutor, wait
 from functools import partial
 
 from simulation.product import reach
+from simulation.product.novelty import favouring_new_pairs
 from simulation.product.plan import plans_having
 from simulation.product.run import simulate
 from simulation.product.shrinking import shrink
 
 FAILURE_CHARACTERS = 1_000
+CHOICES = 16
 
 
 def _options():
@@ -34,6 +36,7 @@ def _options():
     add("--failures", type=int, default=10, help="begin no seed after so many have failed (10)")
     add("--workers", type=int, default=os.cpu_count(), help="processes (one for each core)")
     add("--having", nargs="+", default=(), help="skip plans without these steps or features")
+    add("--choices", type=int, help=f"run one in so many seeds ({CHOICES}; with --seeds, 1)")
     add("--symptom", default="", metavar="REGEX", help="ignore failures that do not match")
     add("--shrink", type=int, default=60, metavar="RUNS", help="spend so many on a failure (60)")
     add("--journal", choices=("log", "requests"), help="print what happens in each run")
@@ -65,9 +68,11 @@ def _try(simulate, options, directory, plan):
 
 
 def _search(plans_having, simulate, options, directory):
-    plans = itertools.islice(plans_having(options.having, options.first), options.seeds)
     minutes = options.minutes or (math.inf if options.seeds else 10)
     counts, running, until = Counter(), set(), time.monotonic() + 60 * minutes
+    choices = options.choices or (1 if options.seeds else CHOICES)
+    plans = favouring_new_pairs(plans_having(options.having, options.first), counts, choices)
+    plans = itertools.islice(plans, options.seeds)
     gc.freeze()  # Each run ends with a collection, which need not search the modules.
     with ProcessPoolExecutor(options.workers, multiprocessing.get_context("fork")) as pool:
         while True:

@@ -4,6 +4,7 @@ import itertools
 import os
 import subprocess
 import sys
+from dataclasses import replace
 
 import pytest
 
@@ -127,11 +128,24 @@ def test_a_seed_repeats_exactly_in_other_processes(seed):
         assert fingerprint in journal.decode()
 
 
-def test_plans_have_every_kind_of_step_and_can_be_pasted():
-    plans = [draw(seed) for seed in range(150)]
+@pytest.mark.long
+def test_a_seed_has_the_same_history_on_rocksdb():
+    steps = Step("change_index", 1), Step("crash_everything", 2, pause=0.3), Step("burst", 3)
+    plan = Plan(1, (1,), ("index", "transact_write", "query", "delete"), {}, steps)
 
-    assert {step.kind for plan in plans for step in plan.steps} == set(KINDS)
-    assert eval(repr(plans[0])) == draw(0)
+    in_memory, real = simulate(plan), simulate(replace(plan, features=(*plan.features, "rocksdb")))
+
+    assert real.failure == ""
+    assert real.fingerprint == in_memory.fingerprint
+
+
+def test_plans_have_every_kind_of_step_and_can_be_pasted():
+    missing, seeds = set(KINDS), iter(range(1_000))
+    while missing and (seed := next(seeds, None)) is not None:
+        missing -= {step.kind for step in draw(seed).steps}
+
+    assert not missing
+    assert eval(repr(draw(0))) == draw(0)
 
 
 def test_the_shortcut_to_plans_with_traits_skips_none_of_them():

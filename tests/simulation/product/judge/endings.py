@@ -14,6 +14,7 @@ from simulation.product.steps.tables import unfinished
 from simulation.promise import PromiseBroken
 from stator_core.engine.quorum_recovery.record_kinds import RECORD_KINDS
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION, Section, bounds, name_of
+from stator_core.model.formats import transaction_format
 from stator_core.model.keys.key_format import identifier_of
 from stator_node.engine.local.streams import STREAM_END, STREAM_PREFIX
 from stator_node.engine.storage.staged_files.kept_files import MemoryKeptFiles
@@ -111,7 +112,7 @@ async def nothing_is_left_over(run, region):
         states = [each.state for each in process.replicas if each.state]
         owned = {it[:2] for state in states for it in owned_content(process.store, state)}
         for family in OWNED:
-            stored = [key for key, _ in process.store.cursor(family, b"", b"\xff" * 8)]
+            stored = _stored_keys(run, process, family)
             if left := [key for key in stored if (family, key) not in owned]:
                 raise NotYet(f"{family} are left over: {process}: {len(left)}, {left[0][:60]}")
 
@@ -126,10 +127,18 @@ async def nothing_is_left_in_one_process(run, region):
         feeds = {int(key.removeprefix(STREAM_PREFIX)) for key, _ in records}
         for family in OWNED:
             owners = feeds if family == "changes" else live
-            stored = [key for key, _ in process.store.cursor(family, b"", b"\xff" * 8)]
-            stored = [key for key in stored if not key.startswith(b"memo/")]
+            stored = [
+                it for it in _stored_keys(run, process, family) if not it.startswith(b"memo/")
+            ]
             if left := [key for key in stored if _owner_of(family, key) not in owners]:
                 raise NotYet(f"{family} are left over: {process}: {len(left)}, {left[0][:60]}")
+
+
+def _stored_keys(run, process, family):
+    """In RocksDB, transactions share their column family with other records."""
+    is_shared = family == "transactions" and "rocksdb" in run.plan.features
+    prefixes = transaction_format.KINDS if is_shared else [b""]
+    return [key for it in prefixes for key, _ in process.store.cursor(family, it, it + b"\xff" * 8)]
 
 
 def _owner_of(family, key):
