@@ -61,6 +61,9 @@ def created(
     table = tables.get(source.table_name)
     if table is None or source.text != stream_arn(table.arn, table.latest_stream_label or ""):
         raise invalid(f"Stream not found: {source.text}")
+    if table.fill is not None and table.replication is None:
+        # A gateway may not know the policy of a restored table's stream yet.
+        raise invalid(f"Stream not found: {source.text}")
     if table.stream_view is None or table.status == "DELETING":
         raise invalid(f"Stream {source.text} is Disabled. Choose a stream that is enabled.")
     has_items = asked["StartingPosition"] == EXISTING_ITEMS

@@ -72,8 +72,9 @@ class PolicyRequest:
     def delete(self, table: Table) -> tuple[Table, dict[str, Any]]:
         if (present := self._expected(table)) is None:
             return table, {}
-        # Until an undeleted table is ACTIVE, a gateway may not know the policy that forbids this.
-        if table.status == "DELETING" or table.undeletions:
+        # Until an undeleted or restored table is ACTIVE, a gateway may not know the policy that
+        # forbids this.
+        if table.status == "DELETING" or table.undeletions or table.fill is not None:
             check_changeable(table)
         rest = tuple(each for each in table.policies if each is not present)
         return table.changed(policies=rest), {"RevisionId": present.revision}

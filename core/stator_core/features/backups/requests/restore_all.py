@@ -47,6 +47,15 @@ def parse(body: Members) -> RestoreAll:
     return RestoreAll(owner, body.get("RestoreDateTime"), *flags)
 
 
+def guarded_as(new: Table, source: Table) -> Table:
+    """Give a table that is yet to be filled its source's own policy and tags.
+
+    Gateways hear of a change after the catalog does, so a policy that came later could be removed
+    by a user whom it denies. A table whose job fails is kept with them, too.
+    """
+    return new.changed(policies=_policies(source, new.arn, None), tags=source.tags)
+
+
 def with_settings(filled: Table, source: Table, now: float) -> Table:
     """Give a restored table its source's settings.
 
@@ -80,7 +89,7 @@ def with_settings(filled: Table, source: Table, now: float) -> Table:
             for each in source.insights
             if each.identifier in identifiers
         ),
-    )
+    ).succeeding(filled)
 
 
 def with_access_of(source: Table, served: Table) -> Table:

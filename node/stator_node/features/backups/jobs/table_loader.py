@@ -78,9 +78,10 @@ class TableLoader:
         body: dict[str, Any],
         caller: Caller,
         summary: dict[str, Any] | None = None,
+        amend: Callable[[Table], Table] = lambda it: it,
     ) -> Table:
         """Create the job's table, still without partitions. `summary` is its RestoreSummary."""
-        table = self._lifecycle.new_table(body, caller)
+        table = amend(self._lifecycle.new_table(body, caller))
         table = table.changed(table_id=job.facts["table_id"], fill=Fill(summary, partitions=0))
         self._lifecycle.save(table)
         return table

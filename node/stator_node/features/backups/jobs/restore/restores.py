@@ -202,8 +202,12 @@ class Restores:
         return archive_manager.retain(name, own, source.moment, {RESTORE.name: True}).name
 
     def _begin(self, job: RestoreJob) -> Table:
-        caller = Caller("", *job.facts["caller"])
-        return self._loader.begin(job, job.facts["definition"], caller, job.facts["summary"])
+        facts = job.facts
+        begun = job, facts["definition"], Caller("", *facts["caller"]), facts["summary"]
+        if "settings" not in facts:
+            return self._loader.begin(*begun)
+        source = from_json(facts["settings"])
+        return self._loader.begin(*begun, lambda it: restore_all.guarded_as(it, source))
 
     def _table_of(self, job: RestoreJob) -> Table:
         """Return the job's table. That of a pool's restore is created only now."""
@@ -230,19 +234,10 @@ class Restores:
         assert table is not None
         if table.access_revision:
             source = restore_all.with_access_of(source, table)
-        else:
-            self._give_access(table, source)
         if table.name in rewind.unconfirmed and source.expires_by:
             rewind.note(table.name, NO_EXPIRY.format(source.expires_by))
             source = source.changed(time_to_live=None)
         job.facts["settings"] = to_json(source)
-
-    def _give_access(self, table: Table, source: Table) -> None:
-        """Give a table its source's policies and tags.
-
-        It needs them even if its job fails, because it is kept then.
-        """
-        self._context.catalog.save(table.changed(policies=source.policies, tags=source.tags))
 
     async def _work(self, job: RestoreJob) -> None:
         facts, loop = job.facts, asyncio.get_running_loop()
@@ -260,22 +255,11 @@ class Restores:
             await self.remote.release(arn, _remote_point(job))
         await asyncio.sleep(shown_until - loop.time())
         if job.failure is not None:
-            await self._abandon(job)
+            await self._loader.abandon(job)
         elif "settings" in facts:
             await self._finish_as(job, from_json(facts["settings"]))
         else:
             await self._loader.finish(job)
-
-    async def _abandon(self, job: RestoreJob) -> None:
-        """Abandon a failed restore's table, after giving it its source's policies and tags.
-
-        It gets them only now, because a Deny of DeleteTable would refuse a cancellation.
-        """
-        table = self._loader.table_of(job)
-        if table and table.is_being_filled and "settings" in job.facts:
-            if not table.access_revision:
-                self._give_access(table, from_json(job.facts["settings"]))
-        await self._loader.abandon(job)
 
     async def _finish_as(self, job: RestoreJob, source: Table) -> None:
         now = self._context.clock.now
