@@ -27,4 +27,7 @@ class ArchivedRecords:
     policies: Callable[[ByName], Iterable[tuple[str, str]]] = lambda _: ()
     # The records, with the text of each policy passed through a function.
     with_policies: Callable[[ByName, Callable[[str], str]], ByName] = lambda records, _: records
+    # Set for records that guard items, which are then restored no later than these are known.
+    # It takes a function to call at each change.
+    watch: Callable[[Callable[[], None]], None] | None = None
     precedes_tables: bool = False  # They must be back before the first table is.

@@ -61,6 +61,7 @@ class ScriptedArchive:
         self.tables, self.archive, self.clock = {"Music": music()}, MemoryBucket(), SetClock()
         self.disk, self.reported, self.asked, self.closed = MemoryItemStore(), {}, [], []
         self.is_silent = self.is_unable = self.is_stopped = False
+        self.records_until = int
         self.nodes_owner, self._cursors, self._probes = "", {}, probes
         ArchiveRecord(self.disk).save_owner(owner)
         self.load()

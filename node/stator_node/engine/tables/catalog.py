@@ -75,6 +75,7 @@ class Catalog:
         self.tables: dict[str, Table] = {}
         self.deleted: dict[int, Table] = {}  # by identifier
         self.on_deleted: Callable[[Table], None] = lambda _: None  # at each new state of one
+        self.on_changed: Callable[[], None] = lambda: None  # at each change of `tables`
         self.missing_keys = MissingKeys()
         self.keys_away: set[str] = set()  # by name; `encryption/table_keys.py` keeps it
         self._serving: dict[str, Table] = {}
@@ -238,6 +239,7 @@ class Catalog:
         del self.tables[name]
         self._note_policies(name)
         self._serving.pop(name, None)
+        self.on_changed()
 
     def _note_policies(self, name: str) -> None:
         if name in self.tables and self.tables[name].policies:
@@ -254,6 +256,7 @@ class Catalog:
             self._serving[descriptor.name] = descriptor
         else:
             self._serving.pop(descriptor.name, None)
+        self.on_changed()
 
 
 def _stored(key: bytes, descriptor: Table) -> Operation:

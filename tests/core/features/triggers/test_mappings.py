@@ -143,6 +143,7 @@ def test_nothing_begins_before_the_streams_horizon():
         ({"EventSourceArn": TABLE.arn}, INVALID + "Unrecognized event source"),
         ({"EventSourceArn": "arn:aws:sqs:us-east-1:1:q"}, INVALID + "Unrecognized event source"),
         ({"EventSourceArn": STREAM + "0"}, INVALID + f"Stream not found: {STREAM}0$"),
+        ({"table": TABLE.changed(fill=Fill(is_done=True))}, INVALID + "Stream not found"),
         ({"table": TABLE.changed(stream=None)}, INVALID + "Stream .* is Disabled"),
         ({"StartingPosition": None}, INVALID + "1 validation .* null at 'startingPosition'"),
         ({"StartingPosition": "NOW"}, MALFORMED + "enum value set"),

@@ -15,6 +15,8 @@ from stator_node.api.access_key_forms import AccessKey
 
 # In this time a gateway that reaches a working supervisor must learn of a Deny.
 DENY_SECONDS = 5
+ACCOUNT_SECONDS = 1.5  # By then a gateway usually knows the restored users.
+LIFT_SECONDS, LIFTS_MAX = 0.05, 200
 # A node that is simply gone does not excuse a late Deny. A network or a disk that misbehaves does.
 CLEAN_FAULTS = (
     "lose_majority",
@@ -142,6 +144,29 @@ async def deny_new_stream(scene, kept, new):
             requests = await _of_stream(scene, new, stream.arn)
             gateways = {*denial.gateways}
             new.stream_denials[stream.arn] = denial._replace(gateways=gateways, requests=requests)
+
+
+async def try_to_lift(region, source, has_ended):
+    """As the denied user, try to delete a lost table's policy while `region` restores it."""
+    for _ in range(LIFTS_MAX if source.denial else 0):
+        await asyncio.sleep(LIFT_SECONDS)
+        if has_ended.is_set():
+            return
+        with contextlib.suppress(Failed):
+            body = {"ResourceArn": source.arn}
+            await region.run.client.once(
+                region, "DeleteResourcePolicy", body, key=source.denial.key
+            )
+
+
+async def demand_of_restored(region, source):
+    """Demand of a restored pool that it refuses the user whom a lost table denied."""
+    region.run.counts["Deny restored"] += 1
+    await asyncio.sleep(ACCOUNT_SECONDS)
+    name, body = source.denial.requests[0]
+    with contextlib.suppress(Failed):
+        await region.run.client.once(region, name, body, key=source.denial.key)
+        raise PromiseBroken(f"a restored pool lacks an acknowledged Deny: {source}")
 
 
 async def _new_user(scene, region):

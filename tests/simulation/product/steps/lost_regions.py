@@ -9,7 +9,7 @@ from math import inf
 from simulation.machines.clocks import EPOCH_SECONDS
 from simulation.product.client import Refused
 from simulation.product.ledger import Copy
-from simulation.product.steps import backups, strong_tables, tables
+from simulation.product.steps import access, backups, strong_tables, tables
 from simulation.product.steps.kinds import fault
 from simulation.product.steps.regions import (
     NO_MEMBER,
@@ -158,6 +158,9 @@ async def _restore_pool(scene, lost, region, served):
     promised = {name: it.restorable_until for name, it in served.items() if it.restorable_until > 0}
     owners = region.earlier_owners - lost.earlier_owners
     body = {"Owner": min(owners, default="0" * 32)} if lost.earlier_owners else {}
+    has_ended = asyncio.Event()
+    for each in served.values():
+        scene.run.start(access.try_to_lift(region, each, has_ended))
     try:
         while True:
             answer = await scene.client.call(region, "StatorRestoreAll", ClientToken="all", **body)
@@ -166,6 +169,8 @@ async def _restore_pool(scene, lost, region, served):
             await scene.client.wait(f"the pool's restore does not end: {shown}")
     except Refused as error:
         shown = {"Status": str(error), "Tables": []}
+    finally:
+        has_ended.set()
     if shown["Status"] == "FAILED":
         raise Refused(f"a pool is not restored: {shown}")
     run, restored = scene.run, []
@@ -174,6 +179,7 @@ async def _restore_pool(scene, lost, region, served):
         if source := served.get(name := each["TableName"]):
             copy, found = await backups.filled(scene, source.table, region, name)
             restored.append((copy, found))
+            await _judge_denial(source, region, shown)
             if each["Source"] != "EMPTY" and not source.table.expiring:
                 at = each["RestoreDateTime"] - EPOCH_SECONDS
                 backups.saw_state("a restored pool", source, found, at, at)
@@ -183,6 +189,16 @@ async def _restore_pool(scene, lost, region, served):
         is_listed = any(copy.table.name in it.since for it in run.recoveries if it.pool is region)
         if not (served[copy.table.name].table.copies or is_listed):
             await backups.adopt(run, copy, found)
+
+
+async def _judge_denial(source, region, shown):
+    """A Deny from before the restored instant holds, unless the restore warns of old settings."""
+    run, instant = region.run, shown["RestoreDateTime"] - EPOCH_SECONDS
+    has_warned = any("Repeat the changes" in each for each in shown["Warnings"])
+    has_recovered = any(each.pool is source.region for each in run.recoveries)
+    if source.denial and not (has_warned or has_recovered):
+        if max(source.denial.made_at, source.asked_at) + backups.CLOCK_SECONDS < instant:
+            await access.demand_of_restored(region, source)
 
 
 async def _restore_what_was_shown(scene, region, source, at):

@@ -4,6 +4,10 @@
     watermarks/OWNER      by timeline: the `Cover`s of the empty segments that idle partitions
                           would write. One object speaks for them all
 
+Records are written after the changes that they hold, and apart from the items. So bundles and the
+watermark have one more cover, under the name `OWNER/records`: up to its end, every change of a
+table's description or of the account is in a stored record. Older versions ignore it.
+
 Golden bytes in tests/core/features/backups/archive/test_pool_objects.py pin both: DO NOT CHANGE
 THEM, make a version 2. The readers raise NotRestorable.
 """
@@ -13,16 +17,24 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
-from typing import Final
+from typing import Final, NamedTuple
 
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS
 from stator_core.model.formats import object_format
+from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables import table
 from stator_core.model.tables.table import Table
 
 RECORDS: Final = "records/"
+
+
+class Changed(NamedTuple):
+    """The timestamps of the first and the last of some changes of tables or the account."""
+
+    first: int
+    last: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +52,7 @@ class PoolRecord:
     account: str = ""  # the 12-digit account number
     label: str = ""  # the name by which people know the pool
     interval_seconds: int = INTERVAL_SECONDS  # its default between bundles
+    changed: Changed | None = None  # since the record before; older versions do not say
 
 
 def records_of(owner: str) -> str:
@@ -52,6 +65,16 @@ def record_name(owner: str, stamp: int) -> str:
 
 def watermark_name(owner: str) -> str:
     return f"watermarks/{owner}"
+
+
+def records_line(owner: str) -> str:
+    """Return the name that the records' cover has in the place of a timeline's."""
+    return f"{owner}/records"
+
+
+def records_covers(owner: str, until: int) -> dict[str, list[Cover]]:
+    """Return the cover that says how far the records are complete. 0 means that it is unknown."""
+    return {records_line(owner): [Cover(0, HASH_SPACE, 0, until, until)]} if until else {}
 
 
 def stamps_in(names: Iterable[str]) -> list[int]:
@@ -70,6 +93,8 @@ def encode_record(record: PoolRecord) -> bytes:
     head: dict[str, object] = {"account": record.account, "label": record.label, "tables": tables}
     if record.interval_seconds != INTERVAL_SECONDS:  # Older versions ignore this member.
         head["interval"] = record.interval_seconds
+    if record.changed is not None:  # Likewise.
+        head["changed"] = [f"{each:x}" for each in record.changed]
     parts = [(kind.encode(), content) for kind, content in sorted(record.parts.items())]
     return object_format.encode(record_name(record.owner, record.stamp), head, parts)
 
@@ -79,7 +104,9 @@ def read_record(owner: str, stamp: int, stored: bytes) -> PoolRecord:
     tables = tuple(table.from_json(each) for each in head["tables"])
     parts = {kind.decode(): content for kind, content in entries}
     interval = head.get("interval", INTERVAL_SECONDS)
-    return PoolRecord(owner, stamp, tables, parts, head["account"], head["label"], interval)
+    changed = Changed(*(int(it, 16) for it in head["changed"])) if "changed" in head else None
+    of_pool = head["account"], head["label"], interval
+    return PoolRecord(owner, stamp, tables, parts, *of_pool, changed)
 
 
 def encode_watermark(owner: str, covers: Mapping[str, Sequence[Cover]]) -> bytes:

@@ -1,8 +1,9 @@
 """Decides the instant of a whole pool's restore, and where each table's items come from.
 
 All changes of a transaction carry its commit time, in whichever table they are, and a window ends
-below every lock that was open. So one timestamp within all windows tears no transaction. Invariant:
-a table that is not restored as of that timestamp has a `message` that says so.
+below every lock that was open. So one timestamp within all windows tears no transaction.
+Invariants: a table that is not restored as of that timestamp has a `message` that says so; the
+items are no later than the settings that guard them, or a warning says so.
 """
 
 from __future__ import annotations
@@ -81,6 +82,11 @@ def record_at(stamps: Sequence[int], asked: int | None) -> int:
     return max((each for each in stamps if asked is None or each <= asked), default=0)
 
 
+def is_in_force(later: PoolRecord, asked: int) -> bool:
+    """Return whether a record that was stored after `asked` has only changes from before."""
+    return later.changed is not None and later.changed.last <= asked
+
+
 def without_record(
     owner: str, timelines: Iterable[Timeline], backups: Iterable[Backup], asked: int | None
 ) -> PoolRecord:
@@ -104,9 +110,17 @@ def without_record(
 
 
 def plan(
-    record: PoolRecord, windows: Windows, backups: Sequence[Backup], asked: int | None
+    record: PoolRecord,
+    windows: Windows,
+    backups: Sequence[Backup],
+    asked: int | None,
+    holds_until: int | None = None,
 ) -> PoolPlan:
-    """Plan a restore to `asked`, or the latest instant. Raises InvalidRestoreTimeException."""
+    """Plan a restore to `asked`, or the latest instant. Raises InvalidRestoreTimeException.
+
+    The record is known to have every change of tables and of the account up to `holds_until`. The
+    archives of older versions do not say.
+    """
     ends = sorted(
         (window.latest, table.name)
         for table in record.tables
@@ -132,12 +146,27 @@ def plan(
         )
     else:
         instant = min(asked, ends[0][0])
+    if ends and holds_until is not None and instant > (known := max(holds_until, record.stamp)):
+        is_late = instant - known > LATE  # So many writes are not given up unasked.
+        if is_late or asked is not None:
+            warnings.append(_of_old_settings(known, instant, is_late=is_late))
+        instant = instant if is_late else known
     tables = [
         _of_table(table, windows.get(table.table_id, ()), backups, instant, asked is None)
         for table in sorted(record.tables, key=lambda each: each.name)
     ]
     warnings += _of_replicas(record.tables)
     return PoolPlan(record.owner, record.stamp, instant, tables, warnings)
+
+
+def _of_old_settings(known: int, instant: int, *, is_late: bool) -> str:
+    begins = f"The archive knows the settings, policies and users of {_time(known)}"
+    if not is_late:
+        return f"{begins}, but not those of {_time(instant)}. So the items are as of the first."
+    return (
+        f"{begins}, but the items are as of {_time(instant)}. Repeat the changes between these "
+        "times, first of all those that took access away, or restore as of the first."
+    )
 
 
 def _of_replicas(tables: Sequence[Table]) -> Iterator[str]:

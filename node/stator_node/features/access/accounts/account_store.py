@@ -86,6 +86,7 @@ class AccountStore:
         self._declared, self._refused = declared.read(self._declaration, number)
         self._role_ids: dict[str, str] = records.get(_ROLE_IDS, {})
         self.directory = directory or AccountCache(clock)
+        self._on_changed: Callable[[], None] = lambda: None
         self._told = b""  # the JSON of the account, once a gateway has asked for it
         # By version: the next one, and the changes that lead there.
         self._changes: OrderedDict[str, tuple[str, list[Change]]] = OrderedDict()
@@ -129,6 +130,10 @@ class AccountStore:
         made = {name: self._records[name] for name in self._made}
         return made | {_SECRET: {"secret": self._secret.hex()}} if made or self._declared else {}
 
+    def watch(self, on_changed: Callable[[], None]) -> None:
+        """Have this function, and no earlier one, called when the API or a restore changes it."""
+        self._on_changed = on_changed
+
     def restore(self, archived: Mapping[str, Record]) -> None:
         """Add another pool's archived account.
 
@@ -136,6 +141,7 @@ class AccountStore:
         """
         new = {name: each for name, each in archived.items() if name not in self._made}
         self._records.save(new)
+        self._on_changed()
         self._secret = bytes.fromhex(archived[_SECRET]["secret"])
         self._made = _entities(self._records)
         self._bytes = _size({name: self._records[name] for name in self._made})
@@ -234,6 +240,7 @@ class AccountStore:
         except StorageFailed as error:
             logger.error("the account cannot be changed: %s", error)
             raise InternalServerError("Internal server error") from error
+        self._on_changed()
         self._bytes = size
         for name, entity in named.items():
             if entity is None:
@@ -345,6 +352,7 @@ def archived_account(store: AccountStore) -> ArchivedRecords:
         is_secret=True,
         policies=policies,
         with_policies=_with_policies,
+        watch=store.watch,
     )
 
 

@@ -50,6 +50,7 @@ class ClusterPartitions:
         self._view = view
         self._describe = describe
         self._may_begin = False  # whether all nodes have reported that they are no copy
+        self.records_until: Callable[[], int] = int
 
     def known_owner(self) -> str:
         return max((each.report.get(ARCHIVE, "") for each in self._view.nodes.values()), default="")
@@ -71,7 +72,8 @@ class ClusterPartitions:
         return all(BUNDLES in node.report for node in self._view.fresh())
 
     async def store_idle_covers(self, timelines: Sequence[str], above: int) -> list[str]:
-        told = await self._ask_all(OperationCode.ARCHIVE_COVERS, [timelines, above], ANSWER_SECONDS)
+        asked = [timelines, above, *self._of_records()]
+        told = await self._ask_all(OperationCode.ARCHIVE_COVERS, asked, ANSWER_SECONDS)
         answers = {node_id: each for node_id, each in told.items() if each}
         covers = _together(each[0] for each in answers.values())
         is_done = len(answers) == len(told)
@@ -95,7 +97,7 @@ class ClusterPartitions:
 
     async def stored_covers(self, timelines: Sequence[str], above: int) -> CoversByTimeline:
         code, seconds = OperationCode.ARCHIVE_CONFIRM, CONFIRM_SECONDS + ANSWER_SECONDS
-        told = await self._ask_all(code, [timelines, above], seconds)
+        told = await self._ask_all(code, [timelines, above, *self._of_records()], seconds)
         return _together(filter(None, told.values()))
 
     async def _checkpoints(self, table: Table, above: int) -> list[Any]:
@@ -134,7 +136,8 @@ class ClusterPartitions:
     ) -> list[Progress]:
         async def of(node: NodeView) -> Any:
             # Older nodes begin if `all(more)`, so the interval changes nothing for them.
-            more = [self._may_begin, interval_seconds] if BUNDLES in node.report else []
+            settings = [self._may_begin, interval_seconds, *self._of_records()]
+            more = settings if BUNDLES in node.report else []
             body = orjson.dumps([owner, requests, *more], default=list)
             code = OperationCode.ARCHIVE_PROGRESS
             told = await self._view.ask(node.node_id, code, body, ANSWER_SECONDS)
@@ -149,6 +152,9 @@ class ClusterPartitions:
 
     def stop(self) -> None:
         """Do nothing, because the nodes go on archiving by themselves."""
+
+    def _of_records(self) -> list[int]:
+        return [until] if (until := self.records_until()) else []
 
     def _lacks_store(self, node_id: str) -> bool:
         node = self._view.nodes.get(node_id)

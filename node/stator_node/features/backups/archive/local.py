@@ -45,6 +45,8 @@ class LocalPartitions:
         self.led = led
         self.clock = clock
         self.archivers = Archivers(archive, commit.store, self._save, clock, free_bytes)
+        self.records_until: Callable[[], int] = int
+        self.archivers.follow_records(lambda: self.records_until())  # It is replaced.
         self.slices = Slices(walker or Walker(commit.store))
 
     def known_owner(self) -> str:

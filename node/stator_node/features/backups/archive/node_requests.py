@@ -11,7 +11,8 @@
     ARCHIVE_CONFIRM   [timelines, above]                idle covers that the store has
     ARCHIVE_PROBE     whether to write                  whether the store has answered
 
-The node keeps the owner for a supervisor whose record is lost.
+PROGRESS with an interval, COVERS and CONFIRM may end with the timestamp up to which the pool's
+records are complete. The node keeps the owner for a supervisor whose record is lost.
 """
 
 from __future__ import annotations
@@ -160,6 +161,7 @@ class ArchiveRequests:
     def _progress(self, request: Request) -> None:
         owner, requests, *more = orjson.loads(request.body)
         self.archivers.interval_seconds = more[1] if more[1:] else INTERVAL_SECONDS
+        self._note_records(more[2:])
         if owner != self._owner:
             with suppress(StorageFailed):  # The next request brings the owner again.
                 self._host.sync.write_now([("meta", OWNER_KEY, owner.encode())])
@@ -171,13 +173,17 @@ class ArchiveRequests:
         answer = [told, self.archivers.is_original] if more else told
         request.answer(Status.RESULT, orjson.dumps(answer, default=list))
 
+    def _note_records(self, told: list[int]) -> None:
+        self.archivers.follow_records(lambda: max(told, default=0))
+
     def _answer(self, work: Callable[[Any], Awaitable[object]], request: Request) -> None:
         async def answer(asked: object) -> None:
             request.answer(Status.RESULT, orjson.dumps(await work(asked)))
 
         self.archivers.tasks.start(answer(orjson.loads(request.body)))
 
-    async def _idle_covers(self, asked: tuple[list[str], int]) -> object:
+    async def _idle_covers(self, asked: list[Any]) -> object:
+        self._note_records(asked[2:])
         covers, again = await self.archivers.idle_covers(set(asked[0]), asked[1])
         return pool_objects.to_json(covers), again, self.archivers.is_about_to_write()
 
@@ -188,7 +194,8 @@ class ArchiveRequests:
     async def _settled_covers(self, timelines: list[str]) -> object:
         return pool_objects.to_json(await self.archivers.settled_covers(set(timelines)))
 
-    async def _stored_covers(self, asked: tuple[list[str], int]) -> object:
+    async def _stored_covers(self, asked: list[Any]) -> object:
+        self._note_records(asked[2:])
         return pool_objects.to_json(await self.archivers.stored_covers(set(asked[0]), asked[1]))
 
     async def _probe(self, writes: bool) -> bool:

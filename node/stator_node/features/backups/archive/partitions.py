@@ -5,7 +5,7 @@ Times are timestamps.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple, Protocol
 
 from stator_core.engine.partitions.archive_coverage import Cover
@@ -57,6 +57,9 @@ class Progress(NamedTuple):
 
 class Partitions(Protocol):
     """All tables' partitions: `local.py` in one process, and `cluster.py` in a cluster."""
+
+    # Tells how far the pool's stored records are complete, or 0. The bundles repeat it.
+    records_until: Callable[[], int]
 
     def known_owner(self) -> str:
         """Return the owner that the storage nodes remember, or an empty string."""

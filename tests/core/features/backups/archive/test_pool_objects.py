@@ -4,7 +4,7 @@ import pytest
 
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive import pool_objects
-from stator_core.features.backups.archive.pool_objects import PoolRecord
+from stator_core.features.backups.archive.pool_objects import Changed, PoolRecord
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.table import KeyAttribute, KeySchema, Table
 
@@ -35,6 +35,16 @@ def test_a_record_has_its_tables_with_their_timelines():
     record = PoolRecord("ab", 7, (table.changed(recovery_days=3),))
 
     assert pool_objects.read_record("ab", 7, pool_objects.encode_record(record)) == record
+
+
+def test_the_times_of_a_record_s_changes_and_the_cover_of_all_records_have_golden_forms():
+    record = PoolRecord("ab", 32, (), changed=Changed(16, 31))
+    stored = pool_objects.encode_record(record)
+
+    assert b'"changed":["10","1f"]' in stored
+    assert pool_objects.read_record("ab", 32, stored) == record
+    assert pool_objects.records_covers("ab", 9) == {"ab/records": [Cover(0, 2**64, 0, 9, 9)]}
+    assert pool_objects.records_covers("ab", 0) == {}
 
 
 def test_no_object_stands_in_for_another_and_no_damage_passes():

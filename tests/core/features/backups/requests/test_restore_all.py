@@ -59,3 +59,16 @@ def test_a_replica_stays_incomplete_and_gets_no_time_to_live_that_had_ended():
     table = restore_all.with_settings(MUSIC, source, 3.0)
 
     assert (table.replication, table.expires_by, mark_of(table, INCOMPLETE)) == (None, None, mark)
+
+
+def test_a_table_has_its_own_policy_from_the_start_and_its_stream_s_with_a_new_revision():
+    stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+    source = made(table_body() | {"StreamSpecification": stream}, 1, 1000.0)
+    own = ResourcePolicy("own", "1")
+    of_stream = ResourcePolicy("of the stream", "2", source.latest_stream_label)
+    source = source.changed(policies=(of_stream, own), tags=(("a", "b"),))
+
+    new = restore_all.guarded_as(MUSIC, source)
+
+    assert (new.policies, new.tags, new.access_revision) == ((own,), source.tags, 0)
+    assert restore_all.with_settings(new, source, 3000.0).access_revision == 1

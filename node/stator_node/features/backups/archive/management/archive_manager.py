@@ -229,6 +229,10 @@ class ArchiveManager:
         self._points.remove(evidence.point_name)
         self._tidy(timeline)
 
+    def newest_stamp(self) -> int:
+        """Return the greatest timestamp that an archived partition has reported."""
+        return max((each.newest for each in self._works.values()), default=0)
+
     def tables_with_windows(self) -> list[Table]:
         """Return the table of each window of this cluster, including those that have ended."""
         return [each.table for each in self._record.timelines.values() if each.days]

@@ -140,7 +140,8 @@ class Compaction:
         archive, owner = self._shared.archive, self._shared.record.owner
         self._covers = None  # A request that fails may have been done.
         if covers:
-            content = pool_objects.encode_watermark(owner, covers)
+            of_records = pool_objects.records_covers(owner, self._shared.partitions.records_until())
+            content = pool_objects.encode_watermark(owner, covers | of_records)
             await archive.put(pool_objects.watermark_name(owner), content)
         elif stored:
             name = pool_objects.watermark_name(owner)

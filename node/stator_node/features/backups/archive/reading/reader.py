@@ -22,7 +22,7 @@ from typing import IO, TypeVar
 from stator_core.clock import stamp_at
 from stator_core.engine.full_disk import RESERVE_BYTES_MAX, SPARED_MEBIBYTES
 from stator_core.engine.partitions.archive_coverage import ALL_HASHES, Cover, Hashes, Reach
-from stator_core.features.backups.archive import objects, retention, unsure_times
+from stator_core.features.backups.archive import objects, pool_objects, retention, unsure_times
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline, Window
 from stator_core.features.backups.archive.unsure_times import Spans, SureUntil
 from stator_core.model.formats.change_format import Change, ChangeFlag, partition_of, stamp_of
@@ -131,6 +131,12 @@ class Reader:
             if until >= ended and watermark >= max(began, timeline.earliest):
                 return timeline.window_until(watermark), max(each.until for each in walk.covers)
         return None, 0
+
+    async def records_until(self, owner: str) -> int:
+        """Return how far a pool's stored records are complete, or 0 if the store does not say."""
+        walk = Walk(self._known, pool_objects.records_line(owner), 0, Reach(0, retention.FOREVER))
+        await walk.run(by_watermarks=True)
+        return walk.reached().until
 
     async def whole_at(self, moment: Moment) -> int:
         """Check that the store has all changes of a moment. Return the last timestamp needed."""

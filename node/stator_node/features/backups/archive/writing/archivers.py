@@ -125,6 +125,10 @@ class Archivers:
                 reports.append(each.progress(request, is_too_large=each.waiting_bytes == too_large))
         return reports
 
+    def follow_records(self, records_until: Callable[[], int]) -> None:
+        """Have each bundle say how far the pool's records are complete."""
+        self._writer.records_until = records_until
+
     def is_about_to_write(self) -> bool:
         return any(each.has_work() for each in self._led())
 

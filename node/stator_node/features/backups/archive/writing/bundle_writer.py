@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 import orjson
 
-from stator_core.features.backups.archive import bundles, objects
+from stator_core.features.backups.archive import bundles, objects, pool_objects
 from stator_core.features.backups.archive.bundles import Bundle, Part
 from stator_core.features.backups.archive.schedule import BUNDLE_BYTES
 from stator_core.model.formats import item_format
@@ -71,6 +71,7 @@ class BundleWriter:
         self, archive: Objects, store: ItemStore, save: Save, timelines: Callable[[], Iterable[str]]
     ) -> None:
         self.is_checked = False
+        self.records_until: Callable[[], int] = int  # Every bundle repeats it.
         self._archive = archive
         self._store = store
         self._save = save
@@ -151,6 +152,8 @@ class BundleWriter:
             size += sum(len(value) for _, value in each.part.records) if each.part else 0
             taken.append(each)
         parts = [*(each.part for each in taken if each.part), *covers.values()]
+        of_records = pool_objects.records_covers(self._position.owner, self.records_until())
+        parts += [Part(name, each) for name, its in of_records.items() for each in its]
         has_changes = any(each.has_changes for each in taken)
         while not await self._create(parts, has_changes=has_changes):
             pass

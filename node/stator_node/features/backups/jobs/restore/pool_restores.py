@@ -19,7 +19,7 @@ from stator_core.features.backups.archive.pool_objects import PoolRecord
 from stator_core.features.backups.archive.pool_plan import PoolPlan, TablePlan, seconds_of
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import overrides, restore_all
-from stator_core.features.backups.requests.members import in_milliseconds, shown_time
+from stator_core.features.backups.requests.members import shown_time
 from stator_core.features.backups.requests.restore_all import RestoreAll
 from stator_core.json_types import Members
 from stator_core.limits import TABLES_MAX
@@ -101,7 +101,8 @@ class PoolRestores:
             return None
         job, seconds = its[-1], request.seconds
         instant = seconds_of(job.facts["instant"])
-        is_same = seconds is None or in_milliseconds(seconds) == in_milliseconds(instant)
+        same = pool_plan.stamp_of(instant), job.facts["asked"]
+        is_same = seconds is None or pool_plan.stamp_of(seconds) in same
         made = {each.facts["table_id"] for each in self._children(job)}
         if job.ended is not None and made.isdisjoint(
             each.table_id for each in self._context.catalog.tables.values()

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
+from contextlib import suppress
 from typing import NamedTuple, TypeVar
 
 from stator_core.errors import ValidationException
@@ -52,7 +53,8 @@ class PoolSources:
                 when = "" if asked is None else f" as of {shown_time(pool_plan.seconds_of(asked))}"
                 raise ValidationException(f"The archive has nothing of the pool {owner}{when}")
             windows = await self._windows(record, timelines, asked)
-            plan = pool_plan.plan(record, windows, backups, asked)
+            holds_until = await self._holds_until(record)
+            plan = pool_plan.plan(record, windows, backups, asked, holds_until)
             moments = [Moment(each.timeline, each.stamp) for each in plan.tables if each.timeline]
             await _each(self._reader.check, moments)
         except NotRestorable as error:
@@ -83,8 +85,36 @@ class PoolSources:
         return pool_objects.read_record(owner, stamp, stored)
 
     async def _at(self, owner: str, asked: int | None) -> int:
+        """Return the timestamp of the record in force at `asked` (None: the newest), or else 0."""
+        stamps = await self._stamps(owner)
+        if asked is not None and (later := await self._first_after(owner, stamps, asked)):
+            if pool_plan.is_in_force(later, asked):
+                return later.stamp
+        return pool_plan.record_at(stamps, asked)
+
+    async def _holds_until(self, record: PoolRecord) -> int | None:
+        """Return how far a record is known to be complete, or None if the archive does not say.
+
+        The records are listed last, because the pool may be running, and its cover speaks of all.
+        """
+        if not record.stamp:
+            return None
+        owner = record.owner
+        covered = await self._reader.records_until(owner)
+        if (stamps := await self._stamps(owner))[-1:] == [record.stamp]:
+            return covered or None
+        later = await self._first_after(owner, stamps, record.stamp)
+        return later.changed.first - 1 if later and later.changed else None
+
+    async def _stamps(self, owner: str) -> list[int]:
         listed = await self._archive.listed(pool_objects.records_of(owner))
-        return pool_plan.record_at(pool_objects.stamps_in(each.name for each in listed), asked)
+        return pool_objects.stamps_in(each.name for each in listed)
+
+    async def _first_after(self, owner: str, stamps: list[int], stamp: int) -> PoolRecord | None:
+        if later := next((each for each in stamps if each > stamp), None):
+            with suppress(NotRestorable):  # An earlier time is the way past a damaged record.
+                return await self._record(owner, later)
+        return None
 
     async def _chosen(self, named: str | None) -> str:
         self._manager.check_found()

@@ -2,7 +2,12 @@
 
 import asyncio
 
-from stator_node.engine.object_store.bucket import KeyMissing
+import pytest
+
+from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
+from support import virtual_hosts
+from support.access.access_policies import deny, document
+from support.backups.archived_node import hours_pass
 from support.backups.archived_pool import ArchivedPool, in_virtual_time
 
 
@@ -55,3 +60,110 @@ async def test_whichever_object_lacks_its_key_is_named():
         pool.archive.before = lacks_key
         assert f"{part} needs the key 1f" in await pool.refusal("StatorRestoreAll")
     assert pool.tables == {}
+
+
+DENYING = document(deny("dynamodb:Scan", Principal="*"))
+
+
+async def guarded_and_written(old, by):
+    """Deny something just after a record was stored, and then write an item."""
+    await asyncio.sleep(20)
+    old.iam("CreateUser", UserName="teller")
+    count = len(old.names("records/"))
+    while len(old.names("records/")) == count:  # noqa: ASYNC110  # Nothing announces it.
+        await asyncio.sleep(0.01)
+    await old.put("Ann", "open")
+    await asyncio.sleep(0.1)
+    if by == "table":
+        await old.call("PutResourcePolicy", ResourceArn=old.tables["Ann"].arn, Policy=DENYING)
+    else:
+        old.iam("DeleteUser", UserName="teller")
+    await asyncio.sleep(0.1)
+    await old.put("Ann", "secret")
+    await asyncio.sleep(0.1)
+
+
+def is_guarded(pool):
+    return bool(pool.tables["Ann"].policies) or not pool.users
+
+
+async def without_records(verb, name):
+    if verb == "put" and name.startswith("records/"):
+        raise StoreFailed("the store does not answer")
+
+
+@pytest.mark.parametrize("by", ["table", "account"])
+@virtual_hosts.in_virtual_time
+async def test_the_latest_items_are_none_that_an_unarchived_change_would_guard(by):
+    await guarded_and_written(old := await ArchivedPool().make("Ann"), by)
+    await old.call("DescribeContinuousBackups", TableName="Ann")  # The store has the items now.
+    pool = await old.lose(after=0)
+
+    assert (await pool.restore_all())["Warnings"] == []
+    assert (await pool.keys("Ann"), is_guarded(pool)) == (["first", "open"], False)
+
+
+@pytest.mark.parametrize("by", ["table", "account"])
+@virtual_hosts.in_virtual_time
+async def test_a_time_has_the_changes_before_it_that_were_archived_after_it(by):
+    await guarded_and_written(old := await ArchivedPool().make("Ann"), by)
+    then = old.now()
+    pool = await old.lose()
+
+    assert (await pool.restore_all(RestoreDateTime=then))["Warnings"] == []
+    assert (await pool.keys("Ann"), is_guarded(pool)) == (["first", "open", "secret"], True)
+
+
+@virtual_hosts.in_virtual_time
+async def test_a_time_amid_the_changes_of_one_record_is_put_back_before_them():
+    await guarded_and_written(old := await ArchivedPool().make("Ann"), "table")
+    then = old.now()
+    await asyncio.sleep(0.1)
+    old.iam("CreateUser", UserName="intruder")
+    pool = await old.lose()
+
+    (warning,) = (await pool.restore_all(RestoreDateTime=then))["Warnings"]
+    assert "the items are as of the first" in warning
+    assert (await pool.keys("Ann"), pool.users) == (["first", "open"], ["teller"])
+    assert (await pool.restore_all("again", RestoreDateTime=then))["Status"] == "COMPLETED"
+
+
+@virtual_hosts.in_virtual_time
+async def test_a_change_that_a_crash_kept_from_the_archive_is_not_passed_by_a_time():
+    await guarded_and_written(old := await ArchivedPool().make("Ann"), "table")
+    then = old.now()
+    await asyncio.sleep(0.1)
+    await old.restart()
+    pool = await old.lose()
+
+    assert (await pool.restore_all(RestoreDateTime=then))["Warnings"]
+    assert (await pool.keys("Ann"), is_guarded(pool)) == (["first"], False)
+
+
+@virtual_hosts.in_virtual_time
+async def test_a_restart_and_hours_at_rest_put_no_instant_back():
+    await guarded_and_written(old := await ArchivedPool().make("Ann"), "table")
+    await asyncio.sleep(8)
+    then = old.now()
+    await asyncio.sleep(1)
+    await old.restart()
+    await hours_pass(2)
+    pool = await old.lose()
+
+    at_time, latest = [await pool.ask(DryRun=True, **it) for it in ({"RestoreDateTime": then}, {})]
+    assert at_time["Warnings"] == latest["Warnings"] == []
+    assert at_time["RestoreDateTime"] == pytest.approx(then, abs=0.002)
+    assert latest["RestoreDateTime"] > then + 3000
+
+
+@virtual_hosts.in_virtual_time
+async def test_settings_that_are_over_a_minute_behind_are_named_and_cost_no_items():
+    await guarded_and_written(old := await ArchivedPool().make("Ann"), "table")
+    old.archive.before = without_records
+    await asyncio.sleep(90)
+    await old.put("Ann", "late")
+    pool = await old.lose()
+
+    (warning,) = (await pool.restore_all())["Warnings"]
+    assert "first of all those that took access away" in warning
+    assert await pool.keys("Ann") == ["first", "late", "open", "secret"]
