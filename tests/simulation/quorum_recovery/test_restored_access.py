@@ -5,17 +5,16 @@ import random
 
 import pytest
 
+from simulation.deleted_tables.keeping_pool import follow
 from simulation.product.judge.test_rewound import Plain
 from simulation.product.steps import access, backups, lost_regions, tables
-from simulation.quorum_recovery import test_reconciliation
 
 pytestmark = pytest.mark.long
-follow = test_reconciliation.follow
 
 
-def test_a_denied_user_cannot_delete_the_policy_of_a_table_that_is_being_restored(follow):
+def test_a_denied_user_cannot_delete_the_policy_of_a_table_that_is_being_restored(tmp_path):
     async def slowly(verb, name):
-        await asyncio.sleep(2 if verb == "get" and "/slices/" in name else 0)
+        await asyncio.sleep(1.5 if verb == "get" and "/slices/" in name else 0)
 
     async def story(pool):
         await tables.create_table(scene := Plain(pool, random.Random(1)))
@@ -28,16 +27,18 @@ def test_a_denied_user_cannot_delete_the_policy_of_a_table_that_is_being_restore
 
         assert pool.counts["Deny restored"] == 1
 
-    follow(story, 3)
+    follow(story, tmp_path, 3)
 
 
-def test_a_deny_is_not_lost_in_silence_by_a_supervisor_without_the_object_store(follow):
+def test_a_deny_is_not_lost_in_silence_by_a_supervisor_without_the_object_store(tmp_path):
     async def story(pool):
         await tables.create_table(scene := Plain(pool, random.Random(1)))
         async with backups.with_recovery(scene, copy := pool.focus):
-            await asyncio.sleep(8)
-            pool.region.outside.without_store += pool.region.processes("supervisor")
-            await access.deny(scene)
+            async with copy.table.changing["policy"]:  # The user is archived, and the Deny is not.
+                denying = pool.start(access.deny(scene))
+                await asyncio.sleep(4)
+                pool.region.outside.without_store += pool.region.processes("supervisor")
+            await denying
             await asyncio.sleep(2)
             await copy.call("DescribeContinuousBackups")
         denied_at = copy.denial.made_at
@@ -46,6 +47,6 @@ def test_a_deny_is_not_lost_in_silence_by_a_supervisor_without_the_object_store(
 
         shown = await pool.client.call(pool.regions[0], "StatorRestoreAll", ClientToken="all")
         instant = shown["Restore"]["RestoreDateTime"] - lost_regions.EPOCH_SECONDS
-        assert denied_at - 1 < instant <= denied_at
+        assert instant == pytest.approx(denied_at, abs=0.5)
 
-    follow(story, 3)
+    follow(story, tmp_path, 3)

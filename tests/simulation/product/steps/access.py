@@ -16,7 +16,7 @@ from stator_node.api.access_key_forms import AccessKey
 # In this time a gateway that reaches a working supervisor must learn of a Deny.
 DENY_SECONDS = 5
 ACCOUNT_SECONDS = 1.5  # By then a gateway usually knows the restored users.
-LIFT_SECONDS, LIFTS_MAX = 0.05, 200
+LIFT_SECONDS, LIFTS_MAX = 0.02, 200
 # A node that is simply gone does not excuse a late Deny. A network or a disk that misbehaves does.
 CLEAN_FAULTS = (
     "lose_majority",

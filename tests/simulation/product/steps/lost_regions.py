@@ -158,14 +158,14 @@ async def _restore_pool(scene, lost, region, served):
     promised = {name: it.restorable_until for name, it in served.items() if it.restorable_until > 0}
     owners = region.earlier_owners - lost.earlier_owners
     body = {"Owner": min(owners, default="0" * 32)} if lost.earlier_owners else {}
-    has_ended = asyncio.Event()
-    for each in served.values():
-        scene.run.start(access.try_to_lift(region, each, has_ended))
+    has_ended, untried = asyncio.Event(), [*served.values()]
     try:
         while True:
             answer = await scene.client.call(region, "StatorRestoreAll", ClientToken="all", **body)
             if (shown := answer["Restore"])["Status"] != "IN_PROGRESS":
                 break
+            while untried:
+                scene.run.start(access.try_to_lift(region, untried.pop(), has_ended))
             await scene.client.wait(f"the pool's restore does not end: {shown}")
     except Refused as error:
         shown = {"Status": str(error), "Tables": []}
