@@ -74,10 +74,10 @@ async def replicate(scene, source, region, meanwhile=None):
         if copy in table.copies and not source.is_lost:
             table.copies.remove(copy)
         raise
-    await _until_filled(scene, source, copy)
+    await _until_filled(scene, source, copy, meanwhile)
 
 
-async def _until_filled(scene, source, copy):
+async def _until_filled(scene, source, copy, meanwhile=None):
     table, region = copy.table, copy.region
     try:
         await until_joined(scene, copy, meanwhile)
