@@ -146,7 +146,7 @@ class Run:
         """g2 writes and g1 reads. With one link cut at most, indexes and transactions go on."""
         is_one_cut = self._whole_links() >= 2
         tasks = [self.bank.start("g2", self._write_on(key)) for key in self.keys]
-        tasks.append(self.bank.start("g1", self._read_on(with_index=is_one_cut)))
+        tasks.append(self.bank.start("g1", self.read_on(with_index=is_one_cut)))
         if is_one_cut:
             self.bank.admit({"g1": [TRANSFERS]})
         self.cluster.run(BUSY_SECONDS)
@@ -160,9 +160,10 @@ class Run:
             self.world.nodes["g1"].down_for(0.1)  # It may leave locks behind.
             self.bank.need(self.bank._what_is_left, 4.0)
 
-    async def write(self, gateway: str, key: Key) -> None:
+    async def write(self, gateway: str, key: Key, padding: str = "") -> None:
         times = self.written[key]
         item = {**key.attributes, "value": {"S": key.pk}, "number": {"N": str(len(times))}}
+        item |= {"padding": {"S": padding}} if padding else {}
         await self._insist(gateway, "PutItem", {"Item": item})
         times.append(self.now)
         self.counts["writes"] += 1
@@ -190,7 +191,7 @@ class Run:
                 raise PromiseBroken(f"{key.pk} takes no write") from None
             await asyncio.sleep(ROUND_SECONDS)
 
-    async def _read_on(self, *, with_index: bool) -> None:
+    async def read_on(self, *, with_index: bool) -> None:
         while True:
             await asyncio.sleep(ROUND_SECONDS)
             began = self.now

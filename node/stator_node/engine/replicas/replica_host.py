@@ -67,6 +67,7 @@ Arguments = TypeVarTuple("Arguments")
 TOO_LARGE_RETRY_MILLISECONDS: Final = 3_000  # Each try reads and encodes the entry again.
 CATCH_UP_SECONDS: Final = 0.5  # A follower may learn of a commit only by the next heartbeat.
 CATCH_UP_LOOKS: Final = 25
+LATE_MILLISECONDS: Final = 500  # by which a PONG may overtake an append that counts as recent
 APPLIED_AT_ONCE: Final = 48  # Behind this many writes in a batch, the partitions of indexes wait.
 FROM_LEADERS = AppendEntries | Heartbeat | InstallSnapshot
 REPLICA_FAULTS: Final = ReplicaDamaged, EntryRefused, StorageFailed
@@ -382,7 +383,11 @@ class ReplicaHost(Host):
                     hosted.step(decoded)
             except REPLICA_FAULTS as fault:
                 self._handle(hosted, fault)
-            if type(decoded) is Quiesce and not self.links.is_up(node_id):
+            if type(decoded) is AppendEntries:
+                link = self.links.route(node_id)
+                if link is not None and decoded.send_time + LATE_MILLISECONDS < link.peer_clock:
+                    hosted.raft.doubt()  # Raft would take its commit index for the present one.
+            elif type(decoded) is Quiesce and not self.links.is_up(node_id):
                 hosted.raft.wake(self.now())  # The link is down already, so no event will wake it.
         elif isinstance(decoded, FROM_LEADERS):
             if evidence := replica_replaced(partition_id, hosted.replica_id, decoded.receiver):

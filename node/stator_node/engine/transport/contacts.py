@@ -3,6 +3,10 @@
 A node calls on the connections that it has made, and only responds on those of its peers. So
 a link that is up shows only one direction. `Contacts` combines links and server: it calls back when
 either direction is lost or made, and knows when both last worked (`replicas/peer_contact.py`).
+
+A connection that is never silent may still be far behind, if more is sent than it carries. A peer's
+PINGs wait in the same queue as its Raft messages, and its PONGs do not. Both carry its clock, so
+their difference shows how far behind that queue is.
 """
 
 from __future__ import annotations
@@ -12,7 +16,7 @@ from collections.abc import Callable
 
 from stator_node import periodic
 from stator_node.engine.transport.frame_format import Hello
-from stator_node.engine.transport.links import Links
+from stator_node.engine.transport.links import Link, Links
 from stator_node.engine.transport.server import SWEEP_SECONDS, FrameServer
 
 # A peer sends a PING at least every second. This limit is longer than a link's own for silence.
@@ -71,7 +75,7 @@ class Contacts:
         before, self.heard = self.heard, heard
         self._confirmed |= self._seen
         self._seen = {
-            node_id: min(link.answered_at, now - (silences[node_id] + 1) * SWEEP_SECONDS)
+            node_id: min(self._arrived_until(link), now - (silences[node_id] + 1) * SWEEP_SECONDS)
             for node_id in heard
             if (link := self._links.route(node_id)) is not None
         }
@@ -79,6 +83,11 @@ class Contacts:
             self.on_lost(node_id, "it does not call this node")
         for node_id in sorted(heard - before):
             self.on_made(node_id, False)
+
+    def _arrived_until(self, link: Link) -> float:
+        """Return a time at which the node answered, and before which all it sent has arrived."""
+        pinged_at = self._server.pinged_at.get(link.node_id, link.peer_clock)
+        return link.answered_at - max(0, link.peer_clock - pinged_at) / 1000
 
     def _greeted(self, hello: Hello) -> None:
         self._links.wake(hello)

@@ -11,6 +11,7 @@ it).
     REFUSED   JSON: reason
     PING      sender's monotonic milliseconds u64 | nothing, ASKS_TIME, or ASKS_RELAY and a node id
     PONG      the PING's payload | a node's time, if asked (`agreed_clock.py`); none up to 0.2.0
+              | with that time, the node's monotonic milliseconds u64; none up to 0.4.0
     RAFT      partition_id u64 | message, or a batch of them (`raft_message_format.py`)
     REQUEST   request_id u64 | partition_id u64 | flags u8 | operation u8 | body
     ANSWER    request_id u64 | status u8 | body
@@ -48,6 +49,7 @@ ANSWER_HEADER: Final = Struct(">QB")
 PARTITION_HEADER: Final = Struct(">Q")
 CLOCK: Final = Struct(">Q")
 ASKS_TIME: Final = b"t"
+PONG_CLOCK_AT: Final[int] = CLOCK.size + len(ASKS_TIME) + 16  # behind the node's time
 # Such a PING gets a PONG only if its receiver reaches that node. Up to 0.4.0, it always gets one.
 ASKS_RELAY: Final = b"r"
 # Bound once: a method of an imported name is bound again at every call.

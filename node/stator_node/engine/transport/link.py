@@ -29,6 +29,7 @@ from stator_node.engine.transport.frame_format import (
     ASKS_TIME,
     CLOCK,
     NO_HISTORY,
+    PONG_CLOCK_AT,
     RAFT,
     REQUEST,
     FrameRefused,
@@ -126,6 +127,7 @@ class Link:
         self.has_failed = False  # a connection has ended, or was not made
         self.peer: Hello | None = None  # the other side's latest HELLO
         self.answered_at = -math.inf  # when the latest PING was sent that has been answered
+        self.peer_clock = 0  # the other side's monotonic milliseconds at that answer; 0 if untold
         self.pings = Pings()
         self.refused: str | None = None  # the other side's last refusal
         self.links = links
@@ -286,7 +288,7 @@ class Link:
     def greeted(self, peer: Hello) -> None:
         """Mark the link as up, because the other side's HELLO has arrived."""
         self.is_up, self.peer = True, peer
-        self.refused = None
+        self.refused, self.peer_clock = None, 0
         if self.links.on_time is not None:  # A process that starts waits for the time.
             self._ping(self.links.clock.monotonic())
         if self.via is None:
@@ -340,6 +342,8 @@ class Link:
         if said.startswith(ASKS_RELAY):
             self.links.begin_detour(said[len(ASKS_RELAY) :].decode(errors="replace"), self)
         elif self.links.on_time is not None:
+            if len(payload) >= PONG_CLOCK_AT + CLOCK.size:
+                self.peer_clock = CLOCK.unpack_from(payload, PONG_CLOCK_AT)[0]
             self.links.on_time(self.node_id, self.answered_at, said[len(ASKS_TIME) :])
 
     def _settle(self, number: int, status: Status, body: bytes) -> None:

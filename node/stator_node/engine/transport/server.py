@@ -180,6 +180,8 @@ class FrameServer:
         # Called with a sender's HELLO when its connection is accepted, and when it ends.
         self.on_greeted: Callable[[Hello], None] = lambda _: None
         self.on_left: Callable[[Hello], None] = lambda _: None
+        # By node: its monotonic milliseconds in its latest PING. All that it sent before is here.
+        self.pinged_at: dict[str, int] = {}
         self.on_slow: OnSlow = lambda *_: None
         self.tell_time: Callable[[], bytes] = bytes
         if tls is not None:
@@ -345,7 +347,12 @@ class FrameServer:
     def answer_ping(self, connection: FrameConnection, payload: bytes) -> None:
         question = payload[CLOCK.size :]
         if question == ASKS_TIME:
+            sender = self._connections.get(connection)
+            if sender is not None and sender.role == "node":
+                self.pinged_at[sender.sender_id] = CLOCK.unpack_from(payload)[0]
             payload += self.tell_time()
+            if self._relays_by is not None:
+                payload += CLOCK.pack(int(self._relays_by.clock.monotonic() * 1000))
         elif question.startswith(ASKS_RELAY) and self._relays_by is not None:
             node_id = question[len(ASKS_RELAY) :].decode(errors="replace")
             if relayed_link(self._relays_by, node_id) is None:

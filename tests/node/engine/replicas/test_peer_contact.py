@@ -13,7 +13,8 @@ from simulation.cluster_world import CONSOLE
 from simulation.gray_failures import link_run
 from simulation.gray_failures.link_run import Run
 from simulation.workloads import SPREAD, STREAMED, execute
-from stator_core.raft.messages import Quiesce
+from stator_core.model.formats import raft_message_format
+from stator_core.raft.messages import AppendEntries, Quiesce
 from stator_core.raft.state import LONG_AGO
 from stator_node.engine.replicas.peer_contact import PeerContact
 from support.engine.lone_pod import STATE, on_lone_pod
@@ -123,6 +124,19 @@ async def test_a_quiet_leader_is_current_by_its_contacts_unless_it_is_frozen(pod
     now += 5_000
 
     assert contact.age_of(hosted) >= 5_000, "its neighbour may have taken it over"
+
+
+@pytest.mark.parametrize("peer_clock, is_current", [(0, True), (1_400, True), (1_600, False)])
+@on_lone_pod
+async def test_an_append_that_a_pong_has_overtaken_proves_nothing(pod, peer_clock, is_current):
+    raft, links = pod.hosted.raft, pod.host.links
+    links.route = {"n3": SimpleNamespace(peer_clock=peer_clock)}.get
+    last = raft.last_index
+    append = AppendEntries(3, 1, raft.term + 1, last, raft.term, [], last, send_time=1_000)
+
+    pod.host.raft_received(SimpleNamespace(sender_id="n3"), 1, raft_message_format.encode(append))
+
+    assert (raft.current_at(pod.host.now()) != LONG_AGO) is is_current
 
 
 @on_lone_pod
