@@ -254,6 +254,7 @@ class TableRules:
         Newer, healthy partitions must hold all its hashes. If its own group lives on and has
         removed it, that is enough. Otherwise the group was merged into a neighbour, whose replica
         on the same node still needs the data when it reaches the merge in its log.
+        Without such a replica the leftover must go, because it would refuse others' snapshots.
         """
         old = report.descriptor
         if self.view.state_of(report.node_id) is NodeState.SUSPECT:
@@ -272,7 +273,7 @@ class TableRules:
             if partition is None or not is_old:
                 return "nothing newer holds all of its hashes"
             if descriptor.replica_on(report.node_id) is not None:
-                if is_own_group or not was_removed:
+                if is_own_group or (not was_removed and self._has_left_neighbour(report)):
                     return "its node is a member of what holds its hashes now"
             if not self.view.has_good_majority(partition):
                 return "too few good copies of its hashes"
@@ -283,6 +284,16 @@ class TableRules:
             for action in (*(f.action for f in self.view.in_flight), *self.ledger.actions)
         )
         return "its node is about to get a replica of its table" if arriving else ""
+
+    def _has_left_neighbour(self, report: ReplicaReport) -> bool:
+        """Return whether a replica on the same node reaches up to this one's first key."""
+        old = report.descriptor
+        return any(
+            each.descriptor.range.low < old.range.low <= each.descriptor.range.high
+            for each in self.view.reports
+            if each.node_id == report.node_id
+            and each.descriptor.table_identifier == old.table_identifier
+        )
 
     # -------------------------------------------------------------------------------------- nodes
 

@@ -264,6 +264,21 @@ def test_what_missed_a_split_and_was_removed_goes_though_its_node_holds_the_chil
     assert DeleteStray(1, 1, "c1", 3) in planned(world)
 
 
+def test_what_missed_a_split_and_its_merge_goes_so_that_the_child_can_arrive() -> None:
+    world = PlannedCluster({**THREE, "c2": "c"})
+    (group,) = world.table("a1 b1 c1")
+    left, before = split(group.descriptor, 2**63, 2)
+    middle, child = split(before, 3 * 2**62, 3)
+    world.groups[3] = replace(group, descriptor=child, applied=dict(group.applied))
+    world.tell_members(world.groups[3])
+    group.descriptor = merge(without(left, 3), without(middle, 3))
+    world.machines["c1"].held = {1: (3, left), 2: (3, before)}
+    assert DeleteStray(2, 1, "c1", 3) not in planned(world), "its left neighbour may take it over"
+
+    world.machines["c1"].held = {2: (3, before)}
+    assert DeleteStray(2, 1, "c1", 3) in planned(world)
+
+
 def test_a_draining_node_leaves_only_when_it_holds_nothing() -> None:
     world = PlannedCluster(THREE)
     world.table("a1 b1 c1")
