@@ -152,6 +152,7 @@ def _unless_lost(what, region, is_excused):
 
 async def _finished(scene, region, describe, member, is_excused=lambda _: False, **arn):
     """Wait for a job, and return its description. Raises Refused if its failure is excused."""
+    began = scene.run.now
     with must_end_well(region, is_excused):
         while True:
             (shown,) = (await scene.client.call(region, describe, **arn)).values()
@@ -160,7 +161,16 @@ async def _finished(scene, region, describe, member, is_excused=lambda _: False,
                 return shown
             if status in ("FAILED", "CANCELLED", "DELETED"):
                 raise Refused(str(shown))
+            if "BackupArn" in arn and _recoveries_since(region, began):
+                await _check_backup(scene, region, arn["BackupArn"])
             await scene.client.wait(f"{member} is {status}")
+
+
+async def _check_backup(scene, region, arn):
+    """A recovery may lose changes that a backup waits for. The backup then stays CREATING."""
+    for each in (await scene.client.call(region, "StatorDescribeArchive"))["FailedBackups"]:
+        if each["BackupArn"] == arn and "without a gap" in each["Message"]:
+            raise Refused(f"the backup has failed in a quorum recovery: {each}")
 
 
 @operation(causes=(*tables.CHANGE, "upload"), weight=1.5)
