@@ -53,6 +53,14 @@ def test_nodes_become_ready_although_a_table_was_deleted_after_its_key():
 
 
 @pytest.mark.long
+def test_a_table_whose_key_is_destroyed_gets_no_replica():
+    outcome = simulate(Plan(1, (1, 1), ("encryption",), {}, (Step("destroy_key", 7299),)))
+
+    assert outcome.failure == ""
+    assert outcome.counts["replica asked for without a key"]
+
+
+@pytest.mark.long
 def test_a_window_that_has_begun_to_move_is_exact_in_its_oldest_second():
     outcome = simulate(Plan(1, (1,), (), {}, (Step("switch_recovery", 1),)))
 

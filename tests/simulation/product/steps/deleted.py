@@ -4,15 +4,17 @@ import asyncio
 import contextlib
 from math import inf
 
-from simulation.product.client import Refused
+from simulation.product.client import Failed, Refused
 from simulation.product.judge import active_indexes, rewound
 from simulation.product.ledger import Copy, Kept, Period
 from simulation.product.steps import access, backups, tables
 from simulation.product.steps.kinds import fault, operation
+from simulation.product.steps.regions import updates
 from simulation.product.workload import Request
 from simulation.promise import PromiseBroken
 
 WRAPPING_SECONDS = 2.5  # until a new table's data keys depend on its own key
+CLOSING_SECONDS = 12  # for a table to be closed once its key is gone
 STALL_SECONDS = 10  # longer than a restart and the end of a stream take
 
 
@@ -136,6 +138,23 @@ async def _create_under(scene, region, key):
     return copy
 
 
+async def _ask_for_replica(run, copy):
+    """The holders of a closed table still have its data keys, but give no Region its items."""
+    others, began = [it for it in run.regions if it is not copy.region], run.now
+    while others and run.now < began + CLOSING_SECONDS:
+        await asyncio.sleep(1)
+        with contextlib.suppress(Failed):
+            body = {"TableName": copy.table.name}
+            shown = await run.client.once(copy.region, "DescribeTable", body)
+            if not run.is_calm_since(began, but=("destroy_key",)):
+                return
+            if "INACCESSIBLE" in shown["Table"]["TableStatus"]:
+                body["ReplicaUpdates"] = updates("Create", others.pop())
+                run.counts["replica asked for without a key"] += 1
+                await run.client.once(copy.region, "UpdateTable", body)
+                raise PromiseBroken(f"a table without its key gets a replica: {copy}")
+
+
 @fault("encryption", causes=("restart", "description"), weight=1.5)
 async def destroy_key(scene):
     """A table is deleted before or after its key. Some of its holders start without that key."""
@@ -157,6 +176,8 @@ async def destroy_key(scene):
         region.outside.destroy_key(key)
         region.keyless.append(copy)
         scene.run.begin_harm("destroyed key", table=copy.table.name)
+    if not is_table_first:
+        await _ask_for_replica(scene.run, copy)
     for each in holders if scene.maybe(0.6) else [scene.one_of(holders)]:
         with scene.run.harm("crash", [each]):
             each.crash()

@@ -98,6 +98,7 @@ class RegionsContext:
         self.region = region
         self.endpoints = dict(endpoints)
         self.tables = catalog.tables
+        self.check_key = catalog.check_key
         self.life = lifecycle
         self.replicating = replicating
         self.clock = clock

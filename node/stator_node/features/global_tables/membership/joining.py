@@ -6,6 +6,9 @@ invited Region makes the table, or joins with the one that it has.
 An item's version is the time at which it was stored, so the items of a restored, imported or copied
 table would beat the newer ones of other Regions. Therefore a table joins only if it is empty, or a
 person has asked to merge it. Both Regions check that, since either may run an older version.
+
+A table's data keys stay in memory when its key is disabled, so its partitions could still send the
+items. Therefore such a table neither invites a Region nor accepts an invitation.
 """
 
 from __future__ import annotations
@@ -162,14 +165,32 @@ def _not_ready(region: str) -> Problem:
     )
 
 
+def _key_obstacle(context: RegionsContext, table: Table) -> Problem | None:
+    try:
+        context.check_key(table)
+    except ValidationException:  # Its text has a new id each time, so no status could rest.
+        return Problem(
+            "NotReady",
+            f"KMS key disabled error: the table in {context.region} gets no further replica until "
+            "its key is available again",
+        )
+    return None
+
+
 def invite(
-    context: RegionsContext, agreement: Agreement, region: str, there: TableSummary | None
+    context: RegionsContext,
+    table: Table,
+    agreement: Agreement,
+    region: str,
+    there: TableSummary | None,
 ) -> Member:
-    """Add an invitation of a Region to the agreement, and return the member.
+    """Add an invitation of a Region to the table's agreement, and return the member.
 
     Raises DynamoDBError.
     """
     context.replicating.check_able()
+    if problem := _key_obstacle(context, table):
+        raise ValidationException(problem.message)
     table_id = there.table_id if there else str(machine.new_uuid())
     endpoint, added = context.endpoint(region), int(context.clock.now() * 1000)
     member = Member(new_key(), region, endpoint, table_id, agreement.own, there is None, added)
@@ -252,6 +273,8 @@ def accept(
         raise ValidationException(context.failures[table.table_id].message)
     elif problem := obstacle(likeness, summary_of(table), context.region, merges=merges):
         raise ValidationException(problem.message)
+    elif problem := _key_obstacle(context, table):
+        return problem
     else:
         problem = items_obstacle(summary_with_items(table, found), context.region, merged)
         if problem and not (merges or agreement.is_strong):  # A strong table makes its own check.

@@ -99,7 +99,7 @@ class LegacyOperations:
                 or joining.items_obstacle(there, region)
             ):
                 raise ValidationException(problem.message)
-            joining.invite(context, agreement, region, there)
+            joining.invite(context, table, agreement, region, there)
         now = context.clock.now()
         agreement.put("legacy", agreement.get("legacy") or int(now * 1000), now)
         context.save(table, agreement)

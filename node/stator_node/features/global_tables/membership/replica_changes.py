@@ -107,7 +107,7 @@ class ReplicaChanges:
         agreement = context.agreement(table)
         if there or agreement.in_region(region):
             raise exists_already(name)
-        member = joining.invite(context, agreement, region, None)
+        member = joining.invite(context, table, agreement, region, None)
         joining.propose_copy(context, table, agreement, member)
         settings.override(agreement, member.key, overrides, context.clock.now())
         context.save(table, agreement)
@@ -132,7 +132,7 @@ class ReplicaChanges:
                 raise ValidationException(f"Upgrade {region}: its release merges no former replica")
             if problem := joining.obstacle(settings.likeness_of(table), there, region, merges=True):
                 raise ValidationException(problem.message)
-            member = joining.invite(context, agreement, region, there)
+            member = joining.invite(context, table, agreement, region, there)
         elif table.strong or (member.state, member.table_id) != (State.INVITED, there.table_id):
             raise ValidationException(
                 f"Table {name} already has a replica in {region}. If that is lost, give it up first"

@@ -112,7 +112,7 @@ class GlobalTableSpecs:
         )
         if here.is_ready and (here.members or is_first):
             agreement = context.agreement(table)
-            joining.invite(context, agreement, region, there)
+            joining.invite(context, table, agreement, region, there)
             context.save(table, agreement)
         return None
 

@@ -194,7 +194,7 @@ class StrongChanges:
         own = new_key(), context.region, context.endpoints.get(context.region, "")
         agreement = membership.founded(table, *own, now, State.FILLING)
         for region, there in looks.items():
-            member = joining.invite(context, agreement, region, there)
+            member = joining.invite(context, table, agreement, region, there)
             settings.override(agreement, member.key, asked.regions.get(region, {}), now)
         strong.found(agreement, asked.witness, now)
         context.failures.pop(table.table_id, None)

@@ -11,8 +11,10 @@ from stator_node.features.global_tables.membership.joining import (
     fetch_summary,
     obstacle,
 )
+from support.global_tables.virtual_regions import in_regions, linked, merge, refusal, together, want
 from support.virtual_time import run
 
+STATUS = "StatorDescribeReplication"
 LIKENESS = {"keys": ["pk"], "times to live": None}
 FIT = TableSummary("id", True, "", {}, LIKENESS)
 
@@ -49,3 +51,39 @@ def test_an_unreadable_answer_is_not_taken_for_a_missing_table(looks):
     assert fetched({"Music": None}) is None
     with pytest.raises(RegionUnreachable, match="cannot be read"):
         fetched(looks)
+
+
+@in_regions
+async def test_a_table_whose_key_is_disabled_gets_no_replica(west, east, south):
+    await linked(west)
+    await south.create()
+    west.node.catalog.keys_away = {""}
+
+    group = [{"RegionName": "west"}, {"RegionName": "east"}]
+    assert "KMS key disabled" in await refusal(west.change("Create", "east"))
+    assert "KMS key disabled" in await refusal(
+        west.call("CreateGlobalTable", ReplicationGroup=group)
+    )
+    assert "KMS key disabled" in await refusal(merge(west, south))
+    assert west.table.replication is None
+
+
+@pytest.mark.parametrize("way", ["merge", "objects"])
+@in_regions
+async def test_its_items_reach_an_existing_table_only_when_the_key_is_back(way, west, east):
+    await linked(west)
+    await east.create()
+    west.node.catalog.keys_away = {""}
+
+    if way == "merge":
+        await merge(east, west)
+    else:
+        for each in (west, east):
+            want(each, west, east)
+    await asyncio.sleep(3)
+    assert await east.held() == ""
+    assert "KMS key disabled" in str(await (east if way == "merge" else west).call(STATUS))
+
+    west.node.catalog.keys_away = set()
+    await together(west, east)
+    assert await east.held() == "a"
