@@ -53,11 +53,11 @@ def test_nodes_become_ready_although_a_table_was_deleted_after_its_key():
 
 
 @pytest.mark.long
-def test_a_table_whose_key_is_destroyed_gets_no_replica():
+def test_a_table_whose_key_is_destroyed_gets_no_replica_and_no_recovery():
     outcome = simulate(Plan(1, (1, 1), ("encryption",), {}, (Step("destroy_key", 7299),)))
 
     assert outcome.failure == ""
-    assert outcome.counts["replica asked for without a key"]
+    assert outcome.counts["copy asked for without a key"] == 2
 
 
 @pytest.mark.long

@@ -138,21 +138,25 @@ async def _create_under(scene, region, key):
     return copy
 
 
-async def _ask_for_replica(run, copy):
-    """The holders of a closed table still have its data keys, but give no Region its items."""
-    others, began = [it for it in run.regions if it is not copy.region], run.now
-    while others and run.now < began + CLOSING_SECONDS:
+async def _ask_for_copies(run, copy):
+    """A holder of a closed table may still have its data keys, but must begin no copy of it."""
+    region, named, began = copy.region, {"TableName": copy.table.name}, run.now
+    others = [each for each in run.regions if each is not region]
+    asked = {"UpdateTable": {"ReplicaUpdates": updates("Create", *others[:1])}}
+    if "recovery" not in run.plan.features:
+        wanted = {"PointInTimeRecoveryEnabled": True}
+        asked["UpdateContinuousBackups"] = {"PointInTimeRecoverySpecification": wanted}
+    while asked and run.now < began + CLOSING_SECONDS:
         await asyncio.sleep(1)
         with contextlib.suppress(Failed):
-            body = {"TableName": copy.table.name}
-            shown = await run.client.once(copy.region, "DescribeTable", body)
+            shown = await run.client.once(region, "DescribeTable", named)
             if not run.is_calm_since(began, but=("destroy_key",)):
                 return
             if "INACCESSIBLE" in shown["Table"]["TableStatus"]:
-                body["ReplicaUpdates"] = updates("Create", others.pop())
-                run.counts["replica asked for without a key"] += 1
-                await run.client.once(copy.region, "UpdateTable", body)
-                raise PromiseBroken(f"a table without its key gets a replica: {copy}")
+                name, body = asked.popitem()
+                run.counts["copy asked for without a key"] += 1
+                await run.client.once(region, name, named | body)
+                raise PromiseBroken(f"{name} begins a copy of a table without its key: {copy}")
 
 
 @fault("encryption", causes=("restart", "description"), weight=1.5)
@@ -176,11 +180,11 @@ async def destroy_key(scene):
         region.outside.destroy_key(key)
         region.keyless.append(copy)
         scene.run.begin_harm("destroyed key", table=copy.table.name)
-    if not is_table_first:
-        await _ask_for_replica(scene.run, copy)
     for each in holders if scene.maybe(0.6) else [scene.one_of(holders)]:
         with scene.run.harm("crash", [each]):
             each.crash()
     if not is_table_first:
+        if len(scene.run.regions) > 1:
+            await _ask_for_copies(scene.run, copy)
         scene.run.allow_time()
         await delete(copy)

@@ -232,6 +232,8 @@ class TableBackups:
         name, days = recovery.parse_update(body)
         table = source_table(self._tables, name)
         if days:
+            if not table.recovery_days:  # Its data keys are still in memory, and would give a base.
+                self._context.catalog.check_key(table)
             with self._holding(table):
                 await self._archive_manager.set_recovery(table, days)
             await self._archive_manager.refresh_windows([table])

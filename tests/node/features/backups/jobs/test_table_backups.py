@@ -40,6 +40,18 @@ async def test_a_deletion_waits_for_the_store_through_a_crash_and_keeps_the_last
 
 
 @with_music
+async def test_a_table_whose_key_is_disabled_begins_no_recovery(music):
+    music.process.catalog.keys_away = {""}
+    await music.set_recovery(True)
+    await music.set_recovery(False)
+
+    wanted = {"PointInTimeRecoveryEnabled": True}
+    assert "KMS key disabled" in await music.refusal(
+        "UpdateContinuousBackups", TableName="Music", PointInTimeRecoverySpecification=wanted
+    )
+
+
+@with_music
 async def test_switching_recovery_off_prevents_it_and_frees_the_deletion(music):
     music.archive.before = away
     await music.call("DeleteTable", TableName="Music")
