@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -71,7 +72,9 @@ class Access(Feature):
 
     def control(self, role: ControlRole) -> None:
         parts = role.store, role.life.storage_failed, role.clock, role.settings.account
-        self.account = account = AccountStore(*parts, directory=self.directory)
+        self.account = account = AccountStore(
+            *parts, directory=self.directory, resource_policies=partial(_resource_policies, role)
+        )
         self.directory = account.directory
         role.operations |= account.operations()
         role.requests[OperationCode.ACCOUNT] = account.tell
@@ -119,6 +122,11 @@ class Access(Feature):
             from stator_node.features.access.audit.stage import auditor
 
             role.add_stage("audit", partial(auditor, role, audit))
+
+
+def _resource_policies(role: ControlRole) -> Iterator[tuple[str, str]]:
+    for table in (*role.catalog.tables.values(), *role.catalog.deleted.values()):
+        yield from ((table.name, each.document) for each in table.policies)
 
 
 def _keep_deletions(role: ControlRole) -> None:

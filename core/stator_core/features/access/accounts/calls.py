@@ -32,6 +32,7 @@ class Call:
     """The state of one IAM request.
 
     `noise` is 64 random bytes. `last_use` returns the members of a key's `account_cache.Use`.
+    `resource_policies` returns the policies of tables and streams, each after its table's name.
     `changes`, by kind and name, must be made together; None removes an entity.
     """
 
@@ -41,6 +42,7 @@ class Call:
     now: int
     noise: bytes
     last_use: Callable[[str], Members | None]
+    resource_policies: Callable[[], Iterable[tuple[str, str]]] = tuple
     changes: dict[tuple[str, str], Entity | None] = field(default_factory=dict)
 
     def get(self, kind: type[E], called: str) -> E:

@@ -1,13 +1,15 @@
 """IAM's operations on users, groups and roles themselves: making, changing and deleting them.
 
 Invariant: a trust policy that the API keeps names a principal, not a name. It follows a renaming,
-and does not trust whoever is made under the name of one that was deleted.
+and does not trust whoever is made under the name of one that was deleted. Policies that
+cannot follow a renaming forbid it, if they deny the user something.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 
 from stator_core.features.access.accounts import descriptions, rules, tagging
@@ -24,8 +26,8 @@ from stator_core.features.access.accounts.entities import (
 )
 from stator_core.features.access.accounts.rules import over_quota, refused
 from stator_core.json_types import Members
-from stator_core.model.policies.documents import SIZE_MAX
-from stator_core.model.policies.policy import Kind
+from stator_core.model.policies.documents import SIZE_MAX, parse
+from stator_core.model.policies.policy import Kind, PolicyRefused
 
 
 def create(kind: type[Holder], call: Call, body: Members) -> Members:
@@ -64,7 +66,10 @@ def rename(call: Call, body: Members, holder: User | Group) -> None:
     if isinstance(holder, User):
         for key in keys_of(call, holder):
             call.put(replace(key, user=name))
-        _trust_instead(call, holder, renamed.arn(call.account.number))
+        old_arn, new_arn = (each.arn(call.account.number) for each in (holder, renamed))
+        if new_arn != old_arn:
+            _check_not_denied(call, old_arn)
+        _trust_instead(call, holder, new_arn)
     else:
         for user in _members_of(call, holder):
             call.put(replace(user, groups=(*_groups_but(user, holder.name), name)))
@@ -148,6 +153,28 @@ def _trust(call: Call, document: str) -> str:
                 message = f'Invalid principal in policy: "AWS":"{arn}"'
                 raise refused("MalformedPolicyDocument", message)
     return document
+
+
+def _check_not_denied(call: Call, arn: str) -> None:
+    """Refuse to take an ARN from a user whom a table's policy or a declared role denies by it."""
+    policies = [(f"table {name}", text, Kind.RESOURCE) for name, text in call.resource_policies()]
+    declared = (each for each in call.account.every(Role) if each.is_declared)
+    policies += ((f"role {each.name}", each.trust, Kind.TRUST) for each in declared)
+    for owner, text, kind in policies:
+        if _denies(text, kind, arn):
+            raise refused(
+                "UnmodifiableEntity",
+                f"A policy of {owner} denies {arn}, and would not deny the renamed user. Deny by a "
+                "condition on aws:userid instead, which stays the same.",
+            )
+
+
+def _denies(text: str, kind: Kind, arn: str) -> bool:
+    with suppress(PolicyRefused):  # It then denies everybody, under any name.
+        statements = parse(text, kind, stored=True).statements
+        named = (each.principals for each in statements if not each.allows)
+        return any(each and not each.negated and arn in each.aws for each in named)
+    return False
 
 
 def _trust_instead(call: Call, holder: Holder, instead: str) -> None:

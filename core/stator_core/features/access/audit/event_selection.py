@@ -46,7 +46,7 @@ class EventSelector:
         if not (is_refused and "refusals" in self.kinds):
             if self.kinds <= {"refusals"}:
                 return False
-            if ("reads" if only_reads(operation, body) else "writes") not in self.kinds:
+            if self.kinds.isdisjoint(_kinds_of(operation, body)):
                 return False
         return not self.tables or not self.tables.isdisjoint(tables_of(operation, body))
 
@@ -68,6 +68,14 @@ def table_named(text: Any) -> str | None:
     """Return the table's name from a name, or from the ARN of a table or of one of its parts."""
     match = _TABLE.fullmatch(text) if isinstance(text, str) else None
     return match[1] if match else None
+
+
+def _kinds_of(operation: str, body: Body) -> set[str]:
+    """Return the kinds of a data event. A batch's SELECTs run even if its writes are refused."""
+    reading = (
+        [it.only_reads for it in _statements(operation, body)] if operation in STATEMENTS else []
+    )
+    return {"reads" if each else "writes" for each in reading or [only_reads(operation, body)]}
 
 
 def _statements(operation: str, body: Body) -> list[statements.Seen]:

@@ -7,6 +7,7 @@ administrator, and none keeps them from deleting it.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
@@ -16,6 +17,7 @@ from stator_core.features.access.accounts.entities import Role, User
 from stator_core.features.access.authorization.required import Permission, Tags
 from stator_core.model.policies import context as keys
 from stator_core.model.policies import ineffective
+from stator_core.model.policies.checks import Condition
 from stator_core.model.policies.context import Context
 from stator_core.model.policies.decisions import (
     IN_DOUBT,
@@ -134,14 +136,25 @@ class Evaluator:
         made = self.plan_of(principal, need)
         if not need.is_implied and made.needs & _OF_ITEMS:
             return True
+        return self._may_deny(principal, need, setting, lambda each: each.key in _OF_ITEMS)
+
+    def _may_deny(
+        self,
+        principal: Principal,
+        need: Permission,
+        setting: Context,
+        is_open: Callable[[Condition], bool],
+    ) -> bool:
+        """Return whether a Deny has conditions that cannot be evaluated, and all else matches."""
+        made = self.plan_of(principal, need)
         context = {**setting, **need.keys, **whole_context(principal, made.ask)}
         for match in statements(principal, made.resource_policy):
             one = match.statement
             if match.part is None or one.allows or not one.names_action(need.action.lower()):
                 continue
-            others = tuple(each for each in one.conditions if each.key not in _OF_ITEMS)
-            is_of_items = len(others) < len(one.conditions)
-            if is_of_items and replace(one, conditions=others).applies(need.resource, context):
+            others = tuple(each for each in one.conditions if not is_open(each))
+            has_open = len(others) < len(one.conditions)
+            if has_open and replace(one, conditions=others).applies(need.resource, context):
                 return True
         return False
 
@@ -152,16 +165,27 @@ class Evaluator:
 
         The caller is evaluated in the resource's account, because a policy in another Region names
         the caller's account by that Region's number.
+
+        Where tags are unknown, a Deny that reads them refuses. It is passed over only if they were
+        looked up in vain, so that a lost Region stops nothing.
         """
-        if not need.is_known and _asks_the_unknown(self.plan_of(principal, need), need):
-            return None
         tags = keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))
         ask = AccessRequest(need.action, need.resource, {**setting, **tags, **need.keys})
         policy = None if need.policy is None else stored_policy(need.policy)
         decision = decide(replace(principal, account=need.owner or principal.account), ask, policy)
-        if decision.denied or decision is IN_DOUBT:
+        denies = [it.statement for it in decision.matches if not it.statement.allows]
+        if not need.is_known:
+            denies = [it for it in denies if not any(map(_reads_tags, it.conditions))]
+        if denies or decision is IN_DOUBT:
             return AccessDeniedException(decision.message(principal, ask))
+        is_unasked = not need.is_known and need.lookup is None
+        if is_unasked and self._may_deny(principal, need, setting, _reads_tags):
+            return AccessDeniedException(_UNKNOWN.message(principal, ask))
         return None
+
+
+def _reads_tags(condition: Condition) -> bool:
+    return any(key.startswith(keys.RESOURCE_TAG) for key in (condition.key, *condition.variables))
 
 
 def _lapse(principal: Principal, need: Permission) -> AccessDeniedException | None:

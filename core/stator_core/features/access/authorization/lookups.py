@@ -20,6 +20,7 @@ from stator_core.features.access.authorization.required import (
     FUNCTION_TARGET,
     KEPT_TABLE,
     OF_TRIGGERS,
+    PEERS,
     SENDING,
     TABLE,
     TRIGGER_ITEMS,
@@ -28,7 +29,8 @@ from stator_core.features.access.authorization.required import (
     Permission,
     Tags,
 )
-from stator_core.model.tables.arn import table_arn
+from stator_core.model.tables.arn import region_of, table_arn
+from stator_core.model.tables.table import Table
 
 LOOK_UP: Final = "LookUpResources"  # from gateways to their supervisor; clients cannot send it
 
@@ -84,6 +86,9 @@ def completed(
         if need.lookup is not None and need.lookup.kind == FUNCTION_TARGET:
             yield from _sending_to(resources)
             continue
+        if need.lookup is not None and need.lookup.kind == PEERS:
+            yield from _on_peers(need, resources, account)
+            continue
         if isinstance(resources, Away) and not need.is_implied:
             raise ServiceUnavailable(resources.why)
         if need.lookup is None or not isinstance(resources, list):
@@ -107,6 +112,22 @@ def completed(
             yield replace(known, resource=arn)
             if each.policy is not None:
                 yield replace(known, resource=each.arn, policy=each.policy, is_implied=True)
+
+
+def peers_of(tables: Iterable[Table]) -> Iterator[Resource]:
+    """Answer a `PEERS` lookup for these tables. The Region that asks adds its own account."""
+    for table in tables:
+        for peer in table.replication.peers if table.replication else ():
+            yield Resource(table_arn(peer.region, "", table.name))
+
+
+def _on_peers(need: Permission, peers: Found, account: str) -> Iterator[Permission]:
+    """Yield a permission for each replica. Their tags stay unknown."""
+    if isinstance(peers, Away):
+        raise ServiceUnavailable(peers.why)
+    for each in peers or ():
+        arn = table_arn(region_of(each.arn), account, each.arn.rpartition("/")[2])
+        yield replace(need, resource=arn, lookup=None)
 
 
 def _sending_to(targets: Found) -> Iterator[Permission]:

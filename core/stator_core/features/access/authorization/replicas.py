@@ -155,7 +155,8 @@ def _global_table(operation: str, body: Body, table_lookup: TableLookup) -> list
 def of_steering(name: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
     """Return the permissions of StatorUpdateReplication in other Regions.
 
-    Giving up one Region of a strong table deletes both other replicas.
+    Giving up one Region of a strong table deletes both other replicas. If the table is not known
+    here, a change of one replica counts as a change of all.
     """
     if body.get("Action") == "MERGE" and isinstance(region := body.get("RegionName"), str):
         there = table_lookup.on_replica("StatorUpdateReplication", name, region)
@@ -165,7 +166,7 @@ def of_steering(name: str, body: Body, table_lookup: TableLookup) -> list[Permis
     actions = ("StatorUpdateReplication", "DeleteTableReplica")[: 1 + is_given_up]
     needs = [need for action in actions for need in table_lookup.on_peers(action, name)]
     changes_all = body.get("Action") in ("COMPARE", "DISMISS_LOSS")
-    if changes_all or (is_given_up and table is not None and table.strong):
+    if changes_all or table is None or (is_given_up and table.strong):
         return needs
     return [need for need in needs if need.region == body.get("RegionName")]
 

@@ -40,6 +40,8 @@ ARCHIVED_TABLE: Final = "archived table"
 # The deleted tables that a request may reach. The name is TABLE/TARGET/TABLE_ID, and the last two
 # may be empty. With TARGET they have that name, and no policy.
 KEPT_TABLE: Final = "kept table"
+# The other replicas of a table that the gateway lacks, or of every table. Only their ARNs are told.
+PEERS: Final = "peers"
 # What sending needs, by the service in an ARN.
 SENDING: Final = {"sqs": "sqs:SendMessage", "sns": "sns:Publish", "s3": "s3:PutObject"}
 # Those by a trigger's UUID: itself, its table, its stream, and its table if it gets items.
@@ -143,6 +145,10 @@ class TableLookup:
         A table's tags and policy cover its indexes.
         """
         table, arn = self.find(name), self.arn(name)
+        if self.is_remote and table is not None and index is not None:
+            read = table.index(index)
+            # The other Region may be ahead or behind, and have this index with any key.
+            table = table if read is not None and read.status in ("ACTIVE", "UPDATING") else None
         resource = arn if index is None else index_arn(arn, index)
         need = Permission(f"dynamodb:{action}", resource, keys or {}, is_known=not self.is_remote)
         if table is None:
@@ -187,6 +193,9 @@ class TableLookup:
     def on_peers(self, action: str, name: str) -> list[Permission]:
         """Return implied permissions on the other replicas of a global table."""
         table = self.find(name)
+        if table is None and self.has_regions:
+            need = Permission(f"dynamodb:{action}", self.arn(name))
+            return implied(self.looked_up(need, PEERS, name))
         peers = table.replication.peers if table and table.replication else ()
         return implied(*(self.on_replica(action, name, each.region) for each in peers))
 

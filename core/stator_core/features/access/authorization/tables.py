@@ -8,6 +8,7 @@ from typing import Final
 from stator_core.features.access.authorization.kms_keys import on_specified_key
 from stator_core.features.access.authorization.replicas import of_steering
 from stator_core.features.access.authorization.required import (
+    EVERY,
     Keys,
     Permission,
     Reader,
@@ -96,7 +97,10 @@ def _create(body: Body, table_lookup: TableLookup) -> list[Permission]:
 
 def _steer(body: Body, table_lookup: TableLookup) -> list[Permission]:
     needs = on_named_or_each("StatorUpdateReplication")(body, table_lookup)
-    names = [need.table.name for need in needs if need.table is not None]
+    if (named := _name_if_any(body)) is not None:
+        names = [named]
+    else:
+        names = [EVERY] if table_lookup.is_remote else [*table_lookup.names()]
     return needs + [need for name in names for need in of_steering(name, body, table_lookup)]
 
 

@@ -16,7 +16,7 @@ import asyncio
 import logging
 import secrets
 from collections import Counter, OrderedDict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -73,8 +73,10 @@ class AccountStore:
         noise: Callable[[int], bytes] = secrets.token_bytes,
         *,
         directory: AccountCache | None = None,
+        resource_policies: Callable[[], Iterable[tuple[str, str]]] = tuple,
     ) -> None:
         """Load the account, whose 12 digits are `number`. Raises StorageFailed."""
+        self._resource_policies = resource_policies
         self._records = records = Records(store, "account", storage_failed)
         self._clock, self._number, self._noise = clock, number, noise
         self._secret = (
@@ -225,7 +227,8 @@ class AccountStore:
     def _answer(self, operation: str, body: Members, caller: Caller) -> bytes:
         now = int(self._clock.now())
         key, noise = caller.access_key, self._noise(64)
-        call = Call(self.account, self._references, key, now, noise, self._last_use)
+        asked = self._last_use, self._resource_policies
+        call = Call(self.account, self._references, key, now, noise, *asked)
         answer = perform(operation, body, call)
         if call.changes:
             self._change(call.changes)

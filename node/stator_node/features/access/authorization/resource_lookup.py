@@ -15,8 +15,8 @@ from typing import Any, Final
 import orjson
 
 from stator_core.errors import DynamoDBError
-from stator_core.features.access.authorization.lookups import Resource
-from stator_core.features.access.authorization.required import EVERY, TABLE, Lookup
+from stator_core.features.access.authorization.lookups import Resource, peers_of
+from stator_core.features.access.authorization.required import EVERY, PEERS, TABLE, Lookup
 from stator_core.json_types import Members
 from stator_core.model.tables.status import is_of_rehearsal
 from stator_core.model.tables.table import ResourcePolicy, Table
@@ -41,7 +41,8 @@ def as_authorized(table: Table) -> Table:
 class ResourceLookup:
     """Answers gateways' lookups of resources.
 
-    `finders` has a function for each kind but tables. `ask_region` is None without Regions.
+    `finders` has a function for each kind but tables and their peers. `ask_region` is None
+    without Regions.
     """
 
     def __init__(
@@ -89,13 +90,20 @@ class ResourceLookup:
         return (answer or {}).get(MESSAGE) or [None] * len(asked)
 
     async def _find(self, kind: str, name: str) -> list[tuple[Any, ...]] | None:
-        find = self._tables_named if kind == TABLE else self._finders.get(kind)
+        own: dict[str, Finder] = {TABLE: self._tables_named, PEERS: self._peers_of}
+        find = own.get(kind) or self._finders.get(kind)
         if find is None:
             return None
         found = find(name)
         return [each.told() for each in (await found if isinstance(found, Awaitable) else found)]
 
     def _tables_named(self, name: str) -> Iterable[Resource]:
-        for each in self._tables if name == EVERY else {name} & self._tables.keys():
-            table = as_authorized(self._tables[each])
+        for table in map(as_authorized, self._named(name)):
             yield Resource(table.arn, table.tags, table.policy_text(None))
+
+    def _peers_of(self, name: str) -> Iterable[Resource]:
+        return peers_of(self._named(name))
+
+    def _named(self, name: str) -> list[Table]:
+        names = self._tables if name == EVERY else {name} & self._tables.keys()
+        return [self._tables[each] for each in names]

@@ -1,6 +1,7 @@
 """Users, groups and roles are made, renamed and deleted, and their rights follow."""
 
 import json
+from contextlib import nullcontext
 
 import pytest
 
@@ -59,6 +60,17 @@ def test_a_user_has_the_policies_of_its_groups_within_its_boundary(iam):
         iam.UpdateUser(**create(iam, "User"), NewUserName="ANN")
     iam.RemoveUserFromGroup(GroupName="staff", UserName="ann")
     assert not iam.may(key)
+
+
+@pytest.mark.parametrize("effect", ["Allow", "Deny"])
+def test_a_user_whom_a_declared_role_denies_keeps_her_arn(iam, effect):
+    iam.CreateUser(UserName="ann")
+    policy = trust(f"{ARN}user/ann").replace("Allow", effect)
+    iam.book.declare({"roles": {"app": {"trust": policy}}})
+
+    iam.UpdateUser(UserName="ann", NewUserName="ann")
+    with refused("UnmodifiableEntity", "role app denies") if effect == "Deny" else nullcontext():
+        iam.UpdateUser(UserName="ann", NewPath="/a/")
 
 
 def test_trust_follows_a_principal_and_not_its_name(iam):

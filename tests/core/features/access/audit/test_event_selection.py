@@ -27,6 +27,18 @@ def test_the_choice_of_acts_on_data():
     assert not refusals.takes("Scan", by_arn, is_refused=False)
 
 
+def test_a_batch_that_reads_is_recorded_as_a_read_whatever_else_it_has():
+    reads = EventSelector(frozenset({"reads"}))
+
+    def takes(*texts):
+        body = {"Statements": [{"Statement": each} for each in texts]}
+        return reads.takes("BatchExecuteStatement", body, is_refused=False)
+
+    for other in ("no statement", "DELETE FROM Missing WHERE a=1"):
+        assert takes("SELECT * FROM Music WHERE a=1", other)
+        assert not takes(other)
+
+
 def test_what_is_not_known_to_read_is_a_change():
     names = {*READERS, *OF_THE_ACCOUNT} - event_selection.DATA
     reads = {name for name in names if event_selection.only_reads(name, {})}

@@ -16,7 +16,7 @@ from stator_core.features.access.authorization.evaluator import (
     check_not_shut_out,
     check_principals,
 )
-from stator_core.features.access.authorization.required import Permission
+from stator_core.features.access.authorization.required import Lookup, Permission
 from stator_core.model.policies import context as keys
 from stator_core.model.policies.decisions import IN_DOUBT
 from stator_core.model.policies.principal import administrator
@@ -38,6 +38,7 @@ OF_TEAM = {"StringEquals": {"aws:ResourceTag/team": "red"}}
 RED = {"tags": (("team", "red"),)}
 ELSEWHERE = {"Condition": OWN_ITEMS | {"StringEquals": {"aws:RequestedRegion": "another"}}}
 ANY_ITEM, IMPLIED, UNKNOWN = {"is_of_any_item": True}, {"is_implied": True}, {"is_known": False}
+UNANSWERED = UNKNOWN | {"lookup": Lookup("us-west-1", "table", "Music")}
 LIMITS, DENY = "limit keys or attributes", "explicit deny"
 
 
@@ -118,8 +119,15 @@ def text_of(*statements):
         ),
         (
             [allow(), deny(Condition={"Null": {"aws:ResourceTag/team": "true"}})],
-            IMPLIED | UNKNOWN,
+            IMPLIED | UNANSWERED,
             False,
+        ),
+        ([allow(), deny(Condition=OF_TEAM)], IMPLIED | UNKNOWN, True),
+        ([allow(), deny(Action="dynamodb:Scan", Condition=OF_TEAM)], IMPLIED | UNKNOWN, False),
+        (
+            [allow(Condition=OF_TEAM), deny(Condition={"Null": {"aws:SourceIp": "true"}})],
+            IMPLIED | UNANSWERED,
+            True,
         ),
         ([allow(Condition=OWN_ITEMS)], UNKNOWN, False),
         (

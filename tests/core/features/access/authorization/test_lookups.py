@@ -5,7 +5,7 @@ import pytest
 
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.access.authorization.lookups import Away, Resource, completed, found_of
-from stator_core.features.access.authorization.required import TABLE, Lookup, Permission
+from stator_core.features.access.authorization.required import PEERS, TABLE, Lookup, Permission
 
 LOOKUP = Lookup("us-west-1", TABLE, "Music")
 ARN = "arn:aws:dynamodb:us-west-1:111122223333:table/Music"
@@ -35,6 +35,21 @@ def test_a_region_that_is_away_stops_only_a_request_that_names_it():
     assert [it.is_known for it in needs(Away("cut off"), is_implied=True)] == [False]
     with pytest.raises(ServiceUnavailable, match="cut off"):
         needs(Away("cut off"))
+
+
+def test_peers_count_in_the_callers_account_and_must_be_known():
+    lookup = LOOKUP._replace(region="eu-west-1", kind=PEERS)
+    need = Permission("dynamodb:UpdateTable", "*", is_known=False, lookup=lookup, is_implied=True)
+
+    def peers(found):
+        return [
+            (it.resource, it.lookup) for it in completed([need], {lookup: found}, "111122223333")
+        ]
+
+    assert peers([THEIRS]) == [(ARN, None)]
+    assert peers([]) == peers(None) == []
+    with pytest.raises(ServiceUnavailable, match="cut off"):
+        peers(Away("cut off"))
 
 
 @pytest.mark.parametrize("keys, members", [((), 3), ((("a", "b"),), 4)])

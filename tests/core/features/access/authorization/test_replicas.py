@@ -85,3 +85,10 @@ def test_scaling_a_replica_must_not_be_denied_in_auto_scaling():
         ("[application-autoscaling:PutScalingPolicy", False),
         ("[application-autoscaling:DeregisterScalableTarget", True),
     ]
+
+
+@pytest.mark.parametrize("name, is_known", [("far", True), ("newer", False)])
+def test_an_index_that_the_replica_here_lacks_has_unknown_keys_in_another_region(name, is_known):
+    lookup = lookup_of(TABLE, has_regions=True, is_remote=True)
+
+    assert (lookup.on_table("Query", "Music", index=name).table is not None) is is_known

@@ -1,12 +1,22 @@
 """What a request does in another Region is evaluated by that Region's policies. Real processes."""
 
 import itertools
+from contextlib import ExitStack
 
 import pytest
 
 from support.access.access_policies import allow, deny, document
 from support.blackbox import wait_for
-from support.global_tables.two_regions import ANN, HERE, THERE, arn_of, is_denied, two_regions
+from support.global_tables.two_regions import (
+    ANN,
+    HERE,
+    THERE,
+    arn_of,
+    endpoint,
+    is_denied,
+    two_regions,
+)
+from support.linked_regions import regions_flag
 
 pytestmark = pytest.mark.long
 
@@ -24,10 +34,10 @@ def regions(tmp_path_factory):
         yield both
 
 
-def protect(endpoint, region, name, action="*", principal=ANN):
+def protect(server, region, name, action="*", principal=ANN):
     arn = arn_of(region, name)
     policy = document(deny(action, arn, Principal={"AWS": principal}))
-    endpoint.admin[region].surely("PutResourcePolicy", ResourceArn=arn, Policy=policy)
+    server.admin[region].surely("PutResourcePolicy", ResourceArn=arn, Policy=policy)
 
 
 def replicated(here):
@@ -159,3 +169,63 @@ def test_while_a_region_is_away_only_what_names_it_is_refused(tmp_path):
         )
         ann.surely("StatorUpdateReplication", TableName=name, Action="GIVE_UP", **FAR)
         wait_for(lambda: "Replicas" not in ann.rested(name), "a plain table")
+
+
+def test_signing_for_the_other_region_escapes_no_deny_of_the_callers_own(regions):
+    here, there = regions
+    name, shared = f"table-{next(NUMBERS)}", replicated(here)
+    here.admin[HERE].create(name)
+    there.admin[THERE].create(name)
+    here.grant(deny(resource=[arn_of(HERE, name), arn_of(HERE, shared)]))
+    merge = {"TableName": name, "Action": "MERGE", "AcceptLoss": True}
+    steering = [merge, {"Action": "PAUSE"}, {"Action": "GIVE_UP"}]
+
+    requests = [("StatorUpdateReplication", each | {"RegionName": HERE}) for each in steering]
+    assert not_denied(here.ann[THERE], requests) == []
+    here.grant()
+    here.ann[THERE].surely("StatorUpdateReplication", **merge, RegionName=HERE)
+
+
+def test_a_deny_of_items_by_a_tag_stops_a_join_that_is_signed_for_the_tagged_tables_region(regions):
+    here, there = regions
+    name = f"table-{next(NUMBERS)}"
+    here.admin[HERE].create(name)
+    there.admin[THERE].create(name, Tags=[{"Key": "locked", "Value": "yes"}])
+    here.grant(deny("dynamodb:Scan", Condition={"StringEquals": {"aws:ResourceTag/locked": "yes"}}))
+    group = {"GlobalTableName": name, "ReplicationGroup": [{"RegionName": HERE}, FAR]}
+
+    assert is_denied(here.ann[HERE]("CreateGlobalTable", **group))
+    assert "AccessDenied" in here.ann[THERE]("CreateGlobalTable", **group).get("Error", "")
+
+
+def test_a_region_without_a_replica_applies_the_callers_deny_of_a_third_regions(tmp_path):
+    third, flag = "ap-south-1", regions_flag(HERE, THERE, "ap-south-1")
+    with ExitStack() as stack:
+        here, there, _ = (
+            stack.enter_context(endpoint(tmp_path / it, f"--region={it}", flag))
+            for it in (HERE, THERE, third)
+        )
+        there.admin[THERE].create("Notes", **PROVISIONED)
+        adding = [{"Create": {"RegionName": third}}]
+        there.admin[THERE].surely("UpdateTable", TableName="Notes", ReplicaUpdates=adding)
+        there.admin[third].rested("Notes")
+        there.admin[THERE].rested("Notes")
+        expiry = {"TimeToLiveSpecification": {"Enabled": True, "AttributeName": "t"}}
+
+        here.grant(deny(resource=arn_of(third, "Notes")))
+        assert is_denied(here.ann[THERE]("UpdateTimeToLive", TableName="Notes", **expiry))
+        here.grant(deny(resource=arn_of(HERE, "Notes")))
+        here.ann[THERE].surely("UpdateTimeToLive", TableName="Notes", **expiry)
+
+
+def test_a_user_does_not_leave_a_tables_deny_by_being_renamed(regions):
+    here, _ = regions
+    name = f"table-{next(NUMBERS)}"
+    here.admin[HERE].create(name)
+    protect(here, HERE, name)
+    here.grant()
+
+    renamed = here.ann[HERE]("iam:UpdateUser", UserName="ann", NewUserName="anna")
+
+    assert is_denied(here.ann[HERE]("Scan", TableName=name))
+    assert renamed["Error"].startswith("UnmodifiableEntity")
