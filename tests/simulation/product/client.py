@@ -151,7 +151,7 @@ class Client:
                     await self.wait(error)
         raise Refused("the Region is lost")
 
-    def encoded(self, region, operation, body, key=ADMINISTRATOR, invocation=None):
+    def encoded(self, region, operation, body, key=ADMINISTRATOR, invocation=None, signed=None):
         service, _, name = operation.rpartition(":")
         method, target, content = "POST", "/", orjson.dumps(body).replace(TINY.encode(), b"1E-130")
         headers = {"host": region.name, "content-type": "application/json"}
@@ -174,7 +174,11 @@ class Client:
             headers["x-amz-target"] = f"DynamoDB{'Streams' * (name in OF_STREAMS)}_20120810.{name}"
         if invocation:
             headers["amz-sdk-invocation-id"] = invocation
-        scope = region.name, (service or "dynamodb").encode(), self._run.node.clock.now()
+        scope = (
+            (signed or region).name,
+            (service or "dynamodb").encode(),
+            self._run.node.clock.now(),
+        )
         headers = with_signature(headers, content, key, *scope, method=method, target=target)
         lines = "".join(f"{header}: {value}\r\n" for header, value in headers.items())
         head = f"{method} {target} HTTP/1.1\r\n{lines}content-length: {len(content)}\r\n\r\n"

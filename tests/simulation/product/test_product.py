@@ -119,6 +119,15 @@ def test_a_region_that_has_missed_news_of_two_others_keeps_every_promise(steps, 
     assert event in str(outcome.journal)
 
 
+@pytest.mark.long
+def test_a_deny_holds_after_a_renaming_and_when_another_region_is_asked():
+    steps = Step("deny", 1), Step("deny_from_elsewhere", 1)
+    outcome = simulate(Plan(1, (1, 1), (), {}, steps))
+
+    assert outcome.failure == ""
+    assert outcome.counts["Deny held elsewhere"]
+
+
 def test_every_promise_holds_for_the_whole_product(product_seed):
     assert simulate(draw(product_seed)).failure == ""
 

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import json
+import re
 from functools import partial
 
 from simulation.product.client import Failed
@@ -169,14 +170,26 @@ async def demand_of_restored(region, source):
         raise PromiseBroken(f"a restored pool lacks an acknowledged Deny: {source}")
 
 
-async def _new_user(scene, region):
-    """Return the name as a request's member, the ARN and the key of a user who may do all."""
+async def _new_user(scene, region, denied=None):
+    """Return the name as a request's member, the ARN and the key of a user.
+
+    The user may do all, except to the resource `denied`.
+    """
     user = {"UserName": f"user{next(scene.run.numbers)}"}
     call = partial(scene.client.call, region, **user)
     arn = (await call("iam:CreateUser"))["Arn"]
     await call("iam:PutUserPolicy", PolicyName="Allow", PolicyDocument=_policy("Allow"))
+    if denied:
+        document = _policy("Deny", Resource=denied)
+        await call("iam:PutUserPolicy", PolicyName="Deny", PolicyDocument=document)
     made = await call("iam:CreateAccessKey")
     return user, arn, AccessKey(made["AccessKeyId"], made["SecretAccessKey"])
+
+
+async def _try_renaming(run, region, user):
+    """Ask for another ARN. Whatever the answer is, the Deny must go on holding."""
+    with contextlib.suppress(Failed):
+        await run.client.once(region, "iam:UpdateUser", user | {"NewPath": "/moved/"})
 
 
 @operation(causes=("description",), weight=2)
@@ -195,6 +208,7 @@ async def deny(scene):
         if scene.maybe(0.6):
             document = _policy("Deny", Principal={"AWS": arn}, Resource=copy.arn)
             await call("PutResourcePolicy", ResourceArn=copy.arn, Policy=document)
+            run.start(_try_renaming(run, copy.region, user))
         elif scene.maybe():
             await give("Deny", Condition={"StringEquals": {"aws:ResourceTag/bans": name}})
             await call("TagResource", ResourceArn=copy.arn, Tags=[{"Key": "bans", "Value": name}])
@@ -219,6 +233,23 @@ async def deny_stream(scene, copy=None):
         )
         copy.stream_denials[stream.arn] = denial = Denial(key, set(), requests, run.now)
         await asyncio.gather(*(_watch(run, copy, denial, it, user) for it in copy.region.gateways))
+
+
+@operation("regions", weight=0.5)
+async def deny_from_elsewhere(scene):
+    """Ask another Region to merge with a denied table. Without AcceptLoss nothing can change."""
+    copy = scene.copy()
+    region, name = copy.region, copy.table.name
+    other = scene.one_of(it for it in scene.run.regions if it is not region and not it.is_lost)
+    _, _, key = await _new_user(scene, region, f"arn:aws:dynamodb:{region.name}:*:table/{name}")
+    await asyncio.sleep(2)  # until most gateways know the key
+    body = {"TableName": name, "Action": "MERGE", "RegionName": region.name}
+    try:
+        await scene.client.once(region, "StatorUpdateReplication", body, key=key, signed=other)
+    except Failed as error:
+        if re.match("ValidationException|ResourceNotFoundException", str(error)):
+            raise PromiseBroken(f"a Deny does not hold in {other}: {error}") from None
+        scene.run.counts["Deny held elsewhere"] += "explicit deny" in str(error)
 
 
 @fault("audit", weight=0.5)
