@@ -4,7 +4,8 @@ An object's `NAMESPACE/NAME` is the owner of its mapping and the name of its fun
 no request of a client can name a function with a slash. The mapping's UUID follows from the object
 and the stream, and with existing items from the target's place, so another place gets them again.
 With the query `continues`, the object has had another UID, and keeps the mapping of its name.
-Invariant: an object has at most one mapping, so its calls stay in order.
+Invariants: an object has at most one mapping, so its calls stay in order; a mapping gives way to
+that of the next stream only when it has sent all, also if its table is deleted.
 """
 
 from __future__ import annotations
@@ -39,8 +40,6 @@ from stator_node.features.triggers.targets import binding
 from stator_node.features.triggers.wiring import Control
 from stator_node.interfaces import Clock, StorageFailed
 
-# So long after a stream's end, all leaders have reported its last records.
-REPORTED_SECONDS: Final = 5.0
 _REQUIRED: Final = {"uid": str, "table": str, "mapping": dict}
 _PUT: Final = _REQUIRED | {"target": dict, "on_failure": dict, "limit": int}
 _WITH_SCHEME: Final = {"url": str, "secrets": dict, "timeout_seconds": int}
@@ -115,10 +114,12 @@ class OperatorTriggers:
             if _is_own(kept, members) and self._mapping_of(owner) is None:
                 await self._service.resume(kept)
             self._service.kept.remove(kept.uuid)
+        old = self._mapping_of(owner)
         if self._is_moved(owner, members, target):
             self._created(owner, members, target)  # A wrong spec must leave the old mapping.
-        elif (old := self._mapping_of(owner)) and target and self._has_sent_all(old, members):
-            new = mappings.limited(self._created(owner, members, target), members.get("limit"))
+        elif old and target and (label := self._next_stream(old, members)):
+            new = self._created(owner, members, target, label)
+            new = mappings.limited(new, members.get("limit"))
             if new.feed.has_items:  # Its items do not show what was deleted in the meantime.
                 new = mappings.from_start_of_stream(new)
             await self._service.save(new, replacing=old.uuid)
@@ -137,9 +138,13 @@ class OperatorTriggers:
         self._streamed(members["table"])  # Without a stream, the last records are still sent.
         return new
 
-    def _created(self, owner: str, members: Members, target: Target | None) -> Trigger:
+    def _created(
+        self, owner: str, members: Members, target: Target | None, label: str = ""
+    ) -> Trigger:
+        """Return a new mapping of the stream with this label, by default the latest."""
         table = self._streamed(members["table"])
-        label = table.latest_stream_label or ""
+        label = label or table.latest_stream_label or ""
+        table = table.changed(latest_stream_label=label)
         named = {"EventSourceArn": stream_arn(table.arn, label), "FunctionName": "function"}
         has_items = members["mapping"].get("StartingPosition") == EXISTING_ITEMS
         if has_items and table.is_being_filled:
@@ -171,20 +176,17 @@ class OperatorTriggers:
 
     def _is_over(self, trigger: Trigger, members: Members, target: Target | None) -> bool:
         """Return whether a mapping should be deleted, so that a new one can take its place."""
-        is_moved = self._is_moved(trigger.owner, members, target)
-        return self._service.table_of(trigger) is None or is_moved or not _is_own(trigger, members)
+        return self._is_moved(trigger.owner, members, target) or not _is_own(trigger, members)
 
-    def _has_sent_all(self, trigger: Trigger, members: Members) -> bool:
-        """Return whether this object's mapping has sent all of a stream that has a successor."""
-        table, label = self._service.table_of(trigger), trigger.feed.stream_label
-        if table is None or not _is_own(trigger, members):
-            return False
-        if table.latest_stream_label == label or trigger.ended is None:
-            return False
-        status = self._service.statuses[trigger.uuid]
-        is_reported = self._clock.now() - trigger.ended >= REPORTED_SECONDS
-        is_known = status.is_settled and status.is_complete and is_reported
-        return is_known and not status.progress.lag_seconds and not status.progress.sends_items
+    def _next_stream(self, trigger: Trigger, members: Members) -> str | None:
+        """Return the label of the stream to go on with, once this object's mapping has sent all."""
+        table = self._catalog.visible(members["table"])
+        if table is None or not (_is_own(trigger, members) and self._service.has_sent_all(trigger)):
+            return None
+        is_same = table.table_id == trigger.table_id
+        if is_same and table.latest_stream_label == trigger.feed.stream_label:
+            return None
+        return self._service.stream_after(trigger, table)
 
 
 def _owner_of(request: OperatorRequest) -> str:

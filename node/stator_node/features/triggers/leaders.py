@@ -12,6 +12,7 @@ from xxhash import xxh3_128_hexdigest
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.triggers.progress import DEAD_LETTERS, DROPPED, UNREPORTED, Progress
 from stator_core.features.triggers.trigger import Definition, additions_of, definition_json
+from stator_core.model.feeds.stream_shards import Shard
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.reports import cover_all_hashes
@@ -49,6 +50,9 @@ class Leaders(Protocol):
     def have_reported(self, table: Table) -> bool:
         """Return whether the last reports included every partition of the table."""
 
+    def shards_of(self, table: Table) -> list[Shard]:
+        """Return the shards that the table's partitions have, also those of disabled streams."""
+
     async def tell(self, definitions: Sequence[Definition]) -> Reports: ...
 
 
@@ -71,6 +75,10 @@ class LocalLeaders:
 
     def have_reported(self, table: Table) -> bool:
         return True
+
+    def shards_of(self, table: Table) -> list[Shard]:
+        own = (it for it in self._partitions.sources() if it.table().identifier == table.identifier)
+        return [shard for each in own for shard in each.shards()]
 
     async def tell(self, definitions: Sequence[Definition]) -> Reports:
         self._deliverers.define(definitions)
@@ -109,6 +117,9 @@ class ClusterLeaders:
             if led is None or each.descriptor.partition_id in led:
                 ranges.append(each.descriptor.range)
         return cover_all_hashes(ranges)
+
+    def shards_of(self, table: Table) -> list[Shard]:
+        return [shard for each in self._view.feeds_of(table.identifier) for shard in each.shards]
 
     async def tell(self, definitions: Sequence[Definition]) -> Reports:
         has_turns = self._view.all_know(TURNS)  # Otherwise an older node might be their keeper.

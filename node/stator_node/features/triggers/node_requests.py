@@ -6,6 +6,7 @@
 With the definitions comes "additions", by UUID: their members that version 0.2.0 does not know.
 Its answer lacks "knows_schemes", by which a node says that it reads a target among them.
 The answer's "led", which 0.3.0 and earlier lack, names the partitions in the progress.
+That of 0.4.0 leaves out those of deleted tables.
 
 The definitions are only in memory, since a target's headers may be secret.
 """
@@ -52,7 +53,6 @@ class TriggerRequests:
         self._deliverers = Deliverers(context)
         self.families = self._deliverers.families
         self._version = ""
-        self._led = node.led_partitions
         self._deliverers.watch(node.led_partitions)
         node.requests.register({OperationCode.TRIGGERS: self._answer})
         node.requests.reported[TRIGGERS] = lambda: 1
@@ -68,7 +68,7 @@ class TriggerRequests:
             self._version = told["version"]
         is_current = told["version"] == self._version
         answer = {"version": self._version, "progress": is_current and self._deliverers.report()}
-        led = [each.partition_id for each in self._led.sources() if each.table().triggers]
+        led = sorted(self._deliverers.partitions())
         request.answer(Status.RESULT, orjson.dumps(answer | {"knows_schemes": True, "led": led}))
 
     def _cursor_of(self, table: Table, partition_id: int, name: str) -> int:

@@ -33,6 +33,7 @@ from stator_core.features.triggers.trigger import (
 )
 from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_core.model.tables.former import former_of_stream
+from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table, TableTrigger, from_json, to_json
 from stator_node import periodic
 from stator_node.engine.storage.records import Records
@@ -52,6 +53,7 @@ SOON_SECONDS: Final = 0.05  # while a change is on its way
 SETTLE_SECONDS: Final = 4.0
 COUNTS_SECONDS: Final = 60.0  # so often counts are stored, and losses are logged
 ENDED_SECONDS: Final = STREAM_RETENTION_SECONDS + 3600
+REPORTED_SECONDS: Final = 5.0  # So long after a stream's end, its last records are reported.
 INCOMPLETE_SECONDS: Final = 5.0  # An election takes less, and is no problem.
 INCOMPLETE: Final = "A partition of the table has no leader that answers, so its lag is not known"
 LOSSES: Final = {
@@ -169,6 +171,24 @@ class TriggerService:
         deleted = (it for it in self._catalog.deleted.values() if it.table_id == trigger.table_id)
         return self.table_of(trigger) or next(deleted, None)
 
+    def has_sent_all(self, trigger: Trigger) -> bool:
+        """Return whether a mapping's stream has ended, and nothing of it is left to send."""
+        if trigger.ended is None:
+            return False
+        seconds, status = self._clock.now() - trigger.ended, self.statuses[trigger.uuid]
+        is_known = status.is_settled and status.is_complete and seconds >= REPORTED_SECONDS
+        # Without any lag, it may still wait for the last call of a tumbling window, or for its key.
+        is_busy = status.progress.lag_seconds or status.progress.problem
+        has_expired = seconds >= STREAM_RETENTION_SECONDS
+        return has_expired or (is_known and not is_busy and not status.progress.sends_items)
+
+    def stream_after(self, trigger: Trigger, table: Table) -> str:
+        """Return the label of the table's first stream after a mapping's. It may have ended too."""
+        labels = {each.label for each in self._leaders.shards_of(table)}
+        later = (it for it in labels if it > (trigger.feed.stream_label or ""))
+        own = (it for it in later if not former_of_stream(table, it))
+        return min((*own, table.latest_stream_label or ""))
+
     def reconcile(self, rewind: Rewind) -> None:
         """Correct the triggers after a quorum recovery.
 
@@ -274,9 +294,8 @@ class TriggerService:
 
     def _with_silent_partitions(self, trigger: Trigger, status: Status, told: Progress) -> Progress:
         """Note whether all partitions have reported. A silent one may still have a backlog."""
-        table, now = self.table_of(trigger), self._clock.monotonic()
-        is_named = table is not None and trigger.feed in table.triggers
-        status.is_complete = not (table and is_named) or self._leaders.have_reported(table)
+        table, now = self._table_with_cursors(trigger), self._clock.monotonic()
+        status.is_complete = table is None or self._leaders.have_reported(table)
         if status.is_complete:
             status.incomplete_since = None
             return told
@@ -289,6 +308,20 @@ class TriggerService:
             sends_items=told.sends_items or status.progress.sends_items,
             problem=told.problem or (INCOMPLETE if is_lasting else None),
         )
+
+    def _table_with_cursors(self, trigger: Trigger) -> Table | None:
+        """Return the table whose description names a trigger. It may be deleted, or undeleted."""
+        if (table := self.table_of(trigger)) is not None:
+            return table if trigger.feed in table.triggers else None
+        if self._is_past(trigger):
+            return None
+        deleted = (it for it in self._catalog.deleted.values() if it.status == DELETED)
+        tables = *deleted, *self._catalog.tables.values()
+        return next((it for it in tables for its in it.triggers if its.uuid == trigger.uuid), None)
+
+    def _is_past(self, trigger: Trigger) -> bool:
+        """Return whether the last records of a trigger's stream are gone."""
+        return trigger.ended is not None and self._clock.now() - trigger.ended >= ENDED_SECONDS
 
     def _before_undeletion(self, _kept: Table, _new: Table) -> list[str]:
         """Store the deleted table with its triggers now, in case no round has seen it."""
@@ -321,7 +354,7 @@ class TriggerService:
         }
         for uuid in sorted(self.triggers):
             trigger = self.triggers[uuid]
-            if trigger.ended is None or self._clock.now() - trigger.ended < ENDED_SECONDS:
+            if not self._is_past(trigger):
                 wanted[inherited.get(uuid, trigger.table_id)].append(trigger.feed)
         kept = self.kept.records.keys() - self.triggers.keys()
         for table in list(self._catalog.tables.values()):

@@ -9,8 +9,9 @@ from stator_core.features.triggers.trigger import CONCURRENCY_MAX
 from stator_core.model.tables.table import Fill
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
 from stator_node.features.operator_api.triggers import OperatorTriggers
+from stator_node.features.triggers.leaders import LocalLeaders
 from support.one_node import item
-from support.triggers.triggering import AWAY, STREAM, in_one_process
+from support.triggers.triggering import AWAY, DAY, STREAM, in_a_cluster, in_one_process
 
 TARGET = {"url": "http://f", "protocol": "invoke", "timeout_seconds": 3, "headers": {}}
 SPEC = {"uid": "1", "table": "Music", "mapping": {"StartingPosition": "LATEST"}, "target": TARGET}
@@ -83,9 +84,7 @@ async def test_a_delete_in_a_new_stream_arrives_though_the_old_stream_was_sent_f
     await music.put(1)
     old = await put(music, mapping=WITH_ITEMS)
     await music.has_taken(1)
-    for stream in ({"StreamEnabled": False}, STREAM):
-        await music.call("UpdateTable", TableName="Music", StreamSpecification=stream)
-        await music.until(lambda: music.table.status == "ACTIVE")
+    await new_stream(music)
     await music.call("DeleteItem", TableName="Music", Key=item("a"))
     await asyncio.sleep(60)
 
@@ -95,3 +94,81 @@ async def test_a_delete_in_a_new_stream_arrives_though_the_old_stream_was_sent_f
     assert [each["eventName"] for each in music.function.taken] == ["INSERT", "REMOVE"]
     await music.restart()
     assert [*music.service.triggers] == [new["uuid"]] != [old["uuid"]]
+
+
+async def new_stream(music):
+    for stream in ({"StreamEnabled": False}, STREAM):
+        await music.call("UpdateTable", TableName="Music", StreamSpecification=stream)
+        await music.until(lambda: music.table.status == "ACTIVE")
+        await asyncio.sleep(1)
+
+
+async def new_table(music):
+    await music.call("DeleteTable", TableName="Music")
+    await music.until(lambda: "Music" not in music.process.catalog.tables)
+    await music.make_music()
+
+
+async def reconcile(music, times, **mapping):
+    for _ in range(times):
+        await asyncio.sleep(3)
+        said = await put(music, mapping={"StartingPosition": "TRIM_HORIZON", **mapping})
+    return said
+
+
+async def sends_in_order_what_waited_through(music, *changes):
+    music.function.handler = lambda _: AWAY
+    await reconcile(music, 1)
+    await music.put(0)
+    for number, change in enumerate(changes, 1):
+        await change(music)
+        await music.put(number)
+    await reconcile(music, 3)
+
+    music.function.handler = lambda _: None
+    await reconcile(music, 5)
+
+    await music.has_taken(*range(len(changes) + 1))
+    assert [it.ended for it in music.service.triggers.values()] == [None]
+
+
+@in_one_process
+async def test_a_deleted_tables_records_are_sent_before_those_of_the_next_table(music):
+    await sends_in_order_what_waited_through(music, new_table)
+
+
+@in_one_process
+async def test_a_stream_that_began_and_ended_while_the_first_one_waited_is_sent_too(music):
+    await sends_in_order_what_waited_through(music, new_stream, new_stream)
+
+
+@pytest.mark.long
+@in_a_cluster
+async def test_a_cluster_sends_a_deleted_tables_stream_and_both_of_the_next_table(music):
+    await sends_in_order_what_waited_through(music, new_table, new_stream)
+
+
+@in_one_process
+async def test_a_mapping_stays_until_the_last_call_of_its_tumbling_window_has_succeeded(music):
+    music.function.handler = lambda event: {"state": {}} if event["Records"] else AWAY
+    old = await reconcile(music, 1, TumblingWindowInSeconds=900)
+    await music.put(1)
+    await new_stream(music)
+    await reconcile(music, 4, TumblingWindowInSeconds=900)
+
+    music.function.handler = lambda _: None
+    new = await reconcile(music, 4, TumblingWindowInSeconds=900)
+
+    assert (music.function.batches, new["uuid"] != old["uuid"]) == ([[1], []], True)
+
+
+@in_one_process
+async def test_partitions_that_do_not_report_hold_the_next_table_back_for_a_day_at_most(music):
+    old = await reconcile(music, 1)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(LocalLeaders, "have_reported", lambda *_: False)
+        await new_table(music)
+        assert (await reconcile(music, 4))["uuid"] == old["uuid"]
+
+        music.process.clock.ahead += DAY
+        assert (await put(music))["uuid"] != old["uuid"]

@@ -73,6 +73,10 @@ class Deliverers:
             reports[uuid].append(own)
         return {uuid: progress.together(its) for uuid, its in reports.items()}
 
+    def partitions(self) -> set[int]:
+        """Return the partitions that `report` covers. Some may be of deleted tables."""
+        return {each.source.partition_id for each in self._running if each.is_current()}
+
     def families(self) -> Iterator[Family]:
         definitions, reports = self._context.definitions or {}, self._progress()
         labels: dict[str, Labels] = {
