@@ -172,6 +172,7 @@ class GroupCommit:
         self.store = store
         self.open = OpenRecords()
         self.on_written: list[Callable[[Group], None]] = []  # called before the group's sync ends
+        self.on_reopened: list[Callable[[], None]] = []  # A refused write may have survived.
         self.watch: WaitObserver | None = None
         self.is_shared: Callable[[], bool] = lambda: False  # whether other tables are owed fairness
         self.collecting = Group()
@@ -413,6 +414,8 @@ class GroupCommit:
                 raise StorageFailed("a sync is still under way")
             self.store.reopen()
             self.reopenings += 1
+            for tell in self.on_reopened:
+                tell()
             self.store.write([("meta", b"probe", b"")], sync=True)
         except Exception as error:  # noqa: BLE001  # Whatever it is, there must be a next try.
             if str(error) != self.failed:

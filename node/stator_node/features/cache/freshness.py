@@ -50,6 +50,7 @@ class OneProcess:
         self._contents = contents
         if contents.rules.is_fresh:
             commit.on_written.append(self._written)
+            commit.on_reopened.append(contents.clear)
 
     def leases(self, hashes: Hashes) -> tuple[Lease, ...]:
         return ()
