@@ -109,7 +109,14 @@ class Judge:
     def _unfinished(self):
         people = self._people
         for wish in people.wishes.values():
-            if (found := people.found(wish)) and is_done(found):
+            found = people.found(wish)
+            if (
+                found
+                and is_done(found)
+                and found.get("status", {}).get("uuid") in wish.former_uuids
+            ):
+                yield f"{wish} has not gone on to its new table"
+            elif found and is_done(found):
                 self._check_result(wish, found)
             elif not people.is_intruder(wish):
                 yield f"{wish} says {_summary(found)}"
@@ -200,7 +207,8 @@ class Judge:
 
     async def _deliveries(self):
         for wish in self._people.of("Trigger"):
-            records = self._run.outside.records[wish.result]
+            uuids = *wish.former_uuids, wish.result
+            records = [each for uuid in uuids for each in self._run.outside.records[uuid]]
             if lost := wish.items - {each["dynamodb"]["Keys"]["id"]["S"] for each in records}:
                 yield f"{wish} has lost its position, and skipped {sorted(lost)}"
         for wish in self._people.of("GlobalTable"):

@@ -36,6 +36,7 @@ class Wish:
     result: str = ""
     items: set[str] = field(default_factory=set)
     sent: set[str] = field(default_factory=set)  # all that a Backup may hold
+    former_uuids: list[str] = field(default_factory=list)  # of a Trigger's deleted tables
 
     def __post_init__(self):
         self.key, self.kind = objects.key_of(self.manifest), self.manifest["kind"]

@@ -278,6 +278,26 @@ async def replace(run, chance):
     _create(run, wish.manifest)
 
 
+@step(0.7)
+async def recreate_under_trigger(run, chance):
+    """A table is deleted and made again while the function of its Trigger fails."""
+    people, table = run.people, await _lone_table(run, chance, (HOME,))
+    people.edit(table, deletionPolicy="Delete")
+    trigger = _attach(run, chance, "Trigger", table)
+    await run.judge.settle()
+    run.outside.failing["functions"] = 1
+    await write_items(run)
+    people.prune(table)
+    await _until_gone(run, table)
+    await asyncio.sleep(LONG_DELAY)
+    run.outside.failing["functions"] = 0
+    trigger.former_uuids.append(trigger.result)
+    trigger.result = ""
+    _new_table(run, chance, HOME, table.table_name)
+    await run.judge.settle()
+    run.snapshots.clear()  # In those, the Trigger has the mapping of the deleted table.
+
+
 @step(2)
 async def rename(run, chance):
     """Apply the new name and prune the old one, as Argo CD and Flux do."""

@@ -39,7 +39,7 @@ async def keep_asking(run, chance):
 
 
 class Request:
-    def __init__(self, run, copy, chance, payload=None):
+    def __init__(self, run, copy, chance, payload=None, port=None):
         self._run, self._copy, self._chance, self._payload = run, copy, chance, payload
         self._table = table = copy.table
         self._region = table.home if table.is_strong else copy.region
@@ -49,7 +49,7 @@ class Request:
         self._steps, self._writes = [], []
         self._second = copy  # the other table of a transaction
         is_cached = "cache" in run.plan.features and chance.random() < 0.6
-        self._port = CACHE_PORT if is_cached else HTTP_PORT
+        self._port = port or (CACHE_PORT if is_cached else HTTP_PORT)
 
     async def attempt(self, kind, *arguments):
         """Send the request and note its outcome. Returns its failure, or None."""

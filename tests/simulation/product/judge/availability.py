@@ -24,6 +24,7 @@ OF_ONE_ZONE = {
     "lose_supervisors_disk": ELECTION_SECONDS,
     "damage_item": 0.0,
     "failing_disk": 5.0 + ELECTION_SECONDS,  # An idle node syncs every five seconds.
+    "failing_sync": 0.0,
     "hanging_disk": 5.0 + 5.0,
     "cut_some_links": 10.0,
 }

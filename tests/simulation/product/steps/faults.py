@@ -6,13 +6,17 @@ import itertools
 from functools import partial
 
 from simulation.machines.disk import FULL
-from simulation.product.client import Refused
+from simulation.product.client import Failed, Refused
+from simulation.product.deployment import CACHE_PORT, HTTP_PORT
 from simulation.product.hardware import PLACEMENT, VOLUME_BYTES
 from simulation.product.steps import damage
 from simulation.product.steps.cluster import HOUR, MOVES, skip_time
 from simulation.product.steps.kinds import fault
 from simulation.product.workload import Request
+from simulation.promise import PromiseBroken
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
+from stator_node.engine.commit.group_commit import REOPEN_SECONDS
+from stator_node.interfaces import StorageFailed
 
 RETURN = ("restart", "snapshot", "snapshot", "election")
 STALL_SECONDS_MIN = 12  # longer than most timeouts
@@ -179,6 +183,43 @@ async def failing_disk(scene):
     victim.may_end, victim.node.disk.fail_with = True, FULL
     await scene.a_while()
     victim.node.disk.fail_with = None
+
+
+@fault("one process", "cache")
+async def failing_sync(scene):
+    """A write is refused because its sync fails. The reopened store has it all the same."""
+    copy = scene.copy()
+    scene.victims.append(victim := scene.one_of(copy.region.processes("local")))
+    disk, key, logged = victim.node.disk, scene.one_of(copy.table.cold[:10]), []
+    write = disk.write
+
+    def write_or_refuse(operations, *, sync):
+        if sync and not logged and any(family == "items" for family, _, _ in operations):
+            logged.extend(operations)
+        if logged and operations != [("meta", b"probe", b"")]:
+            raise StorageFailed("IO error: the simulated sync failed")
+        write([*logged, *operations], sync=sync)
+        if logged:
+            disk.write = write
+
+    with contextlib.suppress(Failed):
+        await _item(scene, copy, key, is_cached=True)
+    disk.write = write_or_refuse
+    try:
+        await Request(scene.run, copy, scene.chance, port=HTTP_PORT).attempt("put", key)
+        await asyncio.sleep(2 * REOPEN_SECONDS)
+    finally:
+        disk.write = write
+    with contextlib.suppress(Failed):
+        before, cached, after = [await _item(scene, copy, key, it) for it in (False, True, False)]
+        if before == after != cached:
+            raise PromiseBroken(f"a cache hides a write whose sync has failed: {key} of {copy}")
+
+
+async def _item(scene, copy, key, is_cached):
+    body = {"TableName": copy.table.name, "Key": copy.table.schema.key(key)}
+    port = CACHE_PORT if is_cached else HTTP_PORT
+    return (await scene.client.once(copy.region, "GetItem", body, port=port)).get("Item")
 
 
 @fault(causes=RETURN[1:])
