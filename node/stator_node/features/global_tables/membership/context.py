@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
+from enum import Enum, auto
 from typing import NamedTuple
 
 from stator_core.errors import DynamoDBError, InternalServerError
@@ -63,12 +64,20 @@ class Contact:
         return self.answered_at is not None and self.trouble is None
 
 
+class Answer(Enum):
+    """What another member's Region has said about one state of the agreement."""
+
+    KNOWS = auto()  # The member has the same facts.
+    HAS_FILLED_US = auto()  # It has them, and its round to this member is over.
+    MISSING = auto()  # The Region was asked with these facts, and does not have the member.
+
+
 @dataclass(slots=True)
 class Link:
     """The link to another member of one table: what it said last, and how far it is supplied."""
 
-    digest: str | None = None
-    has_filled_us: bool = False
+    # Only the last answer, under the digest that it was about, so that it ends with any new fact.
+    answers: dict[str, Answer] = field(default_factory=dict)
     is_paused_there: bool = False
     knows_copies: bool = True
     is_behind: bool = False  # it lacks changes that were held back for its copy
@@ -79,8 +88,10 @@ class Link:
     trouble: Problem | None = None
     state: LinkState | None = None
     occasion: tuple[int, ...] | None = None  # of the present round
-    is_missing: bool = False  # its Region has answered without it
     region_log: RegionLogState | None = None  # under a strong table's own key
+
+    def knows(self, digest: str) -> bool:
+        return self.answers.get(digest) in (Answer.KNOWS, Answer.HAS_FILLED_US)
 
 
 class RegionsContext:

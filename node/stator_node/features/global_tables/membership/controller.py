@@ -28,6 +28,7 @@ from stator_core.model.tables.replication import Peer
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
+    Answer,
     Problem,
     RegionsContext,
     count_gone,
@@ -94,13 +95,11 @@ class Controller:
                 context.wake()
             self._end_copy(agreement, member, peer, state)
             self._note_drained(agreement, member, state)
-            if link.digest == digest:
+            if link.knows(digest):
                 rewinding.set_unconfirmed(agreement, context.clock.now(), is_so=False)
-            # A peer that knew other facts may have spoken of an older round: one from before a
-            # loss here, or from before it was filled itself.
-            if link.has_filled_us and link.digest == digest:
+            if link.answers.get(digest) is Answer.HAS_FILLED_US:
                 received.append(member.key)
-            if state.is_filled and link.digest == digest:
+            if state.is_filled and link.knows(digest):
                 completed.append(peer.round)
                 is_due = awaits_expiries or link.occasion not in (None, occasion)
                 is_due &= agreement.me.state > State.ACTIVE  # A joining table begins no round.
@@ -187,7 +186,7 @@ class Controller:
         own = agreement.me.state
         is_needed = member.state is State.ACTIVE or _may_undo_expiries(agreement, member)
         may_begin = state.is_filled and (own > State.ACTIVE or (own is State.ACTIVE and is_needed))
-        if not (is_due and may_begin and link.digest == agreement.digest()):
+        if not (is_due and may_begin and link.knows(agreement.digest())):
             return peer
         return repair_rounds.begun(peer, now)
 

@@ -31,6 +31,7 @@ from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.membership import advice, joining, rejoining, strong_tables
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
+    Answer,
     Contact,
     Problem,
     RegionsContext,
@@ -152,7 +153,7 @@ class Exchange:
             "paused": peer is not None and peer.is_paused,
             "copies": True,  # An older version omits this, and would never end a copy.
         }
-        if link.digest != message["digest"] or member.state is State.GONE:
+        if not link.knows(message["digest"]) or member.state is State.GONE:
             message["facts"] = agreement.facts
         if member.state is State.INVITED and member.source == agreement.own:
             message["invites"] = settings.likeness_of(table)
@@ -192,12 +193,13 @@ class Exchange:
             return
         (table, agreement), end, why = found, word["end"], word.get("why")
         member, link = agreement.member(sent["to"]), self._context.links[sent["to"]]
-        link.digest = None
+        link.answers = {}
         if end == "refused":
             logger.error("table %s gets no replica in %s: %s", name, region, why)
             if not table.strong:
                 self._context.note_dropped(table, advice.refused(region, str(why)))
         if table.strong and end in ("absent", "deleting", "parted", "refused"):
+            link.answers = {sent["digest"]: Answer.MISSING}
             strong_tables.receive_end(self._context, table, agreement, member, word)
         elif end in ("parted", "refused") or (end == "absent" and member.state > State.ACTIVE):
             agreement.move(member.key, State.GONE)
@@ -222,16 +224,17 @@ class Exchange:
         merged.merge(word.get("facts", {}))
         if merged.member(key).region != region:
             raise ValueError("it speaks for another Region")
-        said = word["digest"], word["filled"] is True, word["paused"] is True
+        answers = {word["digest"]: Answer.HAS_FILLED_US if word["filled"] is True else Answer.KNOWS}
+        is_paused = word["paused"] is True
         if repair_rounds.is_too_old(before, merged):
             merged.move(merged.own, State.GONE)
             context.save(table, merged, membership.TOO_OLD)
         elif merged.facts != before.facts:
             context.save(table, merged)
         link = context.links[key]
-        if said[:2] != (link.digest, link.has_filled_us):
+        if answers != link.answers:
             context.news.set()
-        link.digest, link.has_filled_us, link.is_paused_there = said
+        link.answers, link.is_paused_there = answers, is_paused
         # 0.4.0 and earlier do not send "drained".
         link.is_drained_there = word.get("drained", True) is True
-        link.trouble, link.is_missing, link.knows_copies = None, False, "copies" in word
+        link.trouble, link.knows_copies = None, "copies" in word

@@ -60,7 +60,7 @@ class StrongTables:
         """Return whether every member that is not given up knows the same, or does not exist."""
         digest, lost = agreement.digest(), strong.given_up(agreement) or ()
         links = (self._context.links[it.key] for it in agreement.others() if it.region not in lost)
-        return all(each.digest == digest or each.is_missing for each in links)
+        return all(digest in each.answers for each in links)
 
     async def _work(self, name: str, key: str) -> None:
         own = self._context.links[key]
@@ -131,7 +131,6 @@ def receive_end(
 ) -> None:
     """Handle another Region's answer that it does not have this member."""
     me, link = agreement.me, context.links[member.key]
-    link.is_missing = True
     if me.state is State.FILLED and me.source == member.key:
         # The founder may have been lost after it began the table with the third member.
         strong.note_founder_missing(agreement, context.clock.now())

@@ -283,3 +283,23 @@ async def test_it_goes_once_the_third_says_that_nothing_has_begun(has_joined, we
     south.answers = None
 
     await until(lambda: east.table is south.table is None)
+
+
+@in_regions
+async def test_it_does_not_count_on_an_answer_from_before_the_third_joined(west, east, south):
+    await invite_slow_witness(west, east, south, has_joined=False)
+    east.cut, west.cut, south.answers = {"west"}, {"south"}, None
+    want(east, west, east, south, Consistency="STRONG", Witness="south", Ends=True)
+    await asyncio.sleep(3)
+    assert south.table is None
+    east.cut, west.cut = {"west", "south"}, set()
+    await asyncio.sleep(10)
+    await west.put("a")
+    west.cut = {"east", "south"}
+
+    await east.steer("GIVE_UP", "west")
+    await asyncio.sleep(3)
+    east.cut = set()
+
+    await together(east)
+    assert await east.held() == "a"
