@@ -121,9 +121,12 @@ class Catalog:
     def check_informed(self) -> None:
         """Do nothing: unlike a gateway's view, a catalog knows all its tables."""
 
+    def lacks_key(self, descriptor: Table) -> bool:
+        return (descriptor.key_name or "") in self.keys_away
+
     def check_key(self, descriptor: Table) -> None:
         """Raise ValidationException while the table's encryption key is unavailable."""
-        if (descriptor.key_name or "") in self.keys_away:
+        if self.lacks_key(descriptor):
             raise inaccessible(descriptor)
 
     def visible(self, name: str) -> Table | None:

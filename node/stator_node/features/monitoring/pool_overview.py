@@ -81,7 +81,7 @@ def of_one_process(problems: Iterable[Problem], catalog: Catalog, body: Members)
 def _inaccessible(catalog: Catalog) -> Members:
     """List the tables whose encryption keys are unavailable, if there are any."""
     tables = catalog.tables.values() if catalog.keys_away else ()
-    names = sorted(each.name for each in tables if (each.key_name or "") in catalog.keys_away)
+    names = sorted(each.name for each in tables if catalog.lacks_key(each))
     return {"InaccessibleTables": names[:PAGE]} if names else {}
 
 

@@ -22,7 +22,7 @@ import orjson
 
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import DynamoDBError, LimitExceededException
-from stator_core.features.triggers import mappings, progress
+from stator_core.features.triggers import mappings, members, progress
 from stator_core.features.triggers.progress import Progress
 from stator_core.features.triggers.trigger import (
     TRIGGERS_OF_A_TABLE_MAX,
@@ -116,6 +116,7 @@ class TriggerService:
         in the same write. Raises DynamoDBError, StorageFailed.
         """
         uuid = trigger.uuid
+        self._check_key(trigger)
         if uuid not in self.triggers:
             self._leaders.check_able()
             others = sum(each.table_id == trigger.table_id for each in self.triggers.values())
@@ -242,6 +243,18 @@ class TriggerService:
             if news:
                 changed[uuid] = self._records[uuid] | {"counts": dict(status.counts)}
         self._records.save(changed)
+
+    def _check_key(self, trigger: Trigger) -> None:
+        """Let none begin to send without its table's key, although the data keys are in memory."""
+        old = self.triggers.get(trigger.uuid)
+        goes_on = old is not None and old.is_enabled and old.function == trigger.function
+        if trigger.is_enabled and not goes_on:
+            table = self.last_table_of(trigger) if old else self.table_of(trigger)
+            if table is not None and self._catalog.lacks_key(table):
+                raise members.invalid(
+                    f"KMS key disabled error: no trigger of table {table.name} can begin to send "
+                    "until its key is available again"
+                )
 
     def _on_failure_of(self, trigger: Trigger) -> Target | None:
         functions = self._functions

@@ -6,6 +6,7 @@ import pytest
 
 from stator_core.errors import LimitExceededException
 from stator_core.features.triggers.progress import DELIVERED
+from stator_core.services import ServiceError
 from stator_node.features.triggers import service
 from support.triggers.triggering import in_one_process
 
@@ -46,3 +47,30 @@ async def test_a_description_that_disagrees_with_the_records_is_mended_at_the_st
     await asyncio.sleep(1)
 
     assert music.table.triggers == (trigger.feed,)
+
+
+@in_one_process
+async def test_no_trigger_begins_to_send_while_the_table_s_key_is_disabled(music):
+    await music.put(1)
+    music.process.catalog.keys_away = {""}
+    with pytest.raises(ServiceError, match="KMS key disabled"):
+        await music.map(StartingPosition="EXISTING_ITEMS")
+    await music.map(StartingPosition="EXISTING_ITEMS", Enabled=False)
+    with pytest.raises(ServiceError, match="KMS key disabled"):
+        await music.change(is_enabled=True)
+    await music.has_taken()
+
+    music.process.catalog.keys_away = set()
+    await music.change(is_enabled=True)
+    await music.has_taken(1)
+
+
+@in_one_process
+async def test_a_running_one_can_then_be_stopped_but_gets_no_other_function(music):
+    trigger = await music.add()
+    music.process.catalog.keys_away = {""}
+
+    await music.service.save(trigger)
+    with pytest.raises(ServiceError, match="KMS key disabled"):
+        await music.change(function="other")
+    await music.change(is_enabled=False)

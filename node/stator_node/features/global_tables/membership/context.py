@@ -109,7 +109,7 @@ class RegionsContext:
         self.region = region
         self.endpoints = dict(endpoints)
         self.tables = catalog.tables
-        self.check_key = catalog.check_key
+        self.lacks_key = catalog.lacks_key
         self.life = lifecycle
         self.replicating = replicating
         self.clock = clock

@@ -166,9 +166,7 @@ def _not_ready(region: str) -> Problem:
 
 
 def _key_obstacle(context: RegionsContext, table: Table) -> Problem | None:
-    try:
-        context.check_key(table)
-    except ValidationException:  # Its text has a new id each time, so no status could rest.
+    if context.lacks_key(table):
         return Problem(
             "NotReady",
             f"KMS key disabled error: the table in {context.region} gets no further replica until "
