@@ -28,6 +28,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import RESOURCES
 from stator_node.engine.disk_reads.waiting import ThreadedReads
 from stator_node.engine.object_store.bucket import Store
+from stator_node.engine.object_store.settings import STORE
 from stator_node.engine.object_store.store import open_store
 from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
@@ -184,6 +185,8 @@ async def _serve_folder(
         keep_time(node, agreed)
         VolumeWatch(node)
         node.requests.reported[RESOURCES] = machine.part(ResourceUse)(folder.path, clock).report
+        if (store := settings.store) is not None:
+            node.requests.reported[STORE] = lambda: store.fingerprint
         housekeeper = _keep_house(node, rocks, agreed, settings)
         role = storage_role(features, node, objects, settings.regions, folder.path)
         role.add_metrics(disk_reads.families)

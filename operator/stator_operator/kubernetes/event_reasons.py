@@ -120,6 +120,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "AccessRefused": "Warning",
     "KeyMissing": "Warning",
     "ArchiveShared": "Warning",
+    "StoresDiffer": "Warning",
     "ObjectDamaged": "Warning",
     "ArchiveLags": "Warning",
     "NoArchive": "Warning",

@@ -61,6 +61,7 @@ RECORD_KINDS: Final[dict[str, Reconciled | Setting | Harmless]] = {
     "cache-clusters": Setting("cache clusters"),
     "alarm-action": Harmless("an action may be delivered twice anyway"),
     "archive-interval": Harmless("it is set when the pool is created or restored"),
+    "archive-stores": Harmless("an older one only has the archive checked again"),
     "asked": Harmless("only a spec that the operator has confirmed uses it"),
     "attribute-list": Harmless("an id follows from its names"),
     "dead-letters": Harmless("it names its table by id, and any other is refused"),

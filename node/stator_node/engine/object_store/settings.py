@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import zlib
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import unquote
 
 CLOUDS = ("s3", "gs", "az")
+STORE = "store"  # A storage node reports its `fingerprint` under this key.
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +27,12 @@ class StoreSettings:
     region: str | None = None
     credentials: Path | None = None
     interval_seconds: int | None = None  # between the archive's bundles
+
+    @property
+    def fingerprint(self) -> str:
+        """A short text that differs for an archive in another place."""
+        place = *place_of(self.archive), self.endpoint or ""
+        return f"{zlib.crc32(' '.join(each.rstrip('/') for each in place).encode()):08x}"
 
 
 class Place(NamedTuple):

@@ -6,8 +6,10 @@ import tempfile
 from functools import partial
 from pathlib import Path
 
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.object_store.bucket import Store
+from stator_node.engine.object_store.settings import STORE
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.storage.records import Records
 from stator_node.engine.supervisor import old_record
@@ -37,6 +39,8 @@ def archive_and_service(
     manager = ArchiveManager(role.store, catalog, partitions, archive, clock, probes=probes)
     manager.health.pool_problems = partial(pool_problems, view)
     manager.shared.interval = _interval(role)
+    if role.settings.store is not None:
+        manager.store_changes.in_use = partial(_stores, role.settings.store.fingerprint, view)
     if objects is not None:
         tell = data.supervisor.membership.note_peers_with_store
         role.run(NodeProbes(view, catalog, archive, tell).run)
@@ -47,6 +51,11 @@ def archive_and_service(
         scratch = Path(tempfile.gettempdir()) / f"{SCRATCH}-{data.cluster_id}"
     workers, file_sink = partial(NodeWorkers, view), ClusterFileSink(calls)
     return manager, BackupService(*parts, scratch, make_workers=workers, file_sink=file_sink)
+
+
+def _stores(own: str, view: ClusterView) -> set[str]:
+    """Return the fingerprints of the stores in use. Nodes of older versions report none."""
+    return {own, *(each.report.get(STORE, own) for each in view.fresh())}
 
 
 def _interval(role: ControlRole) -> Interval:

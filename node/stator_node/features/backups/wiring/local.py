@@ -30,8 +30,9 @@ def archive_and_service(
     )
     manager = ArchiveManager(role.store, catalog, partitions, archive, clock)
     manager.health.pool_problems = partial(of_process, "local", "", role.problems)
-    if role.settings.store is not None:
-        manager.shared.interval = Interval(role.settings.store.interval_seconds)
+    if (store := role.settings.store) is not None:
+        manager.shared.interval = Interval(store.interval_seconds)
+        manager.store_changes.in_use = {store.fingerprint}.copy
     scan = ItemOperations(catalog.serving, data.executor).by_name()["Scan"]
     room_bytes = data.volume.room_bytes
     sink, file_sink = LocalSink(data.executor, room_bytes, catalog.serving), None

@@ -34,6 +34,7 @@ from stator_node.features.backups.archive.management.record import ArchiveRecord
 from stator_node.features.backups.archive.management.record_recovery import find_all
 from stator_node.features.backups.archive.management.removal import CLAIM_SECONDS, Claims
 from stator_node.features.backups.archive.management.retained_points import RetainedPoints
+from stator_node.features.backups.archive.management.store_changes import StoreChanges
 from stator_node.features.backups.archive.management.stored_windows import StoredWindows
 from stator_node.features.backups.archive.management.timeline_maintenance import (
     RETRY_SECONDS,
@@ -94,6 +95,7 @@ class ArchiveManager:
         self._works: dict[str, TimelineMaintenance] = {}
         self.watermark = PoolWatermark(shared, self._works)
         self.compaction = Compaction(shared, self._works)
+        self.store_changes = StoreChanges(shared, self._works)
         self._stored_windows = StoredWindows(shared, self.compaction, self._tasks)
         self._held: list[str] = []  # timelines that a request uses, which must not end
         self._passes_on = False  # an extra round tells partitions that a sibling has moved
@@ -460,6 +462,7 @@ class ArchiveManager:
                 await maintenance.rest(shared.news, pause)
         finally:
             self._tasks.cancel()
+            self.store_changes.tasks.cancel()
             self._partitions.stop()
 
     def _take_up(self) -> None:
@@ -487,6 +490,7 @@ class ArchiveManager:
                 self._open(table)  # The record was lost before the store had the timeline.
         timelines = (each.archive_timeline for each in self._catalog.tables.values())
         works = [self._work(timeline) for timeline in timelines if timeline is not None]
+        self.store_changes.follow()
         # Only segments reveal a copy's changes, and nodes of older versions write no bundles.
         by_segments = bool(self._record.wary_seconds) or not self._partitions.all_bundle()
         requests = {each.name: each.checkpoint(by_segments=by_segments) for each in works}

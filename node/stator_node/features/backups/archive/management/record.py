@@ -5,6 +5,7 @@
     archive/lines/TIMELINE   a `TimelineRecord`
     archive/pins/NAME    a `RetainedPoint`, or the name of a released one's copy to delete
     archive-unsure/TIMELINE  a timeline's unsure spans, apart so that older versions ignore them
+    archive-stores/used  the fingerprints of the object stores last in use, apart likewise
 
 Each is JSON in the item format. Invariant: what is in memory is on disk. Every change raises
 StorageFailed where the disk refuses.
@@ -30,6 +31,7 @@ PREFIX = b"archive/"
 END = b"archive0"
 UNSURE_PREFIX = b"archive-unsure/"
 UNSURE_END = b"archive-unsure0"
+STORES_PREFIX = b"archive-stores/"
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +65,9 @@ class ArchiveRecord:
         self.retained_points: dict[str, RetainedPoint] = {}
         self.unpinned: dict[str, str] = {}  # released points, by the name of their copy to delete
         self.unsure: dict[str, Spans] = {}  # by timeline
+        self.stores: list[str] = []
+        if (used := store.get_from("meta", STORES_PREFIX + b"used")) is not None:
+            self.stores = _read(STORES_PREFIX + b"used", used)["stores"]
         for key, stored in store.cursor("meta", UNSURE_PREFIX, UNSURE_END):
             members = _read(key, stored)
             self.unsure[members["name"]] = tuple(Unsure(*each) for each in members["spans"])
@@ -92,6 +97,10 @@ class ArchiveRecord:
     def save_claims(self, claims: list[tuple[int, int]], wary_seconds: float) -> None:
         self._write("claims", {"claims": claims, "wary_seconds": wary_seconds})
         self.claims, self.wary_seconds = claims, wary_seconds
+
+    def save_stores(self, stores: list[str]) -> None:
+        self._write("used", {"stores": stores}, STORES_PREFIX)
+        self.stores = stores
 
     def save_timeline(self, timeline: TimelineRecord) -> None:
         if self.timelines.get(timeline.name) != timeline:

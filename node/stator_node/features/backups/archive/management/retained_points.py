@@ -7,11 +7,12 @@ its copy is deleted from the store before any object that it retained.
 from __future__ import annotations
 
 import asyncio
+import logging
 from dataclasses import replace
 
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.timelines import RetainedPoint
-from stator_core.features.backups.evidence import point_released
+from stator_core.features.backups.evidence import point_of_job, point_released
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import KeyMissing, Objects
 from stator_node.features.backups.archive.management.record import ArchiveRecord
@@ -19,6 +20,8 @@ from stator_node.features.backups.archive.management.record_recovery import find
 from stator_node.features.backups.archive.management.removal import Claims, remove_objects
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.archive.reading.segment_cache import SegmentCache
+
+logger = logging.getLogger(__name__)
 
 
 class RetainedPoints:
@@ -104,6 +107,34 @@ class RetainedPoints:
                 self._record.save_retained_point(whole)
                 self._settle(point.name)
         return True
+
+    async def check_backups(self) -> None:
+        """Fail the backups whose data the store lacks, and give it the copies of the others.
+
+        A failed one is whole again after a restart, if its data is there by then. Raises
+        StoreFailed and StorageFailed.
+        """
+        points = self._record.retained_points
+        for point in [it for it in points.values() if it.whole_at and not point_of_job(it)]:
+            lack = await self._lack_of(point)
+            async with self._copying:
+                if points.get(point.name) is not point:
+                    continue
+                if lack:
+                    logger.error("%s of %s has failed: %s", point.name, point.table.name, lack)
+                    self._record.save_retained_point(replace(point, whole_at=0))
+                    self._failed[point.name] = lack
+                else:
+                    name = objects.retained_point_name(point)
+                    await self._archive.create(name, objects.encode_retained_point(point))
+
+    async def _lack_of(self, point: RetainedPoint) -> str | None:
+        """Return what the store is known to lack of a point. A missing key proves nothing."""
+        try:
+            await Reader(self._archive, by_watermarks=False).check_complete(point.moment)
+        except NotRestorable as error:
+            return None if isinstance(error.__cause__, KeyMissing) else str(error)
+        return None
 
     async def sweep(self, now: int) -> bool:
         """Delete the copies of released points, and adopt those that another manager has left.

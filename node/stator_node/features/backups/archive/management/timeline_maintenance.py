@@ -153,6 +153,10 @@ class TimelineMaintenance:
         has_base = kept.whole_from > 0 and not kept.is_broken
         return is_listed and has_base and self.watermark >= max(kept.whole_from, kept.earliest)
 
+    def has_finished_bases(self) -> bool:
+        """Return whether there is a base, and no other is being written."""
+        return self.kept.based > 0 and self._base is None
+
     def confirm(self, watermark: int, began: float = -math.inf) -> None:
         """Note that the store has everything up to a checkpoint that was asked for at `began`."""
         if watermark:

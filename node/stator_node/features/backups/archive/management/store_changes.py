@@ -1,0 +1,117 @@
+"""Checks the archive after the processes have been given another object store.
+
+People copy the objects while the cluster runs, and its processes then change stores one by one. So
+the new store may lack segments and slices, although their writers have moved their cursors past
+them. Nothing else would notice that before a restore. Invariant: a store is recorded as the only
+one after each fed timeline and each backup has been found whole in it, or has been given up.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
+
+from stator_core.features.backups.archive.timelines import Moment
+from stator_core.model.formats.object_format import NotRestorable
+from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
+from stator_node.features.backups.archive.management.timeline_maintenance import (
+    RETRY_SECONDS,
+    TimelineContext,
+    TimelineMaintenance,
+)
+from stator_node.features.backups.archive.reading.reader import Reader
+from stator_node.pending import Tasks
+
+logger = logging.getLogger(__name__)
+
+LOOK_SECONDS = 0.25
+WORK = "changing the object store"
+DIFFER = (
+    "the supervisor and the storage nodes name different stores, so recent times may not be "
+    "restorable: give all of them the same archive and endpoint"
+)
+
+
+class StoresDiffer(StoreFailed):
+    reason = "StoresDiffer"
+
+
+class StoreChanges:
+    """`in_use` returns the fingerprints of the stores that the running processes name."""
+
+    def __init__(self, shared: TimelineContext, works: Mapping[str, TimelineMaintenance]) -> None:
+        self.in_use: Callable[[], set[str]] = set
+        self.tasks = Tasks()
+        self._shared = shared
+        self._works = works
+        self._followed: list[str] = []
+
+    def follow(self) -> None:
+        """Begin a check once all processes name one new store. Raises StorageFailed."""
+        record, problems, stores = self._shared.record, self._shared.problems, sorted(self.in_use())
+        if stores == self._followed:
+            return
+        if len(stores) > 1 or not record.stores:
+            record.save_stores(stores)
+        self._followed = stores
+        self.tasks.cancel()
+        with problems.noted(WORK):
+            if len(stores) > 1:
+                raise StoresDiffer(DIFFER)
+        if stores != record.stores:
+            self.tasks.start(self._check_all(stores))
+
+    async def _check_all(self, stores: list[str]) -> None:
+        shared = self._shared
+        logger.info("the archive is in another place than before, and is checked")
+        checks = {name: partial(self._check, work) for name, work in self._works.items()}
+        checks["backups"] = shared.retained_points.check_backups
+        await asyncio.gather(*(self._until_done(*each) for each in checks.items()))
+
+        async def save() -> None:
+            shared.record.save_stores(stores)
+
+        await self._until_done("the archive", save)
+
+    async def _until_done(self, what: str, attempt: Callable[[], Awaitable[None]]) -> None:
+        problems, work = self._shared.problems, f"checking {what} in the new store"
+        try:
+            while True:
+                with problems.noted(work):
+                    return await attempt()
+                await asyncio.sleep(RETRY_SECONDS)
+        finally:
+            problems.forget(work)
+
+    async def _check(self, work: TimelineMaintenance) -> None:
+        """Mark a fed timeline as broken, unless the store can restore its present."""
+        shared = self._shared
+
+        async def is_fed_until(is_so: Callable[[], bool]) -> bool:
+            while work.name in shared.record.timelines and work.table() is not None:
+                if is_so():
+                    return True
+                await asyncio.sleep(LOOK_SECONDS)
+            return False
+
+        # A base that is under way may have slices in the old store.
+        if await is_fed_until(work.has_finished_bases) and (table := work.table()):
+            stamp, _ = await shared.partitions.checkpoint(table, work.kept.based)
+            work.ask_for_segments(stamp)
+            if await is_fed_until(lambda: work.watermark >= stamp):
+                await self._check_moment(Moment(work.name, stamp))
+
+    async def _check_moment(self, moment: Moment) -> None:
+        shared = self._shared
+        try:
+            async with shared.tidying:
+                await Reader(shared.archive, by_watermarks=False).check_complete(moment)
+        except NotRestorable as error:
+            if isinstance(error.__cause__, KeyMissing):  # A key proves nothing about the objects.
+                raise error.__cause__ from None
+            if moment.timeline in shared.record.timelines:
+                logger.warning("the new store lacks a part of the archive: %s", error)
+                shared.record.change_timeline(moment.timeline, is_broken=True)
+                shared.news.set()

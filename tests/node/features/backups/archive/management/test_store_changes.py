@@ -1,0 +1,126 @@
+"""After `--archive` has changed, what is shown as restorable is in the new store."""
+
+import asyncio
+
+import pytest
+
+from simulation.product.steps.cluster import skip_time
+from simulation.quorum_recovery.recovery_world import item_of
+from simulation.quorum_recovery.test_reconciliation import KEYS, also, follow  # noqa: F401
+from stator_core.features.backups.archive.schedule import COMPACTION_SECONDS
+from stator_core.features.backups.archive.timelines import Moment
+from stator_node.engine.object_store.store import OpenStore
+from stator_node.features.backups.archive.reading.reader import Reader
+from support.backups.memory_store import MemoryStore
+
+ON = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
+
+
+async def begin(pool):
+    await pool.create()
+    await pool.ask("UpdateContinuousBackups", "Music", **ON)
+    return await pool.back_up()
+
+
+def copy_of_the_store(pool):
+    copy = MemoryStore()
+    copy.archive.objects |= pool.region.outside.store.archive.objects
+    return copy
+
+
+async def restart_with(store, *processes):
+    """Restart the processes one by one, as the operator does after a change of `url`."""
+    for each in processes:
+        stand_ins = each._stand_ins() | {OpenStore: lambda _: store}
+        flags = each.region.flags_of(each) | {"archive": "s3://new"}
+        each._stand_ins = stand_ins.copy
+        with each.down(), pytest.MonkeyPatch.context() as patch:
+            patch.setattr(each.region, "flags_of", lambda _, flags=flags: flags)
+            del each._settings
+            assert each._settings
+        await asyncio.sleep(4)
+
+
+async def window(pool):
+    shown = await pool.until("LatestRestorable", "DescribeContinuousBackups", "Music")
+    shown = shown["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"]
+    return shown["EarliestRestorableDateTime"], shown["LatestRestorableDateTime"]
+
+
+async def latest_keys(store):
+    """Return how many items a new cluster would find in the newest state of this store."""
+    reader = Reader(store.archive)
+    windows = [await reader.window(each) for each in (await reader.timelines())[0]]
+    newest = max(filter(None, windows), key=lambda each: each.latest)
+    async with reader.state(Moment(newest.timeline, newest.latest)) as state:
+        return sum([len(batch) async for batch in state.items()])
+
+
+async def write_and_check(pool, store, count):
+    await asyncio.sleep(8)
+    await pool.ask("PutItem", "Music", Item=item_of("after"))
+    await asyncio.sleep(2)
+    await window(pool)
+    assert await latest_keys(store) == count + 1
+    shown = await pool.ask("StatorDescribeArchive")
+    assert "Trouble" not in shown
+    return [each["BackupArn"] for each in shown["FailedBackups"]]
+
+
+@pytest.mark.long
+def test_a_whole_copy_keeps_the_window_and_the_backups(follow):  # noqa: F811
+    async def story(pool):
+        await begin(pool)
+        earliest, _ = await window(pool)
+        await restart_with(store := copy_of_the_store(pool), *pool.region.processes())
+
+        assert await write_and_check(pool, store, len(KEYS)) == []
+        assert (await window(pool))[0] == earliest
+
+    follow(story, 1)
+
+
+def test_what_was_archived_after_the_copy_is_not_shown_as_restorable(follow):  # noqa: F811
+    async def story(pool):
+        await begin(pool)
+        store = copy_of_the_store(pool)
+        await pool.ask("PutItem", "Music", Item=item_of("between"))
+        late = await pool.back_up()
+        await restart_with(store, *pool.region.processes())
+
+        assert await write_and_check(pool, store, len(KEYS) + 1) == [late["BackupArn"]]
+
+    follow(story, 1)
+
+
+@pytest.mark.long
+def test_a_base_counts_only_with_all_its_slices(follow):  # noqa: F811
+    async def story(pool):
+        backup = await begin(pool)
+        store = copy_of_the_store(pool)
+        del store.archive.objects[max(it for it in store.archive.objects if "/slices/" in it)]
+        await restart_with(store, *pool.region.processes())
+
+        assert await write_and_check(pool, store, len(KEYS)) == [backup["BackupArn"]]
+
+    follow(story, 1)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("order", [("node", "supervisor"), also(("supervisor", "node"))])
+def test_a_pool_that_writes_to_both_stores_meanwhile_leaves_no_gap(follow, order):  # noqa: F811
+    async def story(pool):
+        await begin(pool)
+        store = copy_of_the_store(pool)
+        *first, last = (each for kind in order for each in pool.region.processes(kind))
+        await pool.ask("PutItem", "Music", Item=item_of("between"))
+        skip_time(pool.region, COMPACTION_SECONDS)
+        await asyncio.sleep(2)
+        await restart_with(store, *first)
+        meanwhile = await pool.ask("StatorDescribeArchive")
+        await restart_with(store, last)
+
+        assert await write_and_check(pool, store, len(KEYS) + 1) == []
+        assert meanwhile["Trouble"]["Reason"] == "StoresDiffer"
+
+    follow(story, 3)
