@@ -4,6 +4,7 @@
   name. That asks for a retry, and the name may be free. One request deletes at most 1,000 objects.
 - R2 and Google Cloud Storage take one change of a name in a second, and answer 429 to more.
 - Azure answers 409 BlobAlreadyExists, or 412, where the others answer 412.
+- Azure with a hierarchical namespace lists `/` before all other characters.
 - A name has at most 1,024 bytes, and a page of a listing may be short.
 """
 
@@ -37,6 +38,7 @@ class Limits(NamedTuple):
     name_seconds: float = 0  # between two changes of one name
     taken: tuple = (412, "PreconditionFailed")
     busy: tuple = (429, "SlowDown")
+    slash: str = "/"  # the character as which a listing sorts it
 
 
 STORES = {
@@ -142,8 +144,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def page(self):
         asked = lambda *members: max(self.query.get(each, "") for each in members)
         after, first = asked("start-after", "continuation-token", "marker"), asked("startFrom")
-        names = sorted(it for it in self.objects if it.startswith(asked("prefix")))
-        names = [it for it in names if it > after and it >= first]
+        rank = lambda name: name.replace("/", self.server.limits.slash)
+        names = sorted((it for it in self.objects if it.startswith(asked("prefix"))), key=rank)
+        names = [it for it in names if rank(it) > rank(after) and rank(it) >= rank(first)]
         sizes = {name: len(self.objects[name]) for name in names[:PAGE_NAMES]}
         token = names[PAGE_NAMES - 1] if names[PAGE_NAMES:] else ""
         return (_page_of_azure if self.server.limits.scheme == "az" else _page_of_s3)(sizes, token)

@@ -114,7 +114,7 @@ class CloudBucket:
                 for each in some:
                     name = each["path"].removeprefix(self._place.prefix)
                     found.append(Tagged(name, each["size"], bare_etag(each["e_tag"])))
-                if is_ordered and found and found[-1].name[: len(prefix)] > prefix:
+                if is_ordered and found and _is_past(found[-1].name, prefix):
                     break
             return found
 
@@ -220,6 +220,15 @@ class FolderBucket(CloudBucket):
     def _file(self, name: str) -> Path:
         check_name(name)
         return self._folder / name
+
+
+def _is_past(name: str, prefix: str) -> bool:
+    """Return whether a listing that has come to this name has no more under the prefix.
+
+    Azure's accounts with a hierarchical namespace list `/` before all other characters.
+    """
+    beginning = name[: len(prefix)]
+    return beginning > prefix and beginning.replace("/", "\0") > prefix.replace("/", "\0")
 
 
 def bare_etag(etag: str | None) -> str:

@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from stator_node.engine.object_store import obstore_buckets
 from stator_node.engine.object_store.bucket import RequestRefused
 from stator_node.engine.object_store.store import open_store
 from support.backups.store_limits import DELETIONS_MAX, NAME_BYTES_MAX, STORES, limited_store
@@ -51,6 +52,18 @@ def test_short_pages_do_not_end_a_listing_and_a_long_name_is_refused_for_good(se
     assert [each.name for each in asyncio.run(store.bucket("imports").listed("a"))] == names
     with pytest.raises(RequestRefused, match="KeyTooLong"):
         asyncio.run(store.bucket("exports").upload("x" * (NAME_BYTES_MAX + 1), b""))
+
+
+@pytest.mark.parametrize("slash", ["/", "\0"], ids=["flat", "hierarchical"])
+@pytest.mark.parametrize("server", ["Azure"], indirect=True)
+def test_a_listing_is_whole_wherever_the_store_sorts_a_slash(server, slash, monkeypatch):
+    monkeypatch.setattr(obstore_buckets, "PAGE_NAMES", 2)
+    server.limits, bucket = server.limits._replace(slash=slash), open_store(server.settings).bucket
+    names = [f"day{between}{number}" for between in "-./0" for number in range(5)]
+    server.objects |= dict.fromkeys(names, b"")
+    for prefix in ("day", "day-", "day.", "day.1", "day/", "day0"):
+        listed = [each.name for each in asyncio.run(bucket("imports").listed(prefix))]
+        assert listed == [each for each in names if each.startswith(prefix)]
 
 
 @pytest.mark.parametrize("server", ["S3"], indirect=True)
