@@ -169,7 +169,9 @@ class StatorOperations:
                 job, _ = self._restores.start(token, facts)
         shown = progress(job)
         begun = shown | {"BackupArn": shown.get("SourceBackupArn")}
-        named = "TargetTableName", "BackupArn", "SourceTableName", "RestoreDateTime"
+        named = ["TargetTableName", "BackupArn", "SourceTableName", "RestoreDateTime"]
+        if "BackupArn" not in body and not job.facts.get("remote_arn"):  # Those ignore the id.
+            named.append("SourceTableId")
         if any(begun[name] != member for name, member in only(body, *named).items()):
             raise IdempotentParameterMismatchException(OTHER_REQUEST)
         return {"Restore": shown}

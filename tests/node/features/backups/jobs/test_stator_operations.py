@@ -29,6 +29,9 @@ async def test_a_token_gives_one_backup_and_one_restore_also_after_a_restart(mus
     assert (await music.restore(**restore))["Status"] == "COMPLETED"
     assert "Mismatch" in await music.refusal("StatorCreateBackup", **backup | {"BackupName": "abc"})
     assert "Mismatch" in await music.refusal("StatorRestore", TargetTableName="Other", **restore)
+    of_table = restore | {"TargetTableName": "Copy", "SourceTableId": begun["SourceTableId"]}
+    assert (await music.call("StatorRestore", **of_table))["Restore"]["Status"] == "COMPLETED"
+    assert "Mismatch" in await music.refusal("StatorRestore", **of_table | {"SourceTableId": "x"})
 
 
 @with_music

@@ -214,3 +214,13 @@ async def test_recovery_that_is_switched_on_as_a_deletion_begins_comes_back_with
     await switching
 
     assert it.table.deletion.recovery_days == it.table.recovery_days == 7
+
+
+@with_music
+async def test_no_moment_is_retained_before_a_new_timeline_has_begun(music):
+    music.process.archive_manager.leave_timeline(table := music.tables["Music"])
+    asked = {"TableArn": table.arn, "S3Bucket": "harbour"}
+
+    assert "ServiceUnavailable" in await music.refusal("ExportTableToPointInTime", **asked)
+    await asyncio.sleep(2)
+    assert await music.call("ExportTableToPointInTime", **asked)

@@ -202,6 +202,8 @@ class ArchiveManager:
         """Retain a moment in the window, and with `since` every moment back to that timestamp."""
         if name not in self.retained_points:
             self.check_found()
+            if (kept := self._record.timelines.get(moment.timeline)) and not kept.began:
+                raise ServiceUnavailable(NO_ANSWER)  # It will begin after this moment.
             self._points.add(
                 RetainedPoint(name, moment, since or moment.stamp, table.unarchived(), note)
             )
