@@ -89,6 +89,7 @@ class ExportFacts(TransferFacts):
 
 
 class ImportFacts(TransferFacts, FillFacts, total=False):
+    objects: int  # how many the input has, once it is listed. Older versions list it again.
     shares: list[Json]  # a `Progress` each
     # The ETags of the shares' current objects. They are kept apart, so that older versions ignore
     # them.

@@ -45,7 +45,6 @@ from stator_node.scheduler import running_scheduler
 
 OBJECT_BYTES_MAX = 5 << 30
 SHARE_BYTES_MIN = 256 << 10
-OBJECTS_IN_A_PART: Final = 1_000
 # This part of a rate is divided evenly among the shares, and the rest by their bytes.
 EVEN_PART: Final = 0.1
 OLDER_NODE: Final = "a storage node is of a release without bulk puts: finish the upgrade"
@@ -192,10 +191,7 @@ class BulkRun:
         found, output = await self._listed(), self._output["S3Bucket"]
         check_allowed(self._requester.refusal("PutObject", output, self._names.manifest))
         await self._context.store.bucket(output).listed(self._names.beginning)
-        for at in range(0, len(found), OBJECTS_IN_A_PART):
-            some = found[at : at + OBJECTS_IN_A_PART]
-            jobs.save_part(job, f"listed-{at // OBJECTS_IN_A_PART}", [*map(tuple, some)])
-            await running_scheduler().next_slice(WorkClass.JOBS)
+        await import_run.save_listing(jobs, job, found)
         rate = job.facts["shown"].get("MaxWriteRequestUnits")
         self._shares = divided(found, self._context.workers.count, rate)
         job.facts |= {"objects": len(found), "total_bytes": sum(each.size for each in found)}
@@ -214,12 +210,8 @@ class BulkRun:
         return found
 
     async def _objects(self) -> list[Tagged]:
-        objects: list[Tagged] = []
-        while len(objects) < self._job.facts["objects"]:
-            part = self._context.jobs.part(self._job, f"listed-{len(objects) // OBJECTS_IN_A_PART}")
-            objects += (Tagged(*each) for each in part)
-            await running_scheduler().next_slice(WorkClass.JOBS)
-        return objects
+        job = self._job
+        return await import_run.saved_listing(self._context.jobs, job, job.facts["objects"])
 
     async def _read(self, table: Table, objects: list[Tagged], number: int) -> None:
         share, job = self._shares[number], self._job

@@ -1,5 +1,6 @@
 """Runs one attempt of an import: divides its objects into shares, and logs their wrong rows.
 
+The input is listed once, so that a file which goes or changes before it is read fails the import.
 A share is a range of names, whose objects are read in order, each by a task (`import_task.py`).
 A large import gives many objects to one task, which sorts them (`large_import_task.py`).
 Invariant: a share's progress is saved only after its wrong rows are logged.
@@ -19,12 +20,13 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.features.access.authorization.requester import Requester
 from stator_core.model.tables.table import Table, to_json
 from stator_node.engine.ingestion import file_sinks
-from stator_node.engine.object_store.bucket import AccessRefused, Listed, StoreFailed
+from stator_node.engine.object_store.bucket import AccessRefused, Listed, StoreFailed, Tagged
 from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.facts import (
     ImportJob,
     ImportTaskFacts,
 )
+from stator_node.features.backups.jobs.jobs import AnyJob, Jobs
 from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.transfer import large_import_task
 from stator_node.features.backups.jobs.transfer.transfers import (
@@ -43,6 +45,7 @@ OBJECTS_MAX: Final = 50_000
 ERRORS_IN_BUCKET_MAX: Final = 100_000
 ERRORS_IN_OWN_LOG_MAX: Final = 100
 AUTHORIZED_IN_A_TURN: Final = 20
+OBJECTS_IN_A_PART: Final = 1_000
 FILE_BYTES_MIN = 1 << 20  # that a task of a large import gives each partition, on average
 TASK_OBJECTS_MAX = 1_000  # Their names are in each request to the task.
 SHARE_BYTES = 4 << 30  # of objects: about what a task can sort at once, if they are compressed
@@ -102,6 +105,24 @@ async def authorize_reading(requester: Requester, bucket: str, names: Iterable[s
             await running_scheduler().next_slice(WorkClass.JOBS)
 
 
+async def save_listing(jobs: Jobs, job: AnyJob, objects: list[Tagged]) -> None:
+    """Store a job's input as its parts `listed-N`, durably. Raises StorageFailed."""
+    for at in range(0, len(objects), OBJECTS_IN_A_PART):
+        some = objects[at : at + OBJECTS_IN_A_PART]
+        jobs.save_part(job, f"listed-{at // OBJECTS_IN_A_PART}", [*map(tuple, some)])
+        await running_scheduler().next_slice(WorkClass.JOBS)
+    jobs.save(job)
+
+
+async def saved_listing(jobs: Jobs, job: AnyJob, count: int) -> list[Tagged]:
+    objects: list[Tagged] = []
+    while len(objects) < count:
+        part = jobs.part(job, f"listed-{len(objects) // OBJECTS_IN_A_PART}")
+        objects += (Tagged(*each) for each in part)
+        await running_scheduler().next_slice(WorkClass.JOBS)
+    return objects
+
+
 class ImportRun:
     """One attempt of an import. Raises TransferFailed, StoreFailed and StorageFailed."""
 
@@ -113,14 +134,14 @@ class ImportRun:
         self._bucket = context.store.bucket(self._source["S3Bucket"])
         self._requester = requester_of(job)
         self._shares = Progress.of(job)
-        self._etags: dict[str, str] = {}  # by name, as this attempt has listed them
+        self._etags: dict[str, str] = {}  # by name, as they were listed
 
     async def run(self) -> None:
         """Import the objects that remain.
 
-        Each attempt lists them again, and authorizes all that it will read before it reads any.
+        Each attempt authorizes all that it will read before it reads any.
         """
-        found = await self._listed()
+        found = await self._objects()
         count = self._context.loader.divide(self._job, size=sum(each.size for each in found))
         if sorts := self._sorts_needed(found):
             count = min(count, sorts)  # Each further share would give RocksDB more to merge.
@@ -140,7 +161,18 @@ class ImportRun:
         sorts = max(-(-size // SHARE_BYTES), -(-len(found) // TASK_OBJECTS_MAX))
         return sorts if size >= sorts * partitions * FILE_BYTES_MIN else 0
 
-    async def _listed(self) -> list[Listed]:
+    async def _objects(self) -> list[Listed]:
+        jobs, job = self._context.jobs, self._job
+        if "objects" in job.facts:
+            found = await saved_listing(jobs, job, job.facts["objects"])
+        else:
+            await save_listing(jobs, job, found := await self._listed())
+            job.facts["objects"] = len(found)
+        jobs.save(job)  # No row is written from a listing that a restart would replace.
+        self._etags = {each.name: each.etag for each in found}
+        return [Listed(each.name, each.size) for each in found]
+
+    async def _listed(self) -> list[Tagged]:
         bucket, prefix = self._source["S3Bucket"], self._source.get("S3KeyPrefix", "")
         check_allowed(self._requester.denial_of_listing(bucket, prefix))
         listed = await self._bucket.tagged(prefix)
@@ -148,11 +180,11 @@ class ImportRun:
         if len(found) > OBJECTS_MAX:
             why = f"The prefix has {len(found)} objects, and an import takes {OBJECTS_MAX}"
             raise TransferFailed("LimitExceeded", why)
-        self._etags = {each.name: each.etag for each in found}
-        return [Listed(each.name, each.size) for each in found]
+        return found
 
     def _remaining(self, found: list[Listed], share: int) -> list[Listed]:
         done, *later = self._shares[share:]
+        # An older version may have saved this progress, and have listed other objects for it.
         etag = self._job.facts.get("etags", {}).get(done.name)
         is_replaced = etag not in (None, self._etags.get(done.name))
         if is_replaced or (done.name and Listed(done.name, done.size) not in found):

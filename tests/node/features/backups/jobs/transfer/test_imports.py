@@ -16,7 +16,7 @@ from stator_node.features.backups.jobs.transfer import import_task
 from stator_node.features.backups.jobs.transfer.import_run import LOGS, ImportRun
 from support.access.access_policies import allow, deny, user
 from support.backups.file_rows import BOATS
-from support.backups.memory_store import at_once
+from support.backups.memory_store import at_once, requests_to
 from support.backups.transferring import in_a_harbour
 
 # Progress is saved once within the first.
@@ -82,6 +82,21 @@ def test_a_file_that_changes_halfway_leaves_no_table(content):
         harbour.bucket.objects["a.csv"] = content
 
         assert (await harbour.ended(begun))["FailureCode"] == "S3ObjectChanged"
+        assert not harbour.node.catalog.tables
+
+
+@pytest.mark.parametrize(
+    "later, code", [({}, "S3NoSuchKey"), ({"b.csv": b"name\nPam"}, "S3ObjectChanged")]
+)
+def test_an_unread_file_that_goes_or_changes_during_a_restart_leaves_no_table(later, code):
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.objects |= {"a.csv": b"name\nLena", "b.csv": FILES["b.csv"]}
+        begun = await start(harbour)
+        await harbour.crash_after(2)
+        harbour.bucket.objects = {"a.csv": b"name\nLena"} | later
+
+        assert (await harbour.ended(begun)).get("FailureCode") == code
         assert not harbour.node.catalog.tables
 
 
@@ -159,9 +174,10 @@ def test_a_denied_object_that_appears_before_a_restart_is_not_read():
         begun = await start(harbour, **with_requester({}, ann, {}))
         await harbour.crash_after(2)
         harbour.bucket.objects["theirs/c.csv"] = b"name\nLena"
+        requests = requests_to(harbour.bucket)
 
-        assert (await harbour.ended(begun))["FailureCode"] == "S3AccessDenied"
-        assert not harbour.node.catalog.tables
+        assert (await harbour.ended(begun))["ImportedItemCount"] == 4101
+        assert ("get", "b.csv") in requests and ("get", "theirs/c.csv") not in requests
 
 
 def test_no_log_is_written_where_that_is_denied():
