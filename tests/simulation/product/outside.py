@@ -33,6 +33,7 @@ class Outside:
     def __init__(self, directory, chance, store_seconds, moments):
         self.failing = Counter()
         self.without_store = []  # processes that do not reach it
+        self.withheld = {}  # files whose reads wait, and whether one has begun
         self.store = MemoryStore(BUCKET)
         self.records = defaultdict(list)  # that were taken, by the trigger's UUID or Kinesis' ARN
         self.key_file = directory / "key"
@@ -57,9 +58,12 @@ class Outside:
     def _announce(self, moment):
         self._moments.announce(moment, _node().product)
 
-    async def _reach_store(self, verb, _name):
+    async def _reach_store(self, verb, name):
         if verb in ("put", "create"):
             self._announce("upload")
+        while verb == "get" and name in self.withheld:
+            self.withheld[name] = True
+            await asyncio.sleep(0.1)
         await asyncio.sleep(self._chance.random() * self._store_seconds)
         if self._fails("store") or _node().product in self.without_store:
             raise StoreFailed("the simulated store does not answer")

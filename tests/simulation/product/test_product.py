@@ -77,6 +77,14 @@ def test_a_deleted_tables_stream_has_a_transaction_whose_locks_outlasted_its_gat
 
 
 @pytest.mark.long
+def test_an_import_keeps_to_its_listing_through_a_restart():
+    outcome = simulate(Plan(1, (1,), (), {}, (Step("import_through_a_restart", 1),)))
+
+    assert outcome.failure == ""
+    assert outcome.counts["step crash_everything"]
+
+
+@pytest.mark.long
 def test_a_scaling_policy_an_alarm_and_a_session_work_through_a_crash():
     kinds = "scale_by_policy", "raise_alarm", "use_session"
     steps = *(Step(each, 1) for each in kinds), Step("crash", 2, pause=1.5)

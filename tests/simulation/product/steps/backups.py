@@ -1,5 +1,6 @@
 """Steps with the archive and with buckets. A restored or imported table gets clients too."""
 
+import asyncio
 import contextlib
 import gzip
 import re
@@ -269,10 +270,12 @@ def _upload(scene, region, table, keys):
     return value, made
 
 
-async def begin_import(scene):
+async def begin_import(scene, *, is_withheld=False):
     """Return the new table, the import's ARN, and the items of its file."""
     table = tables.new_table(scene, region := scene.region())
     value, made = _upload(scene, region, table, table.cold)
+    if is_withheld:
+        region.outside.withheld[f"{value}json"] = False
     definition = tables.definition(scene, table, may_have_local_index=False)
     answer = await scene.client.call(
         region,
@@ -287,7 +290,27 @@ async def begin_import(scene):
 
 @operation(causes=JOB, weight=0.5)
 async def import_table(scene):
-    table, arn, made = await begin_import(scene)
+    await _end_import(scene, *await begin_import(scene))
+
+
+@operation(causes=JOB, weight=0.2)
+async def import_through_a_restart(scene):
+    """An import keeps to the files that it has listed, although the bucket changes meanwhile."""
+    table, arn, made = await begin_import(scene, is_withheld=True)
+    run, outside = scene.run, table.home.outside
+    name, files = f"{table.schema.read(made[0])[1]}json", outside.store.bucket(BUCKET).objects
+    try:
+        await scene.until(lambda: outside.withheld[name])
+        # A quorum recovery may lose the listing, and the later file then rightly counts.
+        if outside.withheld[name] and not run.plan.has(["lose_two_copies"]):
+            files[f"{name}.later"] = b"a row that cannot be read"
+            await asyncio.wait([run.begin_step("crash_everything", scene.chance.randrange(10_000))])
+    finally:
+        del outside.withheld[name]
+    await _end_import(scene, table, arn, made)
+
+
+async def _end_import(scene, table, arn, made):
     region = table.home
     scene.run.moments.announce("fill", scene.one_of(region.processes()))
     await _finished(scene, region, "DescribeImport", "ImportStatus", ImportArn=arn)
