@@ -184,9 +184,7 @@ async def _serve_folder(
         _limit_traffic(node, settings)
         keep_time(node, agreed)
         VolumeWatch(node)
-        node.requests.reported[RESOURCES] = machine.part(ResourceUse)(folder.path, clock).report
-        if (store := settings.store) is not None:
-            node.requests.reported[STORE] = lambda: store.fingerprint
+        _add_to_reports(node, settings, folder.path)
         housekeeper = _keep_house(node, rocks, agreed, settings)
         role = storage_role(features, node, objects, settings.regions, folder.path)
         role.add_metrics(disk_reads.families)
@@ -207,6 +205,13 @@ async def _serve_folder(
         disk_reads.close()
         store.close()
         folder.close()
+
+
+def _add_to_reports(node: Node, settings: NodeSettings, folder: Path) -> None:
+    node.requests.reported[RESOURCES] = machine.part(ResourceUse)(folder, node.host.clock).report
+    if settings.store is not None:
+        fingerprint = settings.store.fingerprint
+        node.requests.reported[STORE] = lambda: fingerprint
 
 
 def _limit_traffic(node: Node, settings: NodeSettings) -> None:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from urllib.parse import unquote
 
 CLOUDS = ("s3", "gs", "az")
-STORE = "store"  # A storage node reports its `fingerprint` under this key.
+STORE = "object_store"  # A storage node reports its `fingerprint` under this key.
 
 
 @dataclass(frozen=True, slots=True)

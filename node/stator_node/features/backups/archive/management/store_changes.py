@@ -66,9 +66,10 @@ class StoreChanges:
     async def _check_all(self, stores: list[str]) -> None:
         shared = self._shared
         logger.info("the archive is in another place than before, and is checked")
-        checks = {name: partial(self._check, work) for name, work in self._works.items()}
-        checks["backups"] = shared.retained_points.check_backups
-        await asyncio.gather(*(self._until_done(*each) for each in checks.items()))
+        await asyncio.gather(
+            self._until_done("backups", shared.retained_points.check_backups),
+            *(self._until_done(it.name, partial(self._check, it)) for it in self._works.values()),
+        )
 
         async def save() -> None:
             shared.record.save_stores(stores)
