@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import enum
-from dataclasses import dataclass, field
+from collections.abc import Set
+from dataclasses import dataclass, field, replace
 
 from stator_core.model.policies.checks import Condition, Resources
 from stator_core.model.policies.context import Context
@@ -60,6 +61,19 @@ class Statement:
         if self.resources is not None and not self.resources.cover(resource, context):
             return False
         return all(condition.holds(context) for condition in self.conditions)
+
+    @property
+    def keys(self) -> frozenset[str]:
+        """The condition keys that it reads, also as variables."""
+        of_resources = () if self.resources is None else self.resources.variables
+        return frozenset(of_resources).union(*({it.key, *it.variables} for it in self.conditions))
+
+    def may_apply(self, resource: str, context: Context, unknown: Set[str]) -> bool:
+        """Return whether all parts match that read none of the `unknown` keys."""
+        is_open = self.resources is None or not unknown.isdisjoint(self.resources.variables)
+        others = tuple(it for it in self.conditions if unknown.isdisjoint({it.key, *it.variables}))
+        rest = replace(self, resources=None if is_open else self.resources, conditions=others)
+        return rest.applies(resource, context)
 
 
 @dataclass(frozen=True, slots=True)

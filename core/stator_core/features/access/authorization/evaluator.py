@@ -7,7 +7,6 @@ administrator, and none keeps them from deleting it.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
@@ -17,7 +16,6 @@ from stator_core.features.access.accounts.entities import Role, User
 from stator_core.features.access.authorization.required import Permission, Tags
 from stator_core.model.policies import context as keys
 from stator_core.model.policies import ineffective
-from stator_core.model.policies.checks import Condition
 from stator_core.model.policies.context import Context
 from stator_core.model.policies.decisions import (
     IN_DOUBT,
@@ -44,11 +42,9 @@ IS_PUBLIC: Final = (
 SHUTS_OUT: Final = (
     "The new resource policy will not allow you to update the resource policy in the future."
 )
-_OF_SCHEMA: Final = frozenset((keys.LEADING_KEYS, keys.ATTRIBUTES, keys.FULL_TABLE_SCAN))
 _UNKNOWN: Final = Decision(
     False, "because its policies ask about a table that only the other Region knows"
 )
-_OF_ITEMS: Final = frozenset((keys.LEADING_KEYS, keys.ATTRIBUTES))
 _SOME_ITEMS: Final = Decision(
     False, "because its policies limit keys or attributes, and this operation can write any item"
 )
@@ -100,23 +96,23 @@ class Evaluator:
             return None
         if need.new_name and (error := _lapse(principal, need)):
             return error
-        if need.is_of_any_item and self._limits_items(principal, need, setting):
-            ask = AccessRequest(need.action, need.resource)
-            return AccessDeniedException(_SOME_ITEMS.message(principal, ask))
         if need.is_implied or (need.implied_by and self._is_implied(principal, need, setting)):
-            return self._denial(principal, need, setting)
+            # A policy in another Region names the caller's account by that Region's number.
+            there = replace(principal, account=need.owner or principal.account)
+            return _denial(there, need, setting)
         made = self.plan_of(principal, need)
         if made.always:
             return None
         context = {**setting, **need.keys}
-        if not need.is_known and _asks_the_unknown(made, need):
-            decision = _UNKNOWN
+        if lacking := {key for key in made.needs if need.lacks(key)}:
+            decision = _for_lack_of(lacking, need)
         elif made.allows(context):
             return None
         elif (decision := made.decision(context)).allowed:
             decision = IN_DOUBT
         elif is_root and not decision.denied and decision is not IN_DOUBT:
-            return None  # A table keeps its ARN where the server is started with another account.
+            # A table keeps its ARN where the server is started with another account.
+            return _denial(principal, need, setting)
         if need.table is None and need.owner not in ("", principal.account):
             return AccessDeniedException("Access is denied")  # There is no other account here.
         return AccessDeniedException(decision.message(principal, made.ask))
@@ -131,61 +127,40 @@ class Evaluator:
         named = {action.lower() for each in granting for action in each.statement.actions}
         return decision.allowed and need.implied_by.lower() in named
 
-    def _limits_items(self, principal: Principal, need: Permission, setting: Context) -> bool:
-        """Return whether some key or attribute could be denied, or lack a required Allow."""
-        made = self.plan_of(principal, need)
-        if not need.is_implied and made.needs & _OF_ITEMS:
-            return True
-        return self._may_deny(principal, need, setting, lambda each: each.key in _OF_ITEMS)
 
-    def _may_deny(
-        self,
-        principal: Principal,
-        need: Permission,
-        setting: Context,
-        is_open: Callable[[Condition], bool],
-    ) -> bool:
-        """Return whether a Deny has conditions that cannot be evaluated, and all else matches."""
-        made = self.plan_of(principal, need)
-        context = {**setting, **need.keys, **whole_context(principal, made.ask)}
-        for match in statements(principal, made.resource_policy):
-            one = match.statement
-            if match.part is None or one.allows or not one.names_action(need.action.lower()):
-                continue
-            others = tuple(each for each in one.conditions if not is_open(each))
-            has_open = len(others) < len(one.conditions)
-            if has_open and replace(one, conditions=others).applies(need.resource, context):
-                return True
-        return False
+def _denial(
+    principal: Principal, need: Permission, setting: Context
+) -> AccessDeniedException | None:
+    """Return the error if a Deny stops `need`, or None. No Allow is required.
 
-    def _denial(
-        self, principal: Principal, need: Permission, setting: Context
-    ) -> AccessDeniedException | None:
-        """Return the error if a Deny stops `need`, or None. No Allow is required.
-
-        The caller is evaluated in the resource's account, because a policy in another Region names
-        the caller's account by that Region's number.
-
-        Where tags are unknown, a Deny that reads them refuses. It is passed over only if they were
-        looked up in vain, so that a lost Region stops nothing.
-        """
-        tags = keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))
-        ask = AccessRequest(need.action, need.resource, {**setting, **tags, **need.keys})
-        policy = None if need.policy is None else stored_policy(need.policy)
-        decision = decide(replace(principal, account=need.owner or principal.account), ask, policy)
-        denies = [it.statement for it in decision.matches if not it.statement.allows]
-        if not need.is_known:
-            denies = [it for it in denies if not any(map(_reads_tags, it.conditions))]
-        if denies or decision is IN_DOUBT:
-            return AccessDeniedException(decision.message(principal, ask))
-        is_unasked = not need.is_known and need.lookup is None
-        if is_unasked and self._may_deny(principal, need, setting, _reads_tags):
-            return AccessDeniedException(_UNKNOWN.message(principal, ask))
-        return None
+    A Deny that reads an unknown key refuses if the rest of it matches. It is passed over only if it
+    reads tags that were looked up in vain, so that a lost Region stops nothing.
+    """
+    tags = keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))
+    ask = AccessRequest(need.action, need.resource, {**setting, **tags, **need.keys})
+    policy = None if need.policy is None else stored_policy(need.policy)
+    decision = decide(principal, ask, policy)
+    denies = (it.statement for it in decision.matches if not it.statement.allows)
+    if decision is IN_DOUBT or any(not any(map(need.lacks, it.keys)) for it in denies):
+        return AccessDeniedException(decision.message(principal, ask))
+    for match in statements(principal, policy):
+        one = match.statement
+        if match.part is None or one.allows or not one.names_action(need.action.lower()):
+            continue
+        lacking = {key for key in one.keys if need.lacks(key)}
+        if not lacking or (need.is_unanswered and _has_tags(lacking)):
+            continue
+        if one.may_apply(need.resource, whole_context(principal, ask), lacking):
+            return AccessDeniedException(_for_lack_of(lacking, need).message(principal, ask))
+    return None
 
 
-def _reads_tags(condition: Condition) -> bool:
-    return any(key.startswith(keys.RESOURCE_TAG) for key in (condition.key, *condition.variables))
+def _has_tags(lacking: set[str]) -> bool:
+    return any(key.startswith(keys.RESOURCE_TAG) for key in lacking)
+
+
+def _for_lack_of(lacking: set[str], need: Permission) -> Decision:
+    return _SOME_ITEMS if need.is_of_any_item and not _has_tags(lacking) else _UNKNOWN
 
 
 def _lapse(principal: Principal, need: Permission) -> AccessDeniedException | None:
@@ -198,14 +173,6 @@ def _lapse(principal: Principal, need: Permission) -> AccessDeniedException | No
     )
     ask = AccessRequest(need.action, need.resource)
     return AccessDeniedException(Decision(False, reason).message(principal, ask))
-
-
-def _asks_the_unknown(made: Plan, need: Permission) -> bool:
-    lacks_schema = need.table is None and keys.ATTRIBUTES in need.keys
-    return any(
-        key.startswith(keys.RESOURCE_TAG) or (lacks_schema and key in _OF_SCHEMA)
-        for key in made.needs
-    )
 
 
 def check_principals(document: str, account: Account) -> None:

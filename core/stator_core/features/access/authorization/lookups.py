@@ -92,7 +92,7 @@ def completed(
         if isinstance(resources, Away) and not need.is_implied:
             raise ServiceUnavailable(resources.why)
         if need.lookup is None or not isinstance(resources, list):
-            yield need
+            yield replace(need, is_unanswered=need.lookup is not None)
             continue
         may_lack = need.lookup.kind in (TRIGGER_STREAM, TRIGGER_ITEMS, DESTINATION, ARCHIVED_TABLE)
         if not (resources or may_lack or need.lookup[1:] == (TABLE, EVERY)):
@@ -127,7 +127,7 @@ def _on_peers(need: Permission, peers: Found, account: str) -> Iterator[Permissi
         raise ServiceUnavailable(peers.why)
     for each in peers or ():
         arn = table_arn(region_of(each.arn), account, each.arn.rpartition("/")[2])
-        yield replace(need, resource=arn, lookup=None)
+        yield replace(need, resource=arn)
 
 
 def _sending_to(targets: Found) -> Iterator[Permission]:

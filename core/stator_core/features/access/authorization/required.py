@@ -16,6 +16,7 @@ import orjson
 from stator_core.errors import ResourceNotFoundException
 from stator_core.json_types import Body
 from stator_core.model.feeds.deleted_tables import holder_of_policy
+from stator_core.model.policies import context
 from stator_core.model.policies.context import REQUEST_TAG, TAG_KEYS, Value, tag_keys
 from stator_core.model.tables.arn import index_arn, table_arn
 from stator_core.model.tables.table import Table
@@ -54,6 +55,8 @@ EVERY: Final = "*"  # as the name of a table
 ON_ITEMS: Final = (
     "Scan", "Query", "GetItem", "PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem",
 )  # fmt: skip
+_OF_ITEMS: Final = frozenset((context.LEADING_KEYS, context.ATTRIBUTES))
+_OF_SCHEMA: Final = _OF_ITEMS | {context.FULL_TABLE_SCAN}
 
 
 class Lookup(NamedTuple):
@@ -84,6 +87,7 @@ class Permission:
     is_implied: bool = False
     is_known: bool = True
     is_of_any_item: bool = False
+    is_unanswered: bool = False  # Its lookup was tried in vain.
     lookup: Lookup | None = None
     requested_region: str = ""  # where it is not that of the resource
     missing_table: str = ""  # the name of the table that it needs, if that is not known here
@@ -101,6 +105,14 @@ class Permission:
         """The resource's account; empty if it has none."""
         fields = self.resource.split(":", 5)
         return fields[4] if len(fields) > 5 and fields[4].isdecimal() else ""
+
+    def lacks(self, key: str) -> bool:
+        """Return whether this condition key may have a value that is not known here."""
+        if self.is_of_any_item and key in _OF_ITEMS:
+            return True
+        if key in _OF_SCHEMA:
+            return not self.is_known and self.table is None and context.ATTRIBUTES in self.keys
+        return not self.is_known and key.startswith(context.RESOURCE_TAG)
 
     def having(self, key: str, value: Value) -> Permission:
         return replace(self, keys={**self.keys, key: value})

@@ -31,6 +31,7 @@ def encode_caller(caller: Caller) -> Members:
     if (who := caller.principal) is not None:
         names = who.type, who.arn, who.user_id, who.role_arn
         members["principal"] = orjson.dumps([*names, dict(who.keys)]).decode()
+        members["has_boundary"] = who.boundary is not None  # NotPrincipal spares no such caller.
     return members
 
 
@@ -38,7 +39,8 @@ def decode_caller(members: Members, caller: Caller) -> Caller:
     """Return the caller that a forwarded request describes. Raises ValidationException."""
     try:
         origin, text = Origin(*members.get("origin", ())), members.get("principal")
-        principal = None if text is None else _stand_in(text, caller.account)
+        has_boundary = bool(members.get("has_boundary"))
+        principal = None if text is None else _stand_in(text, caller.account, has_boundary)
     except (TypeError, ValueError, AttributeError):
         raise ValidationException("The forwarded request cannot be read") from None
     return replace(caller, origin=origin, principal=principal)
@@ -53,8 +55,9 @@ def is_stand_in(who: Principal) -> bool:
 
 
 @text_cache(512 << 10)
-def _stand_in(text: str, account: str) -> Principal:
+def _stand_in(text: str, account: str, has_boundary: bool) -> Principal:
     kind, arn, user_id, role_arn, keys = orjson.loads(text)
     context = {key: tuple(it) if isinstance(it, list) else it for key, it in keys.items()}
-    policies = (Named(_AUTHORIZED, parse(ALLOW_ALL, Kind.IDENTITY)),)
-    return Principal(PrincipalType(kind), arn, account, user_id, role_arn, context, {}, policies)
+    everything = Named(_AUTHORIZED, parse(ALLOW_ALL, Kind.IDENTITY))
+    who = PrincipalType(kind), arn, account, user_id, role_arn
+    return Principal(*who, context, {}, (everything,), everything if has_boundary else None)

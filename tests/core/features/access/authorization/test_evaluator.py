@@ -16,7 +16,7 @@ from stator_core.features.access.authorization.evaluator import (
     check_not_shut_out,
     check_principals,
 )
-from stator_core.features.access.authorization.required import Lookup, Permission
+from stator_core.features.access.authorization.required import Permission
 from stator_core.model.policies import context as keys
 from stator_core.model.policies.decisions import IN_DOUBT
 from stator_core.model.policies.principal import administrator
@@ -35,10 +35,12 @@ from support.access.policy_words import (
 )
 
 OF_TEAM = {"StringEquals": {"aws:ResourceTag/team": "red"}}
+OF_BOSS = {"ForAnyValue:StringEquals": {"dynamodb:LeadingKeys": "boss"}}
+BY_TAG = TABLE.rpartition("/")[0] + "/${aws:ResourceTag/name}"
 RED = {"tags": (("team", "red"),)}
 ELSEWHERE = {"Condition": OWN_ITEMS | {"StringEquals": {"aws:RequestedRegion": "another"}}}
 ANY_ITEM, IMPLIED, UNKNOWN = {"is_of_any_item": True}, {"is_implied": True}, {"is_known": False}
-UNANSWERED = UNKNOWN | {"lookup": Lookup("us-west-1", "table", "Music")}
+UNANSWERED = UNKNOWN | {"is_unanswered": True}
 LIMITS, DENY = "limit keys or attributes", "explicit deny"
 
 
@@ -129,6 +131,11 @@ def text_of(*statements):
             IMPLIED | UNANSWERED,
             True,
         ),
+        ([deny(Condition=OF_TEAM | OF_BOSS)], ANY_ITEM | IMPLIED | UNKNOWN, True),
+        ([deny(Condition=OF_TEAM | OF_BOSS)], ANY_ITEM | IMPLIED, False),
+        ([deny(Resource=BY_TAG)], IMPLIED | UNKNOWN, True),
+        ([deny(Resource=BY_TAG)], IMPLIED, False),
+        ([deny(Resource=f"{TABLE}2", Condition=OF_TEAM)], IMPLIED | UNKNOWN, False),
         ([allow(Condition=OWN_ITEMS)], UNKNOWN, False),
         (
             [allow(Condition={"Null": {"aws:SourceIp": "true"}})],
@@ -154,6 +161,12 @@ def test_a_resource_denies_an_implied_action_to_the_account_by_its_regions_numbe
 ):
     need = Permission(GET, resource, policy=text_of(deny(Principal={"AWS": account})), **IMPLIED)
     assert DENY in str(Evaluator(10).refusal(user(), need, {}))
+
+
+def test_a_deny_of_some_items_binds_an_administrator_whose_table_has_another_account():
+    policy = text_of(deny(Principal="*", Condition=OF_BOSS))
+    need = Permission(GET, TABLE, policy=policy, **ANY_ITEM)
+    assert LIMITS in str(Evaluator(10).refusal(administrator("9" * 12), need, {}))
 
 
 def test_an_administrators_session_is_bound_by_its_policies():

@@ -32,7 +32,8 @@ def test_a_permission_is_still_needed_without_a_table_or_an_answer(found, is_kno
 
 
 def test_a_region_that_is_away_stops_only_a_request_that_names_it():
-    assert [it.is_known for it in needs(Away("cut off"), is_implied=True)] == [False]
+    (implied,) = needs(Away("cut off"), is_implied=True)
+    assert implied.is_unanswered and not implied.is_known
     with pytest.raises(ServiceUnavailable, match="cut off"):
         needs(Away("cut off"))
 
@@ -42,11 +43,10 @@ def test_peers_count_in_the_callers_account_and_must_be_known():
     need = Permission("dynamodb:UpdateTable", "*", is_known=False, lookup=lookup, is_implied=True)
 
     def peers(found):
-        return [
-            (it.resource, it.lookup) for it in completed([need], {lookup: found}, "111122223333")
-        ]
+        each = completed([need], {lookup: found}, "111122223333")
+        return [(it.resource, it.is_known, it.is_unanswered) for it in each]
 
-    assert peers([THEIRS]) == [(ARN, None)]
+    assert peers([THEIRS]) == [(ARN, False, False)]
     assert peers([]) == peers(None) == []
     with pytest.raises(ServiceUnavailable, match="cut off"):
         peers(Away("cut off"))

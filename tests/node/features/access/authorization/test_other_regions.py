@@ -5,9 +5,11 @@ from contextlib import ExitStack
 
 import pytest
 
+from support import bulk_putting
 from support.access.access_policies import allow, deny, document
 from support.blackbox import wait_for
 from support.global_tables.two_regions import (
+    ACCOUNT,
     ANN,
     HERE,
     THERE,
@@ -196,6 +198,42 @@ def test_a_deny_of_items_by_a_tag_stops_a_join_that_is_signed_for_the_tagged_tab
 
     assert is_denied(here.ann[HERE]("CreateGlobalTable", **group))
     assert "AccessDenied" in here.ann[THERE]("CreateGlobalTable", **group).get("Error", "")
+
+
+def test_a_deny_by_a_tag_and_a_key_stops_a_bulk_put_that_is_signed_for_the_other_region(regions):
+    here, there = regions
+    name = f"table-{next(NUMBERS)}"
+    there.admin[THERE].create(name, Tags=[{"Key": "locked", "Value": "yes"}])
+    condition = {
+        "StringEquals": {"aws:ResourceTag/locked": "yes"},
+        "ForAnyValue:StringEquals": {"dynamodb:LeadingKeys": "boss"},
+    }
+    here.grant(deny("dynamodb:PutItem", arn_of(THERE, name), Condition=condition))
+
+    def is_refused(table):
+        answer = here.ann[THERE]("StartBulkPutItems", **bulk_putting.request(TableName=table))
+        return "AccessDenied" in answer.get("Error", "")
+
+    assert is_refused(name)
+    assert not is_refused("another")
+
+
+def test_not_principal_spares_no_forwarded_caller_who_has_a_boundary(regions):
+    here, there = regions
+    name = f"table-{next(NUMBERS)}"
+    there.admin[THERE].create(name)
+    arn, spared = arn_of(THERE, name), {"AWS": [ANN, f"arn:aws:iam::{ACCOUNT}:root"]}
+    policy = document(deny("dynamodb:Scan", arn, NotPrincipal=spared))
+    there.admin[THERE].surely("PutResourcePolicy", ResourceArn=arn, Policy=policy)
+    here.grant()
+    admin, boundary = here.admin[HERE], "arn:aws:iam::aws:policy/AmazonDynamoDBFullAccess"
+
+    admin.surely("iam:PutUserPermissionsBoundary", UserName="ann", PermissionsBoundary=boundary)
+    bounded = here.ann[THERE]("Scan", TableName=name)
+    admin.surely("iam:DeleteUserPermissionsBoundary", UserName="ann")
+
+    assert is_denied(bounded)
+    here.ann[THERE].surely("Scan", TableName=name)
 
 
 def test_a_region_without_a_replica_applies_the_callers_deny_of_a_third_regions(tmp_path):
