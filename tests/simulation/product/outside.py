@@ -34,6 +34,7 @@ class Outside:
         self.failing = Counter()
         self.without_store = []  # processes that do not reach it
         self.withheld = {}  # files whose reads wait, and whether one has begun
+        self.slow_calls = []  # the seconds that the next calls of functions take
         self.store = MemoryStore(BUCKET)
         self.records = defaultdict(list)  # that were taken, by the trigger's UUID or Kinesis' ARN
         self.key_file = directory / "key"
@@ -80,7 +81,7 @@ class Outside:
         records, chance = orjson.loads(event.json())["Records"], self._chance
         taken = chance.randrange(0, len(records)) if self._fails("functions") else len(records)
         self.records[definition.uuid] += records[:taken]
-        await asyncio.sleep(chance.random() * 0.05)
+        await asyncio.sleep(self.slow_calls.pop() if self.slow_calls else chance.random() * 0.05)
         if self._fails("functions"):
             return outcomes.failed("the function's answer is lost", is_away=chance.random() < 0.5)
         if taken < len(records):

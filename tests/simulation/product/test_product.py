@@ -61,6 +61,13 @@ def test_a_table_whose_key_is_destroyed_gets_no_replica_and_no_recovery():
 
 
 @pytest.mark.long
+def test_a_trigger_gets_all_records_although_its_groups_were_changed_back_during_a_call():
+    outcome = simulate(Plan(2, (1,), ("NEW_IMAGE",), {}, (Step("regroup_amid_a_call", 1),)))
+
+    assert outcome.failure == ""
+
+
+@pytest.mark.long
 def test_a_window_that_has_begun_to_move_is_exact_in_its_oldest_second():
     outcome = simulate(Plan(1, (1,), (), {}, (Step("switch_recovery", 1),)))
 

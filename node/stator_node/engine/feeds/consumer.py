@@ -87,6 +87,7 @@ class Consumer(ABC):
         self.problem: str | None = None  # why it makes no progress
         self.now = asyncio.get_running_loop().time
         self._is_settled = False
+        self._is_retired = False
 
     @abstractmethod
     async def step(self) -> None:
@@ -116,6 +117,8 @@ class Consumer(ABC):
 
     def is_current(self) -> bool:
         """Return whether its term of leadership lasts, and the partition still has its cursor."""
+        if self._is_retired:
+            return False
         return self.source.is_led() and self.source.cursor(self.name) is not None
 
     async def rest(self, seconds: float = math.inf, until: asyncio.Event | None = None) -> None:
@@ -138,7 +141,7 @@ class Consumer(ABC):
 
     def save_cursor(self) -> None:
         """Store the cursor. Raises NotLeading, StorageFailed."""
-        if not self.position.is_saved:
+        if not (self.position.is_saved or self._is_retired):  # Its name may be a successor's.
             self.position.begin_save(self.now())
             self.source.save_cursor(self.position.reached)
             self.position.end_save()
@@ -151,6 +154,14 @@ class Consumer(ABC):
     def interrupt(self) -> None:
         """Wake the consumer, so that it checks whether it is still current."""
         self.news.set()
+
+    def retire(self) -> None:
+        """Have it end after its step, even if a cursor of its name comes back before that.
+
+        A successor may wait for its end, and would otherwise wait for ever.
+        """
+        self._is_retired = True
+        self.interrupt()
 
     def waits_for(self, former: Self) -> bool:
         """Return whether to start only after `former`, which is no longer current, has ended."""
@@ -269,7 +280,7 @@ class Consumers(Generic[C]):
         newest = self._newest.setdefault(partition_id, {})
         former = [each for each in newest.values() if not each.is_current()]
         for each in former:
-            each.interrupt()
+            each.retire()
         awaited = [self._tasks[each] for each in former if consumer.waits_for(each)]
 
         async def run() -> None:

@@ -29,7 +29,7 @@ class LocalIndexFilling(BatchConsumer):
 
     def is_current(self) -> bool:
         """A later cursor of its name is that of another fill, as after a quorum recovery."""
-        stored = self.source.cursor(self.name) if self.source.is_led() else None
+        stored = self.source.cursor(self.name) if super().is_current() else None
         return stored is not None and stored.delivered <= self.position.delivered
 
     async def fill(self, start: bytes, *, is_urgent: bool) -> bytes | None:

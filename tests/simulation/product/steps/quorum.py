@@ -32,6 +32,7 @@ OF_RECORDS = (
     "use_session",
     "change_destination",
     "change_trigger",
+    "regroup_amid_a_call",
     "deny",
     "deny_stream",
     "destroy_key",

@@ -23,6 +23,7 @@ PROJECTIONS = (
 )
 OWN_KEY = {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": TABLE_KEY}
 LARGE_RETRY_SECONDS = 8  # Each attempt may take a second of CPU time.
+SLOW_CALL_SECONDS = 4
 CHANGE = ("description", "record")
 FILL = ("description", "description", "backfill", "files", "record")
 
@@ -191,36 +192,56 @@ async def switch_stream(scene):
         await _switch_stream(scene, copy)
 
 
-@operation(causes=(*CHANGE, "delivery"))
-async def change_trigger(scene):
-    """Add a trigger, and perhaps pause, regroup or delete it after a while."""
-    copy, call = scene.copy(), scene.client.call
+async def _add_trigger(scene, copy, groups):
     stream = await with_stream(scene, copy)
     function = scene.one_of(FUNCTIONS if stream else ())
     position = scene.one_of(("TRIM_HORIZON", "LATEST", "EXISTING_ITEMS"))
-    made = await call(
+    made = await scene.client.call(
         copy.region,
         "lambda:POST",
         EventSourceArn=stream.arn,
         FunctionName=function,
         StartingPosition=position,
         BatchSize=scene.one_of((3, 100)),
-        ParallelizationFactor=scene.one_of((1, 1, 4)),
+        ParallelizationFactor=scene.one_of(groups),
         BisectBatchOnFunctionError=scene.maybe(),
     )
-    trigger = Trigger(made["UUID"], position, scene.run.now)
+    return stream, Trigger(made["UUID"], position, scene.run.now)
+
+
+@operation(causes=(*CHANGE, "delivery"))
+async def change_trigger(scene):
+    """Add a trigger, and perhaps pause, regroup or delete it after a while."""
+    copy, call = scene.copy(), scene.client.call
+    stream, trigger = await _add_trigger(scene, copy, (1, 1, 4))
     if scene.maybe(0.4):
         for is_enabled in (False, True):
             await scene.a_while()
-            await call(copy.region, f"lambda:PUT {made['UUID']}", Enabled=is_enabled)
+            await call(copy.region, f"lambda:PUT {trigger.uuid}", Enabled=is_enabled)
     if scene.maybe(0.4):
         await scene.a_while()
         groups = scene.one_of((1, 2, 3))
-        await call(copy.region, f"lambda:PUT {made['UUID']}", ParallelizationFactor=groups)
+        await call(copy.region, f"lambda:PUT {trigger.uuid}", ParallelizationFactor=groups)
     if scene.maybe(0.2):
-        await call(copy.region, f"lambda:DELETE {made['UUID']}")
+        await call(copy.region, f"lambda:DELETE {trigger.uuid}")
     else:
         stream.triggers.append(trigger._replace(changed_at=scene.run.now))
+
+
+@operation(causes=(*CHANGE, "delivery"), weight=0.5)
+async def regroup_amid_a_call(scene):
+    """Change a trigger's groups, and change them back while one of its calls goes on."""
+    copy, groups = scene.copy(), scene.one_of((2, 4))
+    stream, trigger = await _add_trigger(scene, copy, (groups,))
+    copy.region.outside.slow_calls.append(SLOW_CALL_SECONDS)
+    await _write_at_once(scene, copy, copy.table.cold)
+    for each in (1, groups):
+        await asyncio.sleep(SLOW_CALL_SECONDS / 4)
+        await scene.client.call(
+            copy.region, f"lambda:PUT {trigger.uuid}", ParallelizationFactor=each
+        )
+    stream.triggers.append(trigger._replace(changed_at=scene.run.now))
+    await _write_at_once(scene, copy, copy.table.cold)
 
 
 async def _until_destination(copy, arn, status):
@@ -316,18 +337,21 @@ async def rotate_keys(scene):
     await asyncio.sleep(1)
 
 
-@operation(causes=("prepare", "commit"))
-async def burst(scene):
-    """Many writes within milliseconds, of all keys or a few, which an aim places in a moment."""
-    copy = scene.copy(lambda it: not scene.target or it.region is scene.target.region)
-
+async def _write_at_once(scene, copy, keys):
     async def write(key):
         await asyncio.sleep(scene.chance.random() * scene.one_of((0, 0.01, 0.1)))
         request = scene.one_of((("put", key), ("put", key), ("delete", key), ("transact_write",)))
         await Request(scene.run, copy, scene.chance).attempt(*request)
 
-    keys = scene.one_of((copy.table.cold, scene.chance.sample(copy.table.cold, 4)))
     await asyncio.gather(*map(write, scene.chance.choices(keys, k=20)))
+
+
+@operation(causes=("prepare", "commit"))
+async def burst(scene):
+    """Many writes within milliseconds, of all keys or a few, which an aim places in a moment."""
+    copy = scene.copy(lambda it: not scene.target or it.region is scene.target.region)
+    keys = scene.one_of((copy.table.cold, scene.chance.sample(copy.table.cold, 4)))
+    await _write_at_once(scene, copy, keys)
 
 
 @operation(weight=1.5)

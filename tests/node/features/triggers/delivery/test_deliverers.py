@@ -1,6 +1,7 @@
 """What a process reports of its deliverers, and which of them a change interrupts."""
 
 import asyncio
+from dataclasses import replace
 
 from stator_core.features.triggers.progress import DELIVERED
 from support.monitoring.metrics_page import MetricsPage
@@ -41,3 +42,21 @@ async def test_another_triggers_change_does_not_cut_a_pause_between_retries_shor
     await music.change(is_enabled=False)
 
     assert len(calls) == 6
+
+
+@in_one_process
+async def test_all_groups_deliver_after_their_number_was_changed_back_during_a_call(music):
+    await music.add(groups=2)
+    music.function.handler = lambda _: asyncio.sleep(5)
+    await music.put(0)
+    await asyncio.sleep(1)
+    music.function.handler = lambda _: None
+    for groups in (1, 2):
+        await music.change(feed=replace(music.trigger.feed, groups=groups))
+        await asyncio.sleep(1)
+    assert not music.function.taken, "no successor overtakes the call"
+
+    for number in range(1, 9):
+        await music.put(number, pk=str(number))
+
+    await music.until(lambda: set(music.function.numbers) == set(range(9)))
