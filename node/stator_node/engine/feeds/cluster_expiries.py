@@ -138,6 +138,7 @@ class FillPass(Pass):
         assert partition.hosted.state is not None
         self._partition = partition
         self._setting = partition.hosted.state.table.time_to_live
+        self._range_epoch = partition.hosted.state.descriptor.range_epoch
         self._position: bytes | None = None
         self._slices = 0
 
@@ -166,9 +167,10 @@ class FillPass(Pass):
         )
         if hosted.state is None or hosted.state.table.time_to_live != self._setting:
             return True
-        if hosted.has_proposed_merge or hosted.state.descriptor.range.end > descriptor.range.end:
-            # A merge leaves its items to the unfinished fill, so that must not end at the old
-            # border. The next round goes on from the stored cursor.
+        has_other_range = hosted.state.descriptor.range_epoch != self._range_epoch
+        if has_other_range or hosted.is_closed or hosted.has_proposed_merge:
+            # A merge leaves its items to the unfinished fill, so that must neither end at the old
+            # border nor skip what a split had taken away. The next round begins at the cursor.
             return True
         self._slices += 1
         if self._position is None or self._slices % FOLLOW_SLICES == 0:

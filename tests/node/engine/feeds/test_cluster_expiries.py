@@ -355,6 +355,42 @@ def test_a_merge_during_the_last_slice_of_a_fill_has_its_items_filled_too(
     virtual_hosts.run(run())
 
 
+def test_a_split_and_a_merge_between_two_slices_leave_no_item_without_its_entry(
+    monkeypatch,
+) -> None:
+    """What was written to the right half has its entry there, also where the fill has been."""
+    fill = FillPass.slice
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+
+            async def fill_split_and_merge(self: FillPass) -> bool:
+                monkeypatch.undo()
+                is_over = await fill(self)
+                cluster.supervising.cancel()  # It would move the lead, which ends the pass.
+                body = {"at_hash": f"{HASH_SPACE // 16:017x}", "child_id": 90}
+                await cluster.ask(cluster.leader().node_id, 1, OperationCode.SPLIT, body)
+                await cluster.until(lambda: cluster.has_leader(90))
+                await cluster.view.poll()
+                await put_many(cluster, {f"meanwhile {n}": now() + HOUR for n in range(25)})
+                await propose_merge(cluster, 90)
+                await cluster.until(lambda: len(replicas(cluster)) == 3)
+                merged.set()
+                return is_over
+
+            merged = asyncio.Event()
+            monkeypatch.setattr(FillPass, "slice", fill_split_and_merge)
+            await cluster.create_table()
+            await put_many(cluster, {f"{n}": now() + HOUR for n in range(2 * SLICE_ENTRIES)})
+            await enable(cluster)
+            await cluster.until(merged.is_set)
+            await cluster.until(lambda: is_filled(cluster))
+
+            assert missing(cluster) == set()
+
+    virtual_hosts.run(run())
+
+
 async def propose_merge(cluster: SmallCluster, right_id: int) -> None:
     """Freeze a partition, and return in the turn in which partition 1 proposes to take it over."""
     left, right = (cluster.leader(each).partitions[each] for each in (1, right_id))

@@ -103,6 +103,10 @@ def _take_over(host: ReplicaHost, request: Request) -> None:
     partition_merge.merged(hosted.state, right.state, 0)
     if right.state.archived is not None and not has_delivered(host.store, right.state):
         raise ValueError("the archive goes on from a cursor that this node has not applied yet")
+    expiries, border = hosted.state.cursor(partition_state.EXPIRIES), hosted.state.item_bounds()[1]
+    if expiries is not None and (expiries.filled or "") > border.hex():
+        # A split has left the cursor there. The fill ends in its next round.
+        raise ValueError("its fill of the index by expiry would skip some of its neighbour's items")
     hosted.propose_change(EntryKind.MERGE, partition_merge.merge_body(right.state))
     request.answer(Status.RESULT, OK)
 

@@ -1,13 +1,15 @@
 """A step of a merge or a description that does not fit is refused before it enters the log."""
 
 import asyncio
-from dataclasses import astuple
+from dataclasses import astuple, replace
 
 import pytest
 
-from stator_core.engine.partitions.changes import describe_body
+from stator_core.engine.partitions.changes import describe_body, follow_body
+from stator_core.engine.partitions.state import EXPIRIES, place_key
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.tables import table
+from stator_core.model.tables.table import TimeToLive
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.requests import range_requests
 from stator_node.engine.transport.frame_format import Status
@@ -121,4 +123,21 @@ async def test_an_archived_neighbour_is_taken_over_only_with_its_last_cursor(
     await asyncio.sleep(0.05)
     assert not is_refused(pod, OperationCode.FREEZE, left_of(pod), 2)
     await settled()
+    assert is_refused(pod, OperationCode.TAKE_OVER, {"right_id": 2}) is refused
+
+
+@pytest.mark.parametrize("place, refused", [(HALF, False), (HALF + 1, True)])
+@on_lone_pod
+async def test_a_neighbour_is_not_taken_over_by_a_fill_of_expiries_that_would_skip_its_items(
+    pod, place, refused
+):
+    expiring = TABLE.changed(time_to_live=TimeToLive("ends", "ENABLED", 0))
+    pod.hosted.propose_change(EntryKind.DESCRIBE, describe_body(expiring, 0))
+    await pod.split()
+    assert not is_refused(pod, OperationCode.FREEZE, left_of(pod), 2)
+    filled = place_key(TABLE.identifier, place).hex()
+    cursor = replace(pod.hosted.state.cursor(EXPIRIES), filled=filled)
+    pod.hosted.propose_change(EntryKind.FOLLOW, follow_body(cursor))
+    await settled()
+
     assert is_refused(pod, OperationCode.TAKE_OVER, {"right_id": 2}) is refused
