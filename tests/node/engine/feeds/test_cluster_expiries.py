@@ -355,6 +355,7 @@ def test_a_merge_during_the_last_slice_of_a_fill_has_its_items_filled_too(
     virtual_hosts.run(run())
 
 
+@pytest.mark.long
 def test_a_split_and_a_merge_between_two_slices_leave_no_item_without_its_entry(
     monkeypatch,
 ) -> None:
