@@ -11,6 +11,7 @@ from urllib.parse import urlencode
 
 from stator_core.features.operator_api.specs import losses
 from stator_core.features.operator_api.specs.holder import HOME, Claim, Holder, Origin
+from stator_operator.kubernetes.applied import digest
 from stator_operator.pools.planning.actions import Waiting
 from stator_operator.tables.last_seen import LastSeen
 from stator_operator.tables.object import (
@@ -28,7 +29,17 @@ def is_sent(table: TableObject, entry: SupervisorEntry) -> bool:
     if (holder := entry.holder) is None:
         return True
     is_same = holder.digest == table.digest and holder.table_id in ("", entry.table_id)
-    return is_same and not (holder.withheld and table.accepted_loss == str(holder.revision))
+    return is_same and not (holder.withheld and table.accepted_loss == _loss_id(entry))
+
+
+def _loss_id(entry: SupervisorEntry) -> str:
+    """Return the value that accepts a loss, which fits only this table's present record.
+
+    The revision alone would not do: it begins again in a restored pool and for a new table.
+    """
+    holder = entry.holder or Holder()
+    record = {"table": entry.table_id, "object": holder.uid, "spec": holder.digest}
+    return f"{holder.revision}-{digest(record).hex()[:12]}"
 
 
 def is_behind(table: TableObject, entry: SupervisorEntry) -> bool:
@@ -68,7 +79,7 @@ def next_claim(
         seen, origin = replace(seen, revision=revision, generation=generation), Origin.EDITED
     elif _is_old_copy(table, entry, holder):
         origin = Origin.OUTDATED
-    if table.accepted_loss == str(holder.revision):
+    if table.accepted_loss == _loss_id(entry):
         origin = Origin.CONFIRMED
     namespace = table.namespace if table.is_of_team else HOME
     claim = Claim(
@@ -157,13 +168,13 @@ def withheld_changes(table: TableObject, entry: SupervisorEntry | None) -> Waiti
         return Waiting("PoolTooOld", text)
     if entry.holder is None or not entry.holder.withheld:
         return None
-    return loss_refused(", ".join(entry.holder.withheld), entry.holder.revision)
+    return loss_refused(", ".join(entry.holder.withheld), entry)
 
 
-def loss_refused(losses: str, revision: int) -> Waiting:
+def loss_refused(losses: str, entry: SupervisorEntry) -> Waiting:
     return Waiting(
         "ChangesWithheld",
         f"this spec may be older than its table, so it does not {losses}. To keep that as it is,"
         " write it into the spec as the table has it. To go ahead, annotate this Table"
-        f" {ACCEPT_LOSS_ANNOTATION}={revision}",
+        f" {ACCEPT_LOSS_ANNOTATION}={_loss_id(entry)}",
     )

@@ -94,7 +94,7 @@ async def carry_out(
         return entry, supervisor_away(found.observed.table.pool)
     except (SupervisorRefused, NotAllowed) as refused:
         if refused.reason == "ChangesWithheld" and entry is not None and entry.holder is not None:
-            return entry, loss_refused(refused.message, entry.holder.revision)
+            return entry, loss_refused(refused.message, entry)
         return entry, Waiting(refused.reason, refused.message)
     if noting(body, seen := seen_now(table_object(body), entry)):
         with suppress(Conflict, NotFound):  # That change brings another reconcile.

@@ -112,6 +112,25 @@ async def test_a_loss_is_accepted_only_once(kept, billing):
         assert not music(kept).global_indexes
 
 
+def test_an_accepted_loss_that_stays_in_git_does_not_count_in_another_pool():
+    in_git = {"metadata": {}}
+
+    async def scene(kept):
+        await applied(kept, **NEW | {"pointInTimeRecovery": {"enabled": False}})
+        go_back(kept, [], apply_from_git)
+        kept.put_table(**PLAIN)["metadata"].update(in_git["metadata"])
+        for _ in range(3):
+            assert await look(kept) == "ChangesWithheld"
+        assert parts(kept)[:2] == (["by-a"], "NEW_IMAGE")
+        annotate_as_told(in_git, event(kept, "ChangesWithheld"))
+        kept.object()["metadata"]["annotations"] |= in_git["metadata"]["annotations"]
+        await kept.until_rest()
+        assert parts(kept)[:2] == ([], None)
+
+    play(scene, archive=True)
+    play(scene, archive=True)
+
+
 @story
 async def test_a_clients_change_does_not_carry_out_an_old_spec(kept):
     await applied(kept, **PLAIN)
