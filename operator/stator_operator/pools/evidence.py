@@ -192,7 +192,7 @@ def pool_emptied(
 ) -> tuple[PoolEmptied, ...] | None:
     """Return the evidence for all claims of the pool that the deleted `table_name` has left.
 
-    `tables` are those that its leading supervisor has just listed, living or kept.
+    `tables` are those that its leading supervisor has just listed: living, kept or witnesses.
     """
     if tables or not observed.hears_any_node:
         return None

@@ -40,8 +40,9 @@ async def end_if_empty(
         said = await writer.supervisors.ask(found.supervisor, "GET", "/v1/tables")
         living = [each["name"] for each in said["tables"] if _holds_pool(each, table_name)]
         kept = said.get("kept", [])  # 0.4.0 and earlier keep no tables.
-        if (evidence := pool_emptied(table_name, living + kept, observed)) is None:
-            return _why_it_stays(living, kept)
+        witnesses = said.get("witnesses", [])
+        if (evidence := pool_emptied(table_name, living + kept + witnesses, observed)) is None:
+            return _why_it_stays(living, kept, witnesses)
         dropping = writer.dropping(found.body["metadata"]["namespace"], found.supervisor)
         await dropping.drop_pool(found.body, evidence)
     except (SupervisorAway, SupervisorRefused):
@@ -62,9 +63,11 @@ def _holds_pool(entry: Members, table_name: str) -> bool:
     return is_protected or entry["name"] != dead_letters.table_name(table_name)
 
 
-def _why_it_stays(living: list[str], kept: list[str]) -> Waiting:
+def _why_it_stays(living: list[str], kept: list[str], witnesses: list[str]) -> Waiting:
     if living:
         text = f"has the table {living[0]}: apply that Table again to take it over"
+    elif witnesses:
+        text = f"is the witness of the strong table {witnesses[0]}: it goes when that has ended"
     elif kept:
         text = f"keeps the deleted table {kept[0]}: `kubectl stator purge` ends that now"
     else:

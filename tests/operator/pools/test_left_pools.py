@@ -8,6 +8,7 @@ from samples.sample_pool import SETTINGS
 from stator_core.features.deleted_tables.undeletion import undeleted
 from stator_core.features.triggers import dead_letters
 from stator_core.model.evidence.purges import purge_requested
+from stator_core.model.tables.replication import Replication, Strong
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.errors import Conflict
@@ -79,6 +80,16 @@ def test_only_unprotected_dead_letters_go_with_the_pool(name, is_protected, stay
         body = create_body(TableName=name, DeletionProtectionEnabled=is_protected)
         kept.cluster.tables.operations()["CreateTable"](body, CALLER)
         assert await pool_stays(kept) == stays
+
+    after_deletion(scene, kept_seconds=0)
+
+
+def test_a_strong_tables_witness_keeps_the_pool():
+    async def scene(kept):
+        table = kept.cluster.tables.new_table(create_body(TableName="Ledger"), CALLER)
+        strong = Strong("0" * 16, ("eu", "us", "ap"), witness="ap")
+        kept.cluster.tables.save(table.changed(replication=Replication("ap", strong=strong)))
+        assert await pool_stays(kept)
 
     after_deletion(scene, kept_seconds=0)
 

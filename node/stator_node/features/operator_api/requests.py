@@ -5,7 +5,7 @@
     GET     /v1/partitions      every partition: range, leader, replicas, sizes; the nodes
     GET     /v1/tables          every table: what it is, its object, how far the object's spec is
                                 (?owner=nobody: those alone of which no object has ever spoken)
-                                and "kept", the names of any that can be undeleted
+                                and "kept", the names of any that can be undeleted, and "witnesses"
     GET     /v1/tables/TABLE    one of them
     PUT     /v1/tables/TABLE    {"uid", "generation", "table"}: its object wants it to be so
                                 The query is a `Claim` of `specs/holder.py`; 0.4.0 ignores it

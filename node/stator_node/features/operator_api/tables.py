@@ -66,7 +66,9 @@ class OperatorTables:
         counts = self._partition_counts(None) if names else {}
         listed: Members = {"tables": [self._entry(name, counts) for name in sorted(names)]}
         kept = sorted({each.name for each in self.catalog.deleted.values() if each.is_kept})
-        return listed | {"kept": kept} if kept else listed
+        witnesses = sorted(name for name, each in self.catalog.tables.items() if each.is_witness)
+        unlisted = {"kept": kept, "witnesses": witnesses}
+        return listed | {member: each for member, each in unlisted.items() if each}
 
     def unseen_kept(self) -> list[tuple[str, list[Members]]]:
         """Return the table's name and the partitions of each kept part that may not be whole.
