@@ -22,6 +22,7 @@ class ArchivedRecords:
     restore: Callable[[ByName], None]
     count: Callable[[ByName], Mapping[str, int]]  # for people: by a plural noun
     conflicts: Callable[[ByName], list[str]] = lambda _: []  # the names that forbid a restore
+    obstacle: Callable[[ByName], str | None] = lambda _: None  # another reason, with its remedy
     is_secret: bool = False  # the pool key seals them
     # The text of each policy, after the name of its record.
     policies: Callable[[ByName], Iterable[tuple[str, str]]] = lambda _: ()

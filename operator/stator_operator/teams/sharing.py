@@ -33,7 +33,7 @@ CREDENTIALS_READY: Final = "CredentialsReady"
 
 @dataclass(frozen=True, slots=True)
 class _Remembered:
-    of_spec: Shares
+    basis: tuple[Shares, str, int]  # The pool's UID and generation show a change that was undone.
     shares: Shares
     until: float
 
@@ -75,7 +75,8 @@ class Sharing:
     async def shares(self, pool: Object) -> Shares:
         of_spec, now = shares_of(pool), asyncio.get_running_loop().time()
         known = self._remembered.get(of_spec.pool)
-        if known is None or known.of_spec != of_spec or now >= known.until:
+        basis = of_spec, pool["metadata"]["uid"], pool["metadata"]["generation"]
+        if known is None or known.basis != basis or now >= known.until:
             claims, unreadable = await self._claims(of_spec)
             earlier = known.shares.holders if known else {}
             holders = {name: holder for name, holder in earlier.items() if holder in unreadable}
@@ -85,7 +86,7 @@ class Sharing:
             is_settled = not (holders or unreadable) and known and known.shares == of_spec
             until = now + (NO_HOLDERS_SECONDS if is_settled else HOLDERS_SECONDS)
             shares = replace(of_spec, holders={**holders, **of_spec.holders})
-            known = self._remembered[of_spec.pool] = _Remembered(of_spec, shares, until)
+            known = self._remembered[of_spec.pool] = _Remembered(basis, shares, until)
         return known.shares
 
     def note_holder(self, pool: Object, table_name: str, holder: Holder | None) -> None:

@@ -112,6 +112,20 @@ async def test_an_older_table_with_the_prefix_is_handed_over_by_deleting_its_obj
 
 
 @with_two_teams
+async def test_a_team_that_returns_gets_no_table_that_was_created_meanwhile(kept, red, blue):
+    pool = set_teams(kept, team("red"))
+    for _ in range(2):
+        await asyncio.sleep(HOLDERS_SECONDS)
+        await kept.observer.sharing.shares(pool)
+    set_teams(kept)
+    await Namespace(kept, NAMESPACE).table("red.a")
+
+    shares = await kept.observer.sharing.shares(set_teams(kept, team("red")))
+
+    assert "red.a" in shares.withheld(shares.teams["red"])
+
+
+@with_two_teams
 async def test_no_spec_and_no_status_reaches_another_teams_backups(kept, red, blue):
     await red.table("red.a")
     await blue.table("blue.a")

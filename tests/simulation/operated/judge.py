@@ -50,6 +50,11 @@ def is_done(body):
     )
 
 
+def key_in(secret):
+    entries = (secret["data"][it] for it in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"))
+    return AccessKey(*(base64.b64decode(each).decode() for each in entries))
+
+
 def _summary(body):
     conditions = [each for each in conditions_of(body or {}) if each["status"] != "True"]
     return [f"{it['type']}={it['status']} {it['reason']} {it.get('message')}" for it in conditions]
@@ -185,8 +190,7 @@ class Judge:
             if not (found := self._run.server.objects.get(("secrets", namespace, secret))):
                 yield f"{namespace} has no Secret {secret}"
                 continue
-            entries = (found["data"][it] for it in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"))
-            key = AccessKey(*(base64.b64decode(each).decode() for each in entries))
+            key = key_in(found)
             for name, data in self._people.tables.items():
                 may_read = namespace in (HOME, data.namespace)
                 try:

@@ -13,6 +13,7 @@ from simulation.operated.judge import Judge
 from simulation.operated.manifests import EU, HOME, US, ZONES
 from simulation.operated.people import People
 from simulation.operated.pods import Kubelet, OtherRegion
+from simulation.operated.pool_restore import restore_pool
 from simulation.operated.simulated_operator import Operator
 from simulation.product import hardware, run
 from simulation.product.client import ADMINISTRATOR, NotDone, Refused
@@ -82,6 +83,9 @@ class OperatedRun(run.Run):
         except Refused as error:
             raise PromiseBroken(f"a valid request is refused: {error}") from None
         self.operator.kill_after(0, [])
+        if "pool restore" in self.plan.features:
+            await restore_pool(self)
+            return
         await steps.delete_held_table(self)
         await self.judge.await_rest()
         await self.judge.settle()

@@ -28,6 +28,11 @@ def test_every_promise_holds_for_all_kinds_through_a_rename_a_rewind_and_a_resto
 
 
 @pytest.mark.long
+def test_a_restored_pool_gives_no_team_the_table_that_only_has_its_prefix():
+    assert simulate(Plan(1, (3,), ("held table", "pool restore"), CALM, ())).failure == ""
+
+
+@pytest.mark.long
 @pytest.mark.parametrize(
     "seed",
     [pytest.param(it, marks=[pytest.mark.thorough] * (it >= SEEDS_IN_CI)) for it in range(SEEDS)],

@@ -9,11 +9,12 @@ the object's renamed successor does not start empty.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import asdict
+from functools import partial
 from typing import Final
 
-from stator_core.features.operator_api.specs.holder import Holder
+from stator_core.features.operator_api.specs.holder import HOME, Holder
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import Clock, Operation
@@ -45,9 +46,13 @@ class Holders:
         return Holder() if self._has_expired(name, holder) else holder
 
     def namespaces(self) -> dict[str, str]:
-        """Return the namespace that holds each table, also a deleted one that is not yet gone."""
+        """Return the namespace that holds each table.
+
+        That includes a deleted one that is not yet gone, and one that a pool's restore is to bring.
+        """
         names = *self._catalog.tables, *(each.name for each in self._catalog.deleted.values())
-        found = {name: self.get(name).namespace for name in names}
+        restored = (name for name, each in self._records.items() if not each["uid"])
+        found = {name: self.get(name).namespace for name in (*names, *restored)}
         return {name: each for name, each in found.items() if each is not None}
 
     def save(self, name: str, holder: Holder | None, *along: Operation) -> None:
@@ -61,8 +66,12 @@ class Holders:
         self._records.save({**dict.fromkeys(dropped), name: record}, along)
         self._outdated, self._offered = set(), None
 
-    def archived(self) -> ArchivedRecords:
-        return ArchivedRecords(self._offer, self._restore, lambda _: {})
+    def archived(self, team_of: Callable[[str], str | None]) -> ArchivedRecords:
+        """`team_of` gives the namespace whose prefix a table has in this pool."""
+        obstacle = partial(_foreign_prefix, team_of)
+        return ArchivedRecords(
+            self._offer, self._restore, lambda _: {}, obstacle=obstacle, precedes_tables=True
+        )
 
     def _has_expired(self, name: str, holder: Holder) -> bool:
         if holder.deleted_at is None:
@@ -85,3 +94,18 @@ class Holders:
         free = [name for name in archived if not self.get(name).name]
         self._records.save({name: asdict(Holder(**archived[name])) for name in free})
         self._outdated, self._offered = self._outdated - set(free), None
+
+
+def _foreign_prefix(team_of: Callable[[str], str | None], archived: ByName) -> str | None:
+    """Return why a restore would open a table to a team that only has its prefix.
+
+    The team's key may work already, and its Deny for that table would come only after the table.
+    """
+    for name, each in sorted(archived.items()):
+        if (team := team_of(name)) not in (None, each["namespace"]):
+            owner = "the pool's own" if each["namespace"] == HOME else each["namespace"]
+            return (
+                f"Table {name} has the prefix of the team {team}, but belongs to another namespace "
+                f"({owner}): take that team out of spec.teams until the restore has ended"
+            )
+    return None

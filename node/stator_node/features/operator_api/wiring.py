@@ -133,7 +133,7 @@ def _tables(
     owners.desired = specs.desired
     role.reconcilers["table objects"] = specs.reconcile
     role.before_undeletion.append(specs.before_undeletion)
-    role.archived["holders"] = specs.holders.archived()
+    role.archived["holders"] = specs.holders.archived(teams.team_of)
     role.run(specs.run)
     role.operations |= changes.operations()
     role.operations["UpdateContinuousBackups"] = specs.update_continuous_backups

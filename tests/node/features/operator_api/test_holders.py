@@ -3,6 +3,8 @@
 import asyncio
 from dataclasses import replace
 
+import pytest
+
 from stator_core.features.operator_api.specs.holder import Holder
 from stator_node.engine.storage.records import Records
 from stator_node.features.operator_api.holders import DELETED_MAX, DELETED_SECONDS, Holders
@@ -35,11 +37,25 @@ def test_a_record_counts_after_a_crash_if_the_spec_is_still_its_objects():
 def test_a_restored_pool_knows_whose_a_table_is():
     async def scene():
         old, new = Node(), Node()
-        for node in (old, new):
-            await node.create(create_body())
+        await old.create(create_body())
         (holders := opened(old)).save("Music", RED)
-        opened(new).archived().restore(holders.archived().offer())
+        archived = opened(new).archived({}.get)
+        archived.restore(holders.archived({}.get).offer())
+        assert archived.precedes_tables
         assert opened(new).namespaces() == {"Music": "red"}
+        await new.create(create_body())
+        assert opened(new).namespaces() == {"Music": "red"}
+
+    run(scene())
+
+
+@pytest.mark.parametrize("team, is_refused", [(None, False), ("red", False), ("blue", True)])
+def test_no_table_is_restored_under_the_prefix_of_another_team(team, is_refused):
+    async def scene():
+        await (old := Node()).create(create_body())
+        (holders := opened(old)).save("Music", RED)
+        why = opened(Node()).archived(lambda _: team).obstacle(holders.archived({}.get).offer())
+        assert ("take that team out of spec.teams" in (why or "")) == is_refused
 
     run(scene())
 

@@ -141,6 +141,8 @@ class PoolRestores:
                 raise ValidationException(
                     f"This pool has its own {_some(taken)}: delete them, or take an empty pool"
                 )
+            if why := self._records.kinds[kind].obstacle(records):
+                raise ValidationException(why)
             counts.update(self._records.kinds[kind].count(records))
         own = self._records.region
         if own is not None and any(region_of(each.arn) != own for each in record.tables):
@@ -277,6 +279,8 @@ class PoolRestores:
         self._context.archive_manager.shared.interval.inherit(record.interval_seconds)
         sources = {each.name: each for each in record.tables}
         for kind, records in () if facts["has_records"] else self._opened(record)[0].items():
+            if why := self._records.kinds[kind].obstacle(records):
+                raise NotRestorable(why)
             if self._records.kinds[kind].precedes_tables:
                 self._records.kinds[kind].restore(records)
         for plan in _tables(facts):
