@@ -35,7 +35,7 @@ class BusyRun(Run):
     def change(self, seconds):
         pool, kind = self.pool, self.chance.random()
         if kind < 0.2:
-            node = self.chance.choice(pool.machines)
+            node = self.chance.choice([each for each in pool.machines if each.running])
             node.loop.call_soon(lambda: node.product.host.transfer_all())
         elif kind < 0.4:
             self.spawn(pool.world.nodes["c1"], self.create_or_delete)
@@ -72,7 +72,11 @@ def test_copies_of_different_moments_end_as_equal_replicas_or_point_to_the_archi
     nodes, settings = chance.choice((3, 3, 4, 6)), chance.choice((None, SHORT_LOGS))
     with copied_pool(seed, nodes, settings, has_index=True, **chance.choice(({}, STREAM))) as pool:
         run = BusyRun(pool, chance)
-        names = chance.sample(list(pool.identities), chance.choice((1, 2, nodes, nodes, nodes)))
+        lost = ["n3"] if nodes == 4 and seed % 2 else []
+        if lost:
+            pool.lose_zone(*lost)
+        left = [each for each in pool.identities if each not in lost]
+        names = chance.sample(left, chance.choice((1, 2, *[len(left)] * 3)))
         copied_at = run.copy_and_put_back(names)
 
         plan = pool.plan()
@@ -83,10 +87,10 @@ def test_copies_of_different_moments_end_as_equal_replicas_or_point_to_the_archi
         if plan["Partitions"]:
             pool.recover_and_repair(AcceptEmpty=True)
         else:
-            pool.replace_volumes(*pool.rewound())
+            pool.replace_volumes(*pool.rewound(), *lost)
 
         promised = run.promised_keys(plan)
-        if len(names) == nodes:
+        if len(names) == len(left):
             promised &= {
                 key for keys, at in run.acknowledged.items() if at < copied_at for key in keys
             }

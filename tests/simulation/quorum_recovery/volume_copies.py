@@ -25,6 +25,16 @@ class CopiedWorld(RecoveryWorld):
         for name, snapshot in copies.items():
             self.world.nodes[name].disk.put_back(snapshot)
 
+    def lose_zone(self, *names):
+        """Wait until the other zones have rebuilt its replicas, so that one has two copies."""
+
+        def is_rebuilt():
+            groups = [each.state and each.state.descriptor for _, each in self.hosted()]
+            return all(it and groups.count(it) == len(it.voters) == 3 for it in groups)
+
+        self.lose(*names)
+        self.until(is_rebuilt)
+
     def restart_others(self):
         """As new pods, which remember nothing."""
         self.stop(*OTHERS)

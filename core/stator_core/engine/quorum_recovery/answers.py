@@ -23,7 +23,10 @@ def obstacles(plan: Plan, surveys: Sequence[Survey]) -> Iterator[str]:
         yield older_release(name)
     if plan.unfinished is not None:
         return
-    if not plan.losses and not plan.stalled:
+    if plan.losses and not (plan.lost_nodes or plan.recoveries):
+        # Supervisors look for a recovery only once a node is excluded.
+        yield "All nodes are in one zone. Stop the one with the oldest volume, to exclude it."
+    elif not plan.losses and not plan.stalled:
         yield "Every partition can still reach a majority of its replicas, so none needs recovery."
     elif plan.stalled and all(each.keyspace.is_kept for each in plan.losses):
         return  # A deleted table does not hold up a new one.

@@ -4,7 +4,7 @@ Survivors may stand before or after a split or a merge, so their ranges can over
 The plan is therefore made for each hash, which goes to the newest whole replica that holds it.
 
 A plan depends on the surveys alone, so an interrupted recovery is continued by planning again.
-Invariant: no step touches a member of a partition that still has its majority.
+Invariant: no step touches a member of a partition that has its majority and no rewound member.
 """
 
 from __future__ import annotations
@@ -152,8 +152,9 @@ class _Planner:
             for partition_id, held in self._by_partition.items()
         }
         self._lost = tuple(it for it in self._silent() if it.node_id not in excluded)
+        self._rewound = {each.node_id for each in surveys if each.rewound_to is not None}
         # With fewer, whatever else looks like a loss is a partition that is being destroyed.
-        self._are_two_lost = len(self._lost) + len(excluded) >= 2
+        self._are_two_lost = len(self._lost) + len(excluded) + len(self._rewound) >= 2
         self._intact = {key for key, each in self._newest.items() if self._is_intact(each)}
         used = [key for each in surveys for key in (*each.tombstones, *each.blanks)]
         self._new_ids = count(max([0, *used, *self._newest]) + MARGIN, PARTITION_ID_STRIDE)
@@ -191,6 +192,8 @@ class _Planner:
     def _is_intact(self, partition: PartitionDescriptor) -> bool:
         """Return whether it can elect a leader that has its items. A replica yet to come votes."""
         partition_id = partition.partition_id
+        if len(partition.replicas) > 1 and partition.node_ids & self._rewound:
+            return False  # A member has forgotten votes and entries, so the group must not go on.
         able = [each for each in partition.voters if each.node_id in self._surveys]
         if self._are_two_lost:
             if all(it.condition is Condition.PARTIAL for it in self._by_partition[partition_id]):

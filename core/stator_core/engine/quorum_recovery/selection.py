@@ -1,8 +1,8 @@
 """Selects the nodes from which a recovery goes on, when some volumes were put back from copies.
 
 A rewound node has forgotten votes and entries, so it must never vote with its old peers again.
-Either all rewound nodes are given up, or all zones but one. A zone has a replica of each partition
-and no majority of any, so each of its replicas then begins a new group.
+Either all rewound nodes are given up, or all zones but one. The planner then gives a new group to
+each partition with a rewound member, also where that zone has two copies of it.
 
 The planner sees only the selected nodes, and takes the others for lost.
 """

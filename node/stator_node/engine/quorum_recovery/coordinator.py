@@ -89,7 +89,8 @@ class Coordinator:
                 doubtful_items=await self._doubtful_items(current, nodes),
                 by_identifier=[(it.keyspace.identifier, it.of_table().since) for it in losses],
             )
-            await self._ask_all(nodes, "store", recovery.to_json() | decided)
+            stage = {"has_new_groups": not current.steps}
+            await self._ask_all(nodes, "store", recovery.to_json() | decided | stage)
             self._links.hello.excluded.add(each.node_id for each in recovery.lost_nodes)
             if not current.steps:
                 # A blank that was not there at first may belong to a partition that is being made.

@@ -129,7 +129,10 @@ class RecoveryRequests:
         return [each.to_json() for each in self._recoveries]
 
     async def _store(self, members: dict[str, Any]) -> None:
-        """`given_up` and `accepted` name the nodes on which a `Selection` has decided."""
+        """`given_up` and `accepted` name the nodes on which a `Selection` has decided.
+
+        An accepted node stays rewound until `has_new_groups`, because its old peers may be kept.
+        """
         recovery = Recovery.from_json(members)
         is_accepted = self._host.node_id in members.get("accepted", ())
         if self.rewound_to() is not None and not is_accepted:
@@ -146,8 +149,8 @@ class RecoveryRequests:
         self._excluded.add(lost)
         self._write()
         await self._host.sync.durable()
-        if is_accepted:
-            self.on_accepted()  # Only now are its old peers shut out for good.
+        if is_accepted and members["has_new_groups"]:
+            self.on_accepted()
 
     async def _step(self, members: list[Any]) -> None:
         async with self._stepping:

@@ -48,3 +48,31 @@ def test_the_others_are_lost_although_they_run_and_the_times_are_those_of_the_co
     assert [each.node_id for each in planned.lost_nodes] == list("acdf")
     assert [each.of_table().since for each in planned.losses] == [30, 40, 30]
     assert not list(obstacles(planned, selection.kept))
+
+
+def with_two_copies_in_a_zone(zones, **rewound):
+    def held(node):
+        own = {"log_end": (1, rewound.get(node, 99))}
+        return replica(node, 0, of=SYSTEM, **own), replica(node, **own)
+
+    return [
+        Survey(it, held(it), zone=zone, rewound_to=rewound.get(it), epoch=1)
+        for it, zone in zip("abc", zones, strict=True)
+    ]
+
+
+def test_a_rewound_node_makes_no_majority_within_its_zone():
+    selection = select(with_two_copies_in_a_zone("xxy", a=20, b=30, c=10), ())
+    planned = plan(selection.kept, ())
+
+    taken = [(each.action.name, each.node_id) for each in planned.steps]
+    assert taken == [("PROMOTE", "b")] * 2 + [("DISCARD", "a")] * 2
+    assert not list(obstacles(planned, selection.kept))
+    assert "empty volumes" not in str(list(selection.warnings(planned)))
+
+
+def test_a_recovery_within_a_single_zone_must_exclude_a_node():
+    found = select(with_two_copies_in_a_zone("xxx", a=20, b=30, c=10), ()).kept
+
+    assert "Stop the one with the oldest volume" in next(obstacles(plan(found, ()), found))
+    assert not list(obstacles(plan(found[:2], ()), found[:2]))

@@ -264,3 +264,24 @@ def test_the_marks_of_a_busy_node_leave_in_the_packets_of_its_pings(pool):
         pool.run(0.2)
 
     assert len(sent_at[Kind.REQUEST]) >= 4 and sent_at[Kind.REQUEST] <= sent_at[Kind.PING]
+
+
+def test_a_zone_with_two_copies_goes_on_from_the_newer():
+    with copied_pool(nodes=4) as pool:
+        pool.lose_zone("n3")
+        copies, order = {}, ("n2", "n1", "n4")
+        for name in order:
+            write_and_wait(pool, f"before {name}")
+            copies |= pool.copy(name)
+        pool.create_table("Later")
+        lost_identifier = pool.leader.catalog.tables["Later"].identifier
+        pool.put_back(copies)
+        pool.start(*order)
+        pool.run(6)
+
+        plan = pool.plan()
+        assert {each["Name"] for each in plan["Partitions"]} == {TABLE, "stator:system"}
+        pool.recover_and_repair()
+        pool.create_table("Other")
+        assert pool.leader.catalog.tables["Other"].identifier > lost_identifier
+        assert pool.scan() == sorted(f"before {name}" for name in order)
