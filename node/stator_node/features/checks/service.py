@@ -104,6 +104,14 @@ class CheckService:
                 current = self._record(table).current
                 self._request(table, [*current.regions] if current else [])
 
+    def before_undeletion(self, kept: Table, _new: Table) -> list[str]:
+        """Have a check that the deletion has interrupted go on, under the table's new name."""
+        self._cancel(kept.identifier)
+        self._news.set()
+        if self._record(kept).current is None:
+            return []
+        return ["A check of its indexes was under way, and goes on: see `stator check --status`."]
+
     def last_check(self, table: Table) -> tuple[float, str] | None:
         """Return the end and the result of a table's last check, for `ControlRole.last_check`."""
         last = self._record(table).last
@@ -151,9 +159,11 @@ class CheckService:
         self._report()
 
     def _forget_deleted(self) -> None:
-        kept = {each.identifier for each in self._role.catalog.tables.values()}
-        gone = sorted(self._records.keys() - kept)
-        for identifier in gone:
+        """Stop the checks of deleted tables. That of a kept one goes on after its undeletion."""
+        catalog = self._role.catalog
+        deleted = self._records.keys() - {each.identifier for each in catalog.tables.values()}
+        gone = sorted(deleted - {each.identifier for each in catalog.kept()})
+        for identifier in sorted(deleted):
             self._cancel(identifier)
         self._stored.save(dict.fromkeys(map(str, gone)))
         for identifier in gone:

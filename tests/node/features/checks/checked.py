@@ -70,6 +70,7 @@ class Checked:
         role.store, role.catalog, role.ask_region = server.store, server.catalog, ask_region
         role.format_level, role.leadership = StoredLevel(level), Leadership(server.store)
         role.operations, role.listeners, role.reconcilers, self.role = {}, {}, {}, role
+        role.before_undeletion = []
         add_checks(role, self.calls)
         await role.start()
         return self

@@ -13,6 +13,7 @@ from stator_core.errors import (
     ServiceUnavailable,
     ValidationException,
 )
+from stator_core.model.tables.deleted import table_undeleted
 from support.one_node import Node
 from support.virtual_hosts import in_virtual_time
 
@@ -114,6 +115,33 @@ async def test_undecided_and_overdue_are_problems_that_go_with_their_table():
 
         assert it.problems == []
         assert it.server.store.cursor("meta", b"check/", b"check0").take(1) == []
+
+
+@pytest.mark.parametrize("kept_for", [0, 20])
+@in_virtual_time
+async def test_a_recovery_s_check_goes_on_after_an_undeletion_under_another_name(kept_for):
+    async def fail_until_deleted(verb):
+        if "Music" in it.server.catalog.tables:
+            await fail(verb)
+
+    async with one_process() as it:
+        it.spoil("all", song(1), None)
+        it.before_calls(fail_until_deleted)
+        it.role.reconcilers["checks"](Rewind(lost_writes={"Music"}))
+        it.server.life.kept_seconds = lambda _: DAY
+        await it.call("DeleteTable")
+        while not it.server.catalog.kept():  # noqa: ASYNC110  # Nothing announces it.
+            await asyncio.sleep(0.1)
+        await asyncio.sleep(kept_for)
+
+        (kept,) = it.server.catalog.kept()
+        back = table_undeleted(kept, "Back", "another id", it.role.clock.now())
+        for hook in it.role.before_undeletion:
+            hook(kept, back)
+        it.server.life.save(back)
+        await asyncio.sleep(20)
+
+        assert it.role.last_check(back)[1] == "REPAIRED"
 
 
 @pytest.mark.parametrize(
