@@ -50,3 +50,19 @@ def test_a_deny_is_not_lost_in_silence_by_a_supervisor_without_the_object_store(
         assert instant == pytest.approx(denied_at, abs=0.5)
 
     follow(story, tmp_path, 3)
+
+
+def test_a_cancelled_restore_whose_tables_were_deleted_begins_anew(tmp_path):
+    async def slowly(verb, name):
+        await asyncio.sleep(5 if verb == "get" and "/slices/" in name else 0)
+
+    async def story(pool):
+        await tables.create_table(scene := Plain(pool, random.Random(1)))  # It comes back empty.
+        await tables.create_table(scene)
+        async with backups.with_recovery(scene, pool.focus):
+            await asyncio.sleep(8)
+        pool.region.outside.store.archive.before = slowly
+
+        await lost_regions.lose_pools(scene, pool.region, begins_twice=True)
+
+    follow(story, tmp_path, 1)

@@ -34,10 +34,11 @@ async def lose_region(scene):
     names, regions = {scene.region().name}, scene.run.regions
     if len(regions) > 2 and scene.maybe(0.3):
         names.add(scene.one_of(regions).name)
-    await lose_pools(scene, *(it for it in regions if it.name in names and not it.is_lost))
+    lost = [it for it in regions if it.name in names and not it.is_lost]
+    await lose_pools(scene, *lost, begins_twice=len(regions) == 1 and scene.maybe(0.3))
 
 
-async def lose_pools(scene, *lost):
+async def lose_pools(scene, *lost, begins_twice=False):
     run = scene.run
     async with run.disasters.hitting(scene, *lost) as disasters:
         disasters.take_strong_tables()
@@ -60,6 +61,8 @@ async def lose_pools(scene, *lost):
             run.allow_time()
             own = {each.table.name: each for each in served if each.region is old}
             with contextlib.suppress(Refused), backups.must_end_well(region):
+                if begins_twice and not old.earlier_owners:
+                    await _abandon_a_restore(scene, region)
                 await _restore_pool(scene, old, region, own)
         for copy in [each for each in eventual if each.table.copies]:
             with contextlib.suppress(Refused):  # The survivor may have been deleted.
@@ -151,6 +154,25 @@ async def _give_up(survivor, lost):
                 each.may_be_lost = True
             return True
     return False
+
+
+async def _abandon_a_restore(scene, region):
+    """Cancel a pool's restore once a table is finished, and delete what it leaves."""
+
+    async def ask(**body):
+        answer = await scene.client.call(region, "StatorRestoreAll", ClientToken="first", **body)
+        return answer["Restore"]
+
+    with contextlib.suppress(Refused):  # The next restore is judged for that.
+        while (shown := await ask())["Status"] == "IN_PROGRESS":
+            if "COMPLETED" in str(shown["Tables"]):
+                await ask(Cancel=True)
+            await scene.client.wait(f"the pool's first restore does not end: {shown}")
+        for name in (each["TableName"] for each in shown["Tables"]):
+            with contextlib.suppress(Refused):
+                await scene.client.call(region, "DeleteTable", TableName=name, retry_if="InUse")
+                while await scene.client.call(region, "DescribeTable", TableName=name):
+                    await scene.client.wait(f"the restored table {name} is not deleted")
 
 
 async def _restore_pool(scene, lost, region, served):

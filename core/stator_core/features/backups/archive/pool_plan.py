@@ -34,6 +34,10 @@ UNARCHIVED: Final = (
     "its recovery had no first copy yet, or was switched off since, and it has no backup: it is "
     "made empty"
 )
+LATER_ITEMS: Final = (
+    "Some tables get items from after that time, but their policies and the users are of then. "
+    "Repeat the later changes that took access to them away."
+)
 NO_RECORD: Final = (
     "The archive has no control records of that time: the account, alarms and scaling are not "
     "restored, nor are tables without recovery or a backup."
@@ -155,6 +159,8 @@ def plan(
         _of_table(table, windows.get(table.table_id, ()), backups, instant, asked is None)
         for table in sorted(record.tables, key=lambda each: each.name)
     ]
+    if asked is not None and any(each.stamp > instant for each in tables):
+        warnings.append(LATER_ITEMS)
     warnings += _of_replicas(record.tables)
     return PoolPlan(record.owner, record.stamp, instant, tables, warnings)
 

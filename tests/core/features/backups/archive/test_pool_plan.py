@@ -118,3 +118,10 @@ def test_what_is_passing_is_in_no_record():
 @pytest.mark.parametrize("asked, found", [(None, 30), (9, 0), (10, 10), (29, 20)])
 def test_a_record_holds_until_the_next(asked, found):
     assert pool_plan.record_at([10, 20, 30], asked) == found
+
+
+def test_items_that_are_later_than_the_asked_policies_are_warned_of():
+    windows = {"a": (10, 500), "b": (200, 500)}
+
+    assert planned(windows, asked=100).warnings == [pool_plan.LATER_ITEMS]
+    assert planned(windows, asked=300).warnings == []

@@ -39,7 +39,7 @@ from stator_node.features.backups.jobs.facts import (
     PoolRestoreJob,
     RestoreJob,
 )
-from stator_node.features.backups.jobs.jobs import FOR_TURN
+from stator_node.features.backups.jobs.jobs import CANCELLED, FOR_TURN
 from stator_node.features.backups.jobs.lookups import Lookups
 from stator_node.features.backups.jobs.restore import audit_tables, restores
 from stator_node.features.backups.jobs.restore.pool_sources import PoolSources
@@ -75,7 +75,7 @@ class PoolRestores:
         if (job := self._begun(request, token)) is None:
             if request.cancels:
                 raise ValidationException("No restore of a pool has begun")
-            asked = None if request.seconds is None else pool_plan.stamp_of(request.seconds)
+            asked = _asked(request)
             plan, record = await self._lookups.result(self._sources.plan, request.owner, asked)
             # A repeat of this request may have come while the store was read.
             if (job := self._begun(request, token)) is None:
@@ -99,21 +99,25 @@ class PoolRestores:
             return own
         if not (its := [each for each in jobs if request.owner in (None, each.name)]):
             return None
-        job, seconds = its[-1], request.seconds
-        instant = seconds_of(job.facts["instant"])
-        same = pool_plan.stamp_of(instant), job.facts["asked"]
-        is_same = seconds is None or pool_plan.stamp_of(seconds) in same
-        made = {each.facts["table_id"] for each in self._children(job)}
-        if job.ended is not None and made.isdisjoint(
-            each.table_id for each in self._context.catalog.tables.values()
-        ):
-            return job if is_same and (job.failure or not made) else None
-        if not is_same:
+        job, asked = its[-1], _asked(request)
+        instant, children = seconds_of(job.facts["instant"]), self._children(job)
+        is_same = asked in (pool_plan.stamp_of(instant), job.facts["asked"])
+        is_anything_left = self._living_ids() & {each.facts["table_id"] for each in children}
+        if job.ended is not None and not (is_anything_left or request.cancels):
+            # Another try would skip the tables that had been finished.
+            is_given_up = job.failure == CANCELLED or not all(each.failure for each in children)
+            return job if is_same and not is_given_up else None
+        if asked is not None and not is_same:
             raise ValidationException(
                 f"This pool has been restored as of {shown_time(instant)}, or is being. For "
                 "another time, cancel that and delete its tables, or take an empty pool"
             )
         return job
+
+    def _living_ids(self) -> set[str]:
+        """Return the TableIds with which the tables that are not deleted were made."""
+        tables = self._context.catalog.tables.values()
+        return {each.first_table_id for each in tables if each.status != "DELETING"}
 
     def _joined(self, job: PoolRestoreJob, token: str) -> PoolRestoreJob:
         """Add a request's token to a job, and restart it if it failed. Raises StorageFailed."""
@@ -135,6 +139,7 @@ class PoolRestores:
             opened, warnings = self._opened(record)
         except PoolKeyRefused as error:
             raise ValidationException(f"The archive cannot be read: {error}.") from None
+        self._check_nothing_left(plan, opened)
         counts: Counter[str] = Counter()
         for kind, records in opened.items():
             if taken := self._records.kinds[kind].conflicts(records):
@@ -190,6 +195,19 @@ class PoolRestores:
                 self._context.loader.check(definition, self._maker_of(table))
             except DynamoDBError as error:
                 raise type(error)(f"Table {table.name}: {error.message}") from None
+
+    def _check_nothing_left(self, plan: PoolPlan, opened: dict[str, ByName]) -> None:
+        """Refuse while records of another instant are here, such as a key revoked between them."""
+        earlier = self._jobs.get(POOL_RESTORE, plan.owner)
+        if earlier is None or earlier.facts["record"] == plan.record:
+            return
+        for name, kind in self._records.kinds.items():
+            absent: ByName = {it: {} for it in kind.offer() if it not in opened.get(name, {})}
+            if left := kind.conflicts(absent):
+                raise ValidationException(
+                    f"This pool was restored as of another time before, and has {_some(left)}, "
+                    "which the archive lacks at this one: delete them, or take an empty pool"
+                )
 
     def _check_policies(self, record: PoolRecord, opened: dict[str, ByName], own: str) -> None:
         """Refuse to give the tables ARNs of the Region `own` if that would lift a Deny."""
@@ -332,8 +350,11 @@ class PoolRestores:
         children = {
             each["TargetTableName"]: each for each in map(restores.progress, self._children(job))
         }
+        living = self._living_ids()
         for table in shown["Tables"]:
             child = children.get(table["TableName"], {})
+            if child.get("Status") == "COMPLETED" and child["TargetTableId"] not in living:
+                table["Warning"] = "it has been deleted since"
             table |= {"Status": child.get("Status", "WAITING"), "Items": child.get("Items", 0)}
         done = sum(each["Percent"] for each in children.values())
         shown |= {
@@ -356,6 +377,10 @@ class PoolRestores:
         if message := job.failure or job.waits_for or next(waiting, None):
             shown["Message"] = message
         return shown
+
+
+def _asked(request: RestoreAll) -> int | None:
+    return None if request.seconds is None else pool_plan.stamp_of(request.seconds)
 
 
 def _tables(facts: PoolRestoreFacts) -> list[TablePlan]:

@@ -121,6 +121,8 @@ async def test_a_time_gives_the_items_settings_and_users_of_then():
 
     await pool.call("DeleteTable", TableName="Ann")
     await pool.until(lambda: not pool.tables)
+    assert "users/teller" in await pool.refusal("StatorRestoreAll")
+    pool.iam("DeleteUser", UserName="teller")
     await pool.restore_all("two")
     assert (sorted(pool.tables), await pool.keys("Ann")) == (["Ann", "Bob"], ["first", "later"])
 
@@ -331,3 +333,66 @@ async def test_records_that_precede_the_tables_are_back_before_the_first_one():
 
     assert (await pool.restore_all())["Status"] == "COMPLETED"
     assert tables_then == [[], ["Ann"]]
+
+
+async def cancelled_after_ann(*, then):
+    """Return a new pool that has restored only Ann. `then` asks for a time before `later`."""
+    old = await ArchivedPool().make("Ann", "Bob")
+    await asyncio.sleep(5)
+    members = {"RestoreDateTime": old.now()} if then else {}
+    await asyncio.sleep(1)
+    await old.put("Bob", "later")
+    pool, of_bob = await old.lose(), f"{old.tables['Bob'].archive_timeline}/slices/"
+
+    async def hold_bob(_verb, name):
+        if of_bob in name:
+            await asyncio.Event().wait()
+
+    await pool.ask(ClientToken="one", **members)
+    pool.archive.before = hold_bob
+    await asyncio.sleep(3)
+    await pool.ask(Cancel=True)
+    assert (await pool.restore_all())["Message"] == "it was cancelled"
+    assert list(pool.tables) == ["Ann"]
+    pool.archive.before = at_once
+    return pool
+
+
+@pytest.mark.parametrize("then", [True, False])
+@virtual_hosts.in_virtual_time
+async def test_after_a_cancellation_and_the_deletion_of_its_tables_all_is_restored_anew(then):
+    pool = await cancelled_after_ann(then=then)
+    await pool.call("DeleteTable", TableName="Ann")
+    await pool.until(lambda: not pool.tables)
+
+    assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
+    assert (sorted(pool.tables), await pool.keys("Bob")) == (["Ann", "Bob"], ["first", "later"])
+
+
+@in_virtual_time
+async def test_a_finished_table_that_was_deleted_is_not_shown_as_restored_in_silence():
+    pool = await lost_pool()
+    await pool.restore_all()
+    await pool.call("DeleteTable", TableName="Ann")
+
+    shown = (await pool.restore_all("two"))["Tables"]
+    assert [each.get("Warning") for each in shown] == ["it has been deleted since", None]
+
+
+@in_virtual_time
+async def test_another_instant_is_refused_while_a_key_of_the_first_is_left():
+    old = await ArchivedPool().make("Ann")
+    old.iam("CreateUser", UserName="teller")
+    key = old.iam("CreateAccessKey", UserName="teller")["AccessKey"]["AccessKeyId"]
+    await asyncio.sleep(5)
+    then = old.now()
+    await asyncio.sleep(1)
+    old.iam("DeleteAccessKey", UserName="teller", AccessKeyId=key)
+    pool = await old.lose()
+    await pool.restore_all(RestoreDateTime=then)
+    await pool.call("DeleteTable", TableName="Ann")
+    await pool.until(lambda: not pool.tables)
+
+    assert key in await pool.refusal("StatorRestoreAll")
+    pool.iam("DeleteAccessKey", UserName="teller", AccessKeyId=key)
+    assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
