@@ -20,7 +20,6 @@ from stator_core.features.triggers.trigger import ENDLESS, Settings, Target, Tri
 from stator_core.json_types import Json
 from stator_core.model.feeds.stream import horizon_at
 from stator_core.model.tables.arn import ResourceArn, parse_resource_arn, stream_arn
-from stator_core.model.tables.description import moment_of
 from stator_core.model.tables.table import Table, TableTrigger
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.tables.tags import tags_of
@@ -29,7 +28,6 @@ from stator_core.services import ServiceError
 PATTERNS_MAX: Final = 10  # what Lambda grants on request
 STRICT_PATTERNS_MAX: Final = 5
 RECORD_AGE_SECONDS_MIN: Final = 60
-CLOCKS_APART_SECONDS: Final = 5  # A label is by the control role's clock, and changes are not.
 
 _SETTINGS: Final = {
     "BatchSize": "batch_size",
@@ -86,17 +84,16 @@ def updated(trigger: Trigger, body: Json, now: float, *, is_strict: bool = False
 
 def restored(trigger: Trigger, table: Table, now: float) -> Trigger:
     """Return a lost pool's trigger for the restored `table`: disabled, at its stream's start."""
-    label = table.latest_stream_label or ""
-    feed = TableTrigger(trigger.uuid, label, horizon_at(int(now * 1000)), trigger.feed.groups)
-    start = zip(_START, (stream_arn(table.arn, label), "TRIM_HORIZON", None), strict=True)
-    moved = replace(trigger, feed=feed, table_id=table.table_id, modified=now, is_enabled=False)
-    return _showing(moved, dict(start))
+    moved = at_start_of_stream(trigger, table, table.latest_stream_label or "", trigger.uuid, now)
+    moved = replace(moved, feed=replace(moved.feed, has_items=False), is_enabled=False)
+    return _showing(moved, {"StartingPosition": "TRIM_HORIZON", "StartingPositionTimestamp": None})
 
 
-def from_start_of_stream(trigger: Trigger) -> Trigger:
-    """Return a new trigger so that it also gets the changes that its stream has already."""
-    began = moment_of(trigger.feed.stream_label or "") - CLOCKS_APART_SECONDS
-    return replace(trigger, feed=replace(trigger.feed, start=stamp_at(int(began * 1000))))
+def at_start_of_stream(old: Trigger, table: Table, label: str, uuid: str, now: float) -> Trigger:
+    """Return a mapping with the settings of `old`, for all that this stream of the table has."""
+    feed = replace(old.feed, uuid=uuid, stream_label=label, start=horizon_at(int(now * 1000)))
+    new = replace(old, feed=feed, table_id=table.table_id, modified=now, ended=None)
+    return _showing(new, {"EventSourceArn": stream_arn(table.arn, label)})
 
 
 def tagged(trigger: Trigger, added: Mapping[str, str], removed: Container[str] = ()) -> Trigger:

@@ -4,8 +4,8 @@ An object's `NAMESPACE/NAME` is the owner of its mapping and the name of its fun
 no request of a client can name a function with a slash. The mapping's UUID follows from the object
 and the stream, and with existing items from the target's place, so another place gets them again.
 With the query `continues`, the object has had another UID, and keeps the mapping of its name.
-Invariants: an object has at most one mapping, so its calls stay in order; a mapping gives way to
-that of the next stream only when it has sent all, also if its table is deleted.
+Invariant: an object has at most one mapping, so its calls stay in order. The core's
+`triggers/handover.py` says when that gives way to the mapping of the next stream.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from __future__ import annotations
 import asyncio
 import uuid
 from dataclasses import replace
+from functools import partial
 from http import HTTPStatus
 from typing import Final
 
@@ -114,15 +115,8 @@ class OperatorTriggers:
             if _is_own(kept, members) and self._mapping_of(owner) is None:
                 await self._service.resume(kept)
             self._service.kept.remove(kept.uuid)
-        old = self._mapping_of(owner)
         if self._is_moved(owner, members, target):
             self._created(owner, members, target)  # A wrong spec must leave the old mapping.
-        elif old and target and (label := self._next_stream(old, members)):
-            new = self._created(owner, members, target, label)
-            new = mappings.limited(new, members.get("limit"))
-            if new.feed.has_items:  # Its items do not show what was deleted in the meantime.
-                new = mappings.from_start_of_stream(new)
-            await self._service.save(new, replacing=old.uuid)
         # First, or the records of an earlier object of this name could reach this one's target.
         while (old := self._mapping_of(owner)) and self._is_over(old, members, target):
             await self._service.delete(old.uuid)
@@ -132,30 +126,26 @@ class OperatorTriggers:
             new = self._created(owner, members, target)
         else:
             new = mappings.updated(old, members["mapping"], self._clock.now())
+            uuid_of = partial(_uuid_of, members["uid"], place=mappings.place_of(old))
+            new = self._service.successor(new, uuid_of) or new
         new = mappings.limited(new, members.get("limit"))
         if old is None or replace(new, modified=old.modified) != old:
-            await self._service.save(new)
-        self._streamed(members["table"])  # Without a stream, the last records are still sent.
+            replaced = old.uuid if old and old.uuid != new.uuid else None
+            await self._service.save(new, replacing=replaced)
+        self._streamed(members)  # Without a stream, the last records are still sent.
         return new
 
-    def _created(
-        self, owner: str, members: Members, target: Target | None, label: str = ""
-    ) -> Trigger:
-        """Return a new mapping of the stream with this label, by default the latest."""
-        table = self._streamed(members["table"])
-        label = label or table.latest_stream_label or ""
-        table = table.changed(latest_stream_label=label)
+    def _created(self, owner: str, members: Members, target: Target | None) -> Trigger:
+        table = self._streamed(members)
+        label = table.latest_stream_label or ""
         named = {"EventSourceArn": stream_arn(table.arn, label), "FunctionName": "function"}
-        has_items = members["mapping"].get("StartingPosition") == EXISTING_ITEMS
-        if has_items and table.is_being_filled:
-            text = f"table {table.name} is still being filled: its items are sent when it is ACTIVE"
-            raise Refused(HTTPStatus.CONFLICT, "TableUnknown", text)
-        place = target.place if target and has_items else ""
+        place = target.place if target and _has_items(members) else ""
         its_uuid, now = _uuid_of(members["uid"], table.table_id, label, place), self._clock.now()
         new = mappings.created(members["mapping"] | named, {table.name: table}, its_uuid, now)
         return replace(mappings.placed(new, place), function=owner, owner=owner)
 
-    def _streamed(self, name: str) -> Table:
+    def _streamed(self, members: Members) -> Table:
+        name = members["table"]
         table = self._catalog.visible(name)
         if table is None or table.status == "DELETING":
             text = f"its pool has no table {name}: see `kubectl get tables`"
@@ -163,6 +153,9 @@ class OperatorTriggers:
         if table.stream_view is None:
             text = f"table {name} has no stream: set the Table's spec.streamSpecification"
             raise Refused(HTTPStatus.CONFLICT, "NoStream", text)
+        if _has_items(members) and table.is_being_filled:
+            text = f"table {name} is still being filled: its items are sent when it is ACTIVE"
+            raise Refused(HTTPStatus.CONFLICT, "TableUnknown", text)
         return table
 
     def _mapping_of(self, owner: str) -> Trigger | None:
@@ -178,25 +171,18 @@ class OperatorTriggers:
         """Return whether a mapping should be deleted, so that a new one can take its place."""
         return self._is_moved(trigger.owner, members, target) or not _is_own(trigger, members)
 
-    def _next_stream(self, trigger: Trigger, members: Members) -> str | None:
-        """Return the label of the stream to go on with, once this object's mapping has sent all."""
-        table = self._catalog.visible(members["table"])
-        if table is None or not (_is_own(trigger, members) and self._service.has_sent_all(trigger)):
-            return None
-        is_same = table.table_id == trigger.table_id
-        if is_same and table.latest_stream_label == trigger.feed.stream_label:
-            return None
-        return self._service.stream_after(trigger, table)
-
 
 def _owner_of(request: OperatorRequest) -> str:
     return "/".join(request.path[1:3])
 
 
+def _has_items(members: Members) -> bool:
+    return bool(members["mapping"].get("StartingPosition") == EXISTING_ITEMS)
+
+
 def _is_own(trigger: Trigger, members: Members) -> bool:
     """Return whether a mapping is that of the object, and not of an earlier one of its name."""
-    has_items = members["mapping"].get("StartingPosition") == EXISTING_ITEMS
-    if (trigger.table_name, trigger.feed.has_items) != (members["table"], has_items):
+    if (trigger.table_name, trigger.feed.has_items) != (members["table"], _has_items(members)):
         return False
     stream = trigger.table_id, trigger.feed.stream_label or ""
     its_uuid = _uuid_of(members["uid"], *stream, mappings.place_of(trigger))

@@ -22,7 +22,7 @@ import orjson
 
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import DynamoDBError, LimitExceededException
-from stator_core.features.triggers import mappings, members, progress
+from stator_core.features.triggers import handover, mappings, members, progress
 from stator_core.features.triggers.progress import Progress
 from stator_core.features.triggers.trigger import (
     TRIGGERS_OF_A_TABLE_MAX,
@@ -53,7 +53,6 @@ SOON_SECONDS: Final = 0.05  # while a change is on its way
 SETTLE_SECONDS: Final = 4.0
 COUNTS_SECONDS: Final = 60.0  # so often counts are stored, and losses are logged
 ENDED_SECONDS: Final = STREAM_RETENTION_SECONDS + 3600
-REPORTED_SECONDS: Final = 5.0  # So long after a stream's end, its last records are reported.
 INCOMPLETE_SECONDS: Final = 5.0  # An election takes less, and is no problem.
 INCOMPLETE: Final = "A partition of the table has no leader that answers, so its lag is not known"
 LOSSES: Final = {
@@ -172,23 +171,14 @@ class TriggerService:
         deleted = (it for it in self._catalog.deleted.values() if it.table_id == trigger.table_id)
         return self.table_of(trigger) or next(deleted, None)
 
-    def has_sent_all(self, trigger: Trigger) -> bool:
-        """Return whether a mapping's stream has ended, and nothing of it is left to send."""
-        if trigger.ended is None:
-            return False
-        seconds, status = self._clock.now() - trigger.ended, self.statuses[trigger.uuid]
-        is_known = status.is_settled and status.is_complete and seconds >= REPORTED_SECONDS
-        # Without any lag, it may still wait for the last call of a tumbling window, or for its key.
-        is_busy = status.progress.lag_seconds or status.progress.problem
-        has_expired = seconds >= STREAM_RETENTION_SECONDS
-        return has_expired or (is_known and not is_busy and not status.progress.sends_items)
-
-    def stream_after(self, trigger: Trigger, table: Table) -> str:
-        """Return the label of the table's first stream after a mapping's. It may have ended too."""
+    def successor(self, trigger: Trigger, uuid_of: Callable[[str, str], str]) -> Trigger | None:
+        """Return the mapping of the next stream, if it is time for that: see `handover.py`."""
+        if (table := self._catalog.visible(trigger.table_name)) is None:
+            return None
+        status = self.statuses[trigger.uuid]
+        reported = status.progress if status.is_settled and status.is_complete else None
         labels = {each.label for each in self._leaders.shards_of(table)}
-        later = (it for it in labels if it > (trigger.feed.stream_label or ""))
-        own = (it for it in later if not former_of_stream(table, it))
-        return min((*own, table.latest_stream_label or ""))
+        return handover.successor(trigger, reported, table, labels, uuid_of, self._clock.now())
 
     def reconcile(self, rewind: Rewind) -> None:
         """Correct the triggers after a quorum recovery.

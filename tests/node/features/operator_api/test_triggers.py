@@ -172,3 +172,36 @@ async def test_partitions_that_do_not_report_hold_the_next_table_back_for_a_day_
 
         music.process.clock.ahead += DAY
         assert (await put(music))["uuid"] != old["uuid"]
+
+
+@in_one_process
+async def test_a_later_stream_is_sent_though_it_was_switched_off_and_none_follows(music):
+    music.function.handler = lambda _: AWAY
+    await reconcile(music, 1)
+    await music.put(0)
+    await new_stream(music)
+    await music.put(1)
+    await music.call("UpdateTable", TableName="Music", StreamSpecification={"StreamEnabled": False})
+
+    music.function.handler = lambda _: None
+    for _ in range(6):
+        with pytest.raises(Refused, match="has no stream"):
+            await reconcile(music, 1)
+
+    await music.has_taken(0, 1)
+
+
+@in_one_process
+async def test_no_stream_is_skipped_while_the_next_tables_shards_are_not_reported(music):
+    await reconcile(music, 1)
+    await new_table(music)
+    await music.put(1)
+    await new_stream(music)
+    await music.put(2)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(LocalLeaders, "shards_of", lambda *_: [])
+        await reconcile(music, 4)
+
+    await reconcile(music, 5)
+
+    await music.has_taken(1, 2)
