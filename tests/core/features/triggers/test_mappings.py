@@ -11,6 +11,7 @@ from stator_core.errors import DynamoDBError
 from stator_core.features.triggers import mappings
 from stator_core.features.triggers.progress import Progress
 from stator_core.features.triggers.trigger import Settings, trigger_of
+from stator_core.model.tables.replication import Replication
 from stator_core.model.tables.table import Fill
 from support.table_bodies import active, create_body
 
@@ -200,8 +201,9 @@ def test_the_last_result_follows_the_progress(progress, counts, said):
 
 
 def test_existing_items_are_refused_while_a_copy_fills_the_table_without_records():
-    filling, with_items = TABLE.changed(fill=Fill()), {"StartingPosition": "EXISTING_ITEMS"}
+    replica = TABLE.changed(replication=Replication("eu-west-2"))
+    filling, with_items = replica.changed(fill=Fill()), {"StartingPosition": "EXISTING_ITEMS"}
 
     assert "is still being filled" in refusal(created, table=filling, **with_items)
-    assert created(table=TABLE.changed(fill=Fill(is_done=True)), **with_items).feed.has_items
+    assert created(table=replica.changed(fill=Fill(is_done=True)), **with_items).feed.has_items
     assert not created(table=filling).feed.has_items
