@@ -20,6 +20,7 @@ from simulation.product.steps import (  # noqa: F401  # They register their kind
     faults,
     kept,
     lost_regions,
+    moves,
     quorum,
     races,
     regions,

@@ -36,7 +36,7 @@ from stator_core.engine.placement.types import (
     TableSpecification,
     Unplaced,
 )
-from stator_core.engine.placement.view import ClusterView, majority
+from stator_core.engine.placement.view import ClusterView, Partition, majority
 from stator_core.model.keys.key_format import HASH_SPACE
 
 Rank = tuple[bool, bool, int, int, str]
@@ -255,6 +255,7 @@ class TableRules:
         removed it, that is enough. Otherwise the group was merged into a neighbour, whose replica
         on the same node still needs the data when it reaches the merge in its log.
         Without such a replica the leftover must go, because it would refuse others' snapshots.
+        For the same reason, it does not wait for good copies of a partition that votes on its node.
         """
         old = report.descriptor
         if self.view.state_of(report.node_id) is NodeState.SUSPECT:
@@ -272,11 +273,13 @@ class TableRules:
             )
             if partition is None or not is_old:
                 return "nothing newer holds all of its hashes"
-            if descriptor.replica_on(report.node_id) is not None:
+            if (member := descriptor.replica_on(report.node_id)) is not None:
                 if is_own_group or (not was_removed and self._has_left_neighbour(report)):
                     return "its node is a member of what holds its hashes now"
-            if not self.view.has_good_majority(partition):
+            if member not in descriptor.voters and not self.view.has_good_majority(partition):
                 return "too few good copies of its hashes"
+            if is_own_group and not self._are_members_known(partition):
+                return "too few voters have applied its removal"
         arriving = any(
             isinstance(action, AddLearner)
             and action.table_identifier == old.table_identifier
@@ -284,6 +287,16 @@ class TableRules:
             for action in (*(f.action for f in self.view.in_flight), *self.ledger.actions)
         )
         return "its node is about to get a replica of its table" if arriving else ""
+
+    def _are_members_known(self, partition: Partition) -> bool:
+        """Return whether a majority of good voters has applied the latest change of members.
+
+        A voter that has not may need the vote of a removed replica to replace the leader.
+        """
+        descriptor = partition.descriptor
+        reports = [partition.members[each.replica_id] for each in self.view.good_voters(partition)]
+        knowing = sum(each.descriptor.members_epoch == descriptor.members_epoch for each in reports)
+        return knowing >= majority(len(descriptor.voters))
 
     def _has_left_neighbour(self, report: ReplicaReport) -> bool:
         """Return whether a replica on the same node reaches up to this one's first key."""

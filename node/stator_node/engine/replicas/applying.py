@@ -163,6 +163,8 @@ class Applying(Generic[Hosted]):
                 hosted.state, hosted.configuration, configuration
             )
             hosted.configuration = configuration
+            # Sync soon: a crash would bring back a configuration that counts on removed replicas.
+            self._context.sync.append((), lambda: None)
         batch.term = entries[taken - 1].term
         batch.is_changed = hosted.state is not batch.state_before or configuration is not None
         batch.operations.append(hosted.log.apply(entries[taken - 1].index, timestamp))

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from stator_core.engine.partitions.descriptor import HashRange, merge, split, with_learner
+from stator_core.engine.partitions.descriptor import HashRange, Replica, merge, split, with_learner
 from stator_core.engine.placement.planner import decide
 from stator_core.engine.placement.tables import even_ranges
 from stator_core.engine.placement.types import (
@@ -262,6 +262,40 @@ def test_what_missed_a_split_and_was_removed_goes_though_its_node_holds_the_chil
     world.machines["c1"].held[1] = (3, before)
 
     assert DeleteStray(1, 1, "c1", 3) in planned(world)
+
+
+def test_what_missed_a_split_goes_if_the_child_needs_its_node_for_a_majority() -> None:
+    world = PlannedCluster({**THREE, "c2": "c"})
+    (group,) = world.table("a1 b1 c2")
+    before = replace(group.descriptor, replicas=(*group.descriptor.replicas[:2], Replica(3, "c1")))
+    left, right = split(before, 2**63, 2)
+    world.groups[2] = replace(group, descriptor=right, applied=dict(group.applied))
+    world.tell_members(world.groups[2])
+    moved = (*left.replicas[:2], Replica(4, "c2"))
+    group.descriptor = replace(left, replicas=moved, next_replica_id=5, members_epoch=4)
+    group.applied[4] = group.last_index
+    world.tell_members(group)
+    world.fail("b1", seconds_ago=20)
+    world.machines["c1"].held = {1: (3, before)}
+
+    assert DeleteStray(1, 1, "c1", 3) in planned(world)
+
+
+@pytest.mark.parametrize("behind, is_deleted", [(["b1"], True), (["b1", "c1"], False)])
+def test_a_removed_replica_stays_until_most_voters_have_applied_its_removal(behind, is_deleted):
+    world = PlannedCluster(THREE)
+    world.table("a1 b1 c1")
+    stray_on_d1(world)
+    _, earlier = world.machines["d1"].held[1]
+    seen = world.observation()
+    reports = [
+        replace(each, descriptor=earlier) if each.node_id in behind else each
+        for each in seen.replicas
+    ]
+
+    actions = plan(world.specification(), replace(seen, replicas=tuple(reports)), world.now)
+
+    assert actions == (DeleteStray(1, 1, "d1", 4),) * is_deleted
 
 
 def test_what_missed_a_split_and_its_merge_goes_so_that_the_child_can_arrive() -> None:

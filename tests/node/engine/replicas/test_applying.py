@@ -88,6 +88,19 @@ async def test_a_split_is_stored_with_its_applied_index(pod):
 
 
 @on_lone_pod
+async def test_an_applied_change_of_members_is_synced_without_a_further_write(pod):
+    pod.is_answering = False
+    pod.hosted.raft.propose_change(pod.host.now(), change_of("remove", 3))
+    pod.host.process_soon(pod.hosted)
+    await settled()
+
+    await pod.answer_again()
+    pod.store.lose_power()
+
+    assert read_replica(pod.store, 1).configuration.voters == {1, 2}
+
+
+@on_lone_pod
 async def test_a_freeze_is_reported_only_once_it_would_survive_a_crash(pod):
     await pod.split()
     right, pod.is_answering = pod.partitions[2], False
