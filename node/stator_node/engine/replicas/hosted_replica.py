@@ -57,6 +57,8 @@ from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
 
+SILENT_HEARTBEATS = 2  # A voter that lags another by more of them has stopped answering.
+
 
 class HostedReplica(ReplicaParts):
     """A replica with its log. `record` must be what the store holds."""
@@ -387,15 +389,25 @@ class HostedReplica(ReplicaParts):
     # Handing over, pausing and resuming.
 
     def hand_over(self, is_up: Callable[[str], bool]) -> bool:
-        """Offer the leadership to a voter whose node `is_up`. Return whether one was asked."""
-        for replica_id in sorted(self.configuration.voters - {self.replica_id}):
-            node_id = self.node_of(replica_id)
-            if self.raft.leads and node_id is not None and is_up(node_id):
-                with contextlib.suppress(Refusal):
-                    self.raft.transfer_leadership(self._context.now(), replica_id)
-                self._context.process_soon(self)
-                return True
-        return False
+        """Offer the leadership to a voter whose node `is_up`. Return whether one was asked.
+
+        A voter that has stopped answering, as a rebuilding one has, is passed over for another.
+        """
+        peers = [
+            peer
+            for peer in self.raft.state.incoming  # Only a leader has any.
+            if peer.replica != self.replica_id
+            if (node_id := self.node_of(peer.replica)) is not None and is_up(node_id)
+        ]
+        if not peers:
+            return False
+        newest = max(peer.acknowledged_send_time for peer in peers)
+        since = newest - SILENT_HEARTBEATS * self._context.settings.heartbeat_interval
+        successor = min(peer.replica for peer in peers if peer.acknowledged_send_time >= since)
+        with contextlib.suppress(Refusal):
+            self.raft.transfer_leadership(self._context.now(), successor)
+        self._context.process_soon(self)
+        return True
 
     def step_down(self) -> None:
         """Have a peer campaign at once, and follow it to learn the outcome of proposed writes."""

@@ -353,3 +353,17 @@ async def test_an_idle_leader_that_is_outvoted_is_replaced_without_an_election_t
         await cluster.ask(leader.node_id, 1, OperationCode.REBUILD, {})
 
         await asyncio.wait_for(put(cluster, "b"), QUIET.election_timeout / 2_000)
+
+
+@virtual_hosts.in_virtual_time
+async def test_a_leader_that_stops_hands_over_to_the_voter_that_is_not_rebuilding():
+    async with QuietCluster() as cluster:
+        leader, *others = await with_item(cluster)
+        paused, whole = sorted(others, key=lambda pod: pod.partitions[1].replica_id)
+        leader.node.host.snapshots.send = lambda *_, **__: None  # as during a long snapshot
+        whole.node.host.snapshots.send = leader.node.host.snapshots.send
+        paused.node.host.rebuild(paused.partitions[1])
+
+        await leader.node.hand_over()
+
+        assert whole.partitions[1].may_write and paused.partitions[1].rebuilding
