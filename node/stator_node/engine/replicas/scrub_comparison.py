@@ -74,6 +74,21 @@ class CheckedDigest:
         return Digested(self._digest.result(), self._is_damaged)
 
 
+def _comparable(reports: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Return the reports with digests, if there are three or more, and all are of one index."""
+    scrubbed = [report for report in reports if report.get("scrubbed") is not None]
+    indexes = {report["scrubbed"]["index"] for report in scrubbed}
+    return scrubbed if len(scrubbed) > DIGESTS_MAJORITY and len(indexes) == 1 else []
+
+
+def undecided_at(reports: Sequence[dict[str, Any]]) -> int | None:
+    """Return the index of a scrub whose digests differ without any being outvoted, or None."""
+    results = [report["scrubbed"] for report in _comparable(reports)]
+    if len({each["digest"] for each in results}) < 2 or outvoted(reports):
+        return None
+    return int(results[0]["index"])
+
+
 def outvoted(reports: Sequence[dict[str, Any]]) -> Iterable[int]:
     """Return the ids of the replicas whose digest differs from the majority's.
 
@@ -83,10 +98,7 @@ def outvoted(reports: Sequence[dict[str, Any]]) -> Iterable[int]:
     Wrong checksums count before majorities, because a snapshot of the last copy may have doubled
     them. Such replicas are returned one for each scrub, so that the partition keeps its quorum.
     """
-    scrubbed = [report for report in reports if report.get("scrubbed") is not None]
-    if len(scrubbed) < DIGESTS_MAJORITY + 1:
-        return ()
-    if len({report["scrubbed"]["index"] for report in scrubbed}) != 1:
+    if not (scrubbed := _comparable(reports)):
         return ()
     damaged = {it["scrubbed"]["digest"] for it in scrubbed if it["scrubbed"].get("is_damaged")}
     wrong = [it["replica_id"] for it in scrubbed if it["scrubbed"]["digest"] in damaged]

@@ -24,6 +24,7 @@ from stator_node.engine.replicas.scrub_comparison import (
     WHOLE,
     WITHOUT_MINUTES,
     outvoted,
+    undecided_at,
 )
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.interfaces import Clock
@@ -49,6 +50,7 @@ class Scrubs:
         self._scrub_at: dict[int, float] = {}  # by partition: when its replicas are compared next
         # By partition and replica: the index of the last scrub that rebuilt it, and the time.
         self._rebuilt: dict[tuple[int, int], tuple[int, float]] = {}
+        self._undecided: dict[int, int] = {}  # by partition: the index of a scrub without a result
         self._minutes_at = -math.inf  # from when on the system partition is scrubbed whole
 
     async def round(self, format_level: int) -> None:
@@ -59,7 +61,8 @@ class Scrubs:
                 by_partition.setdefault(partition_id, []).append((node.node_id, each.said))
         now = maintenance.now(self._clock)
         for partition_id, replicas in by_partition.items():
-            different = set(outvoted([replica for _, replica in replicas]))
+            different = set(outvoted(reports := [replica for _, replica in replicas]))
+            self._log_undecided(partition_id, undecided_at(reports))
             for node_id, replica in replicas:
                 if replica["replica_id"] in different:
                     await self._rebuild(node_id, partition_id, replica, now)
@@ -75,6 +78,17 @@ class Scrubs:
                 for node_id in leaders:
                     await self._scrub(node_id, partition_id, format_level, now)
         self._forget_before(now - 2 * SCRUB_SECONDS)
+
+    def _log_undecided(self, partition_id: int, index: int | None) -> None:
+        if index is None:
+            self._undecided.pop(partition_id, None)
+        elif self._undecided.get(partition_id) != index:
+            self._undecided[partition_id] = index
+            logger.error(
+                "the replicas of partition %d differ, and no majority agrees, so none can be "
+                "repaired from the others: restore its table, or create its index again",
+                partition_id,
+            )
 
     async def _scrub(self, node_id: str, partition_id: int, format_level: int, now: float) -> None:
         is_system = partition_id == SYSTEM_PARTITION
@@ -119,6 +133,7 @@ class Merges:
         self._actions = actions
         self._clock = clock
         self._frozen: dict[int, float] = {}  # by partition: since when it is seen to be frozen
+        self._steps: list[merge_steps.Step] = []  # of the last round
 
     async def round(self) -> None:
         """Send the next step for each frozen partition, towards its merge or its thaw."""
@@ -129,8 +144,10 @@ class Merges:
         too_long = {
             each for each, since in self._frozen.items() if now - since > FROZEN_SECONDS_MAX
         }
-        for step in merge_steps.next_steps(seen, too_long):
-            logger.info("supervisor: %s", step)
+        logged, self._steps = self._steps, merge_steps.next_steps(seen, too_long)
+        for step in self._steps:
+            if step not in logged:
+                logger.info("supervisor: %s", step)
             await self._actions.go_on(step)
 
     def is_frozen(self, partition_id: int) -> bool:
@@ -141,3 +158,9 @@ class Merges:
     def any_frozen(self) -> bool:
         """Whether clients may be waiting for a merge."""
         return bool(self._frozen)
+
+    @property
+    def is_urgent(self) -> bool:
+        """Whether a freeze is recent. An older one lacks a quorum, and haste does not help it."""
+        since = self._clock.monotonic() - 2 * FROZEN_SECONDS_MAX
+        return any(each > since for each in self._frozen.values())

@@ -176,7 +176,7 @@ class Supervisor:
                 # A bug must not end all repairs. The next round starts from fresh reports.
                 logger.exception("a round of the supervisor failed")
             self._round_at = maintenance.now(self._clock)
-            if self.merges.any_frozen:  # Hurry, because the partition's clients wait.
+            if self.merges.is_urgent:  # Hurry, because the partition's clients wait.
                 await periodic.tick(HURRIED_SECONDS)
             else:
                 await periodic.every(ROUND_SECONDS, self._is_round_due)

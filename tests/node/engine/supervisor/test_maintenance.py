@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from functools import partial
 from types import SimpleNamespace
 
 import pytest
 
+from stator_core.engine.partitions.descriptor import WHOLE_SPACE, Generation, new_partition
+from stator_core.engine.partitions.merge_steps import Refuse, ReplicaSeen
 from stator_core.model.keys import keys
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.supervisor import maintenance
@@ -15,6 +18,8 @@ from stator_node.memory import ManualClock
 from support import virtual_hosts, virtual_time
 from support.engine.split_indexes import Orders, order
 from support.small_cluster import QuietCluster, SmallCluster
+
+LEFT = Generation(1, 2)
 
 
 def test_a_replica_with_other_bytes_is_rebuilt(monkeypatch) -> None:
@@ -131,3 +136,42 @@ def test_partitions_that_are_gone_are_forgotten():
     scrubs, _ = scrubbed_for_two_days(2, lambda minute: [minute // 60])
 
     assert len(scrubs._scrub_at) <= 4
+
+
+@virtual_hosts.in_virtual_time
+async def test_replicas_that_all_differ_are_logged_once_and_none_is_rebuilt(caplog):
+    async with QuietCluster() as cluster:
+        await cluster.create_table()
+        for name in "ab":
+            await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": name}})
+        await asyncio.sleep(0.5)
+        for number, pod in enumerate(cluster.pods[:2]):
+            key, _ = list(pod.store.cursor(*pod.partitions[1].state.owned_ranges()[0]))[number]
+            pod.store.write([("items", key, None)], sync=True)
+
+        await cluster.ask(cluster.leader().node_id, 1, OperationCode.SCRUB, {})
+        await asyncio.sleep(3)
+
+    assert caplog.text.count("replicas of partition 1 differ") == 1
+    assert "is rebuilt" not in caplog.text
+
+
+@virtual_hosts.in_virtual_time
+async def test_a_merge_that_cannot_end_is_logged_once_and_hurried_only_at_first(caplog):
+    caplog.set_level(logging.INFO)
+    clock, sent, hurried = ManualClock(), [], []
+    frozen = ReplicaSeen("n1", new_partition(2, "Music", 1, WHOLE_SPACE, ("n1",)), True, LEFT)
+    node = SimpleNamespace(replicas={2: SimpleNamespace(merged_by=frozen)})
+
+    async def go_on(step):
+        sent.append(step)
+
+    view, actions = SimpleNamespace(fresh=lambda: [node]), SimpleNamespace(go_on=go_on)
+    merges = maintenance.Merges(view, actions, clock)
+    for _ in range(4):
+        await merges.round()
+        hurried.append(merges.is_urgent)
+        clock.advance(4)
+
+    assert (sent, caplog.text.count("Refuse")) == ([Refuse(LEFT)] * 3, 1)
+    assert hurried == [True, True, False, False]
