@@ -122,7 +122,9 @@ class ScriptedArchive:
         return {}
 
     async def write_slice(self, table, began, start):
-        return Slice("slice", start, place_key(table.identifier, HASH_SPACE), 0, 0), began + 1
+        name = f"{objects.slices_of(table.archive_timeline, began)}slice"
+        self.archive.objects[name] = b""
+        return Slice(name, start, place_key(table.identifier, HASH_SPACE), 0, 0), began + 1
 
     async def progress(self, _owner, requests, _interval_seconds):
         self.asked.append(requests)

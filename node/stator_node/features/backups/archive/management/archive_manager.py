@@ -442,7 +442,7 @@ class ArchiveManager:
 
     async def run(self) -> None:
         """Run rounds and the background tasks until cancelled."""
-        shared, is_taken_up = self.shared, False
+        shared, points, is_taken_up = self.shared, self._points, False
         self._tasks.start(periodic.restarting(self._claim))
         self._tasks.start(periodic.restarting(self.watermark.run))
         if not isinstance(shared.archive, NoArchive):
@@ -455,8 +455,7 @@ class ArchiveManager:
                 with shared.problems.noted("keeping the archive"):
                     if self._is_lost():
                         is_taken_up = False
-                        await find_all(self._record, shared.archive, shared.now())
-                        self._points.follow_record()
+                        await find_all(self._record, shared.archive, shared.now(), points.verify)
                     if not is_taken_up:
                         self._take_up()
                         is_taken_up = True
@@ -545,7 +544,7 @@ class ArchiveManager:
         work = f"reading {point.moment.timeline}"
         while self._points.waiting.get(point.name) is point:
             with self.shared.problems.noted(work):
-                await self._points.make_whole(point)
+                await self._points.verify(point)
             await asyncio.sleep(RETRY_SECONDS)
         self.shared.problems.forget(work)
 

@@ -7,66 +7,49 @@ every retained point of the owner has been read.
 from __future__ import annotations
 
 import logging
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from dataclasses import replace
 
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.timelines import RetainedPoint
 from stator_core.features.backups.evidence import point_of_job
 from stator_core.model.formats.object_format import NotRestorable
-from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, Objects
+from stator_node.engine.object_store.bucket import KeyMissing, NoSuchObject, ObjectDamaged, Objects
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.reading.listing import numbers_under
-from stator_node.features.backups.archive.reading.reader import Reader
 
 logger = logging.getLogger(__name__)
 
+Verify = Callable[[RetainedPoint], Awaitable[bool]]
 
-async def find_all(record: ArchiveRecord, archive: Objects, now: int) -> None:
+
+async def find_all(record: ArchiveRecord, archive: Objects, now: int, verify: Verify) -> None:
     for name, _ in await archive.listed(f"{objects.TIMELINES}{record.owner}/"):
         await _find_timeline(record, archive, name, now)
-    await _compare_retained_points(record, archive)
+    await _compare_retained_points(record, archive, verify)
     await find_retained_points(record, archive, now)
     record.save_owner(record.owner)
 
 
-async def _compare_retained_points(record: ArchiveRecord, archive: Objects) -> None:
-    """Correct the record's retained points by their copies in the store.
+async def _compare_retained_points(record: ArchiveRecord, archive: Objects, verify: Verify) -> None:
+    """Verify the retained points on which the record and their copies in the store disagree.
 
-    A point's copy is stored before the point is whole, and deleted only after its release.
+    A copy proves no data, because a backup may have failed since. A missing copy proves no
+    deletion.
     """
     folder = f"{objects.RETAINED_POINTS}{record.owner}/"
     stored = {name for name, _ in await archive.listed(folder)}
     for point in list(record.retained_points.values()):
         name, is_own = folder + point.name, point.moment.timeline in record.timelines
         if name in stored and not point.whole_at:
-            whole = objects.read_retained_point(name, await archive.get(name))
-            if point.name in record.retained_points:
-                record.save_retained_point(whole)
+            with suppress(KeyMissing):  # The point then waits for the key, like any other.
+                await verify(point)
         elif is_own and point.whole_at and name not in stored:
             logger.warning("the archive no longer has %s of %s", point.name, point.table.name)
             if not point_of_job(point):
-                await _keep_backup(record, archive, point)
+                await verify(point)
             elif point.name in record.retained_points:
                 record.forget_retained_point(point.name)
-
-
-async def _keep_backup(record: ArchiveRecord, archive: Objects, point: RetainedPoint) -> None:
-    """Keep a backup whose copy is missing, because that does not prove a deletion.
-
-    The copy is written again if the store has all the data. Otherwise the backup is no longer
-    whole.
-    """
-    try:
-        await Reader(archive, by_watermarks=False).check(point.moment)
-    except NotRestorable as error:
-        logger.error(
-            "%s cannot be restored, so delete it or repair the archive: %s", point.name, error
-        )
-        if point.name in record.retained_points:
-            record.save_retained_point(replace(point, whole_at=0))
-    else:
-        await archive.put(objects.retained_point_name(point), objects.encode_retained_point(point))
 
 
 async def find_retained_points(record: ArchiveRecord, archive: Objects, now: int) -> None:

@@ -1,7 +1,7 @@
 """Tracks retained points until the store has all their data, and keeps a copy of each there.
 
-Invariants: a retained point is *whole* only after a reader has found every change that it needs;
-its copy is deleted from the store before any object that it retained.
+Invariants: a retained point is *whole* only after a reader has found every change and slice
+that it needs; its copy is deleted from the store before any object that it retained.
 """
 
 from __future__ import annotations
@@ -60,18 +60,12 @@ class RetainedPoints:
         self._settle(name)
 
     def fail(self, point: RetainedPoint, why: str) -> None:
-        if self.waiting.get(point.name) is point:
+        if self._is_current(point):
+            if point.whole_at:
+                logger.error("%s of %s has failed: %s", point.name, point.table.name, why)
+                self._record.save_retained_point(replace(point, whole_at=0))
             self._failed[point.name] = why
             self._settle(point.name)
-
-    def follow_record(self) -> None:
-        """Note the points that have turned out to be whole in the store, or no longer so."""
-        for name, point in self._record.retained_points.items():
-            if point.whole_at:
-                self._failed.pop(name, None)
-                self._settle(name)
-            elif name not in self.waiting:
-                self._failed.setdefault(name, "the archive lacks some of its data")
 
     async def until_whole(self, name: str) -> RetainedPoint:
         while name in self.waiting:
@@ -80,61 +74,39 @@ class RetainedPoints:
             raise NotRestorable(self._failed.get(name, f"{name} is no longer kept"))
         return self._record.retained_points[name]
 
-    async def make_whole(self, point: RetainedPoint) -> bool:
-        """Verify a point in the store and record it as whole. Return False if it has failed.
+    async def verify(self, point: RetainedPoint) -> bool:
+        """Record a waiting or whole point as the store has it: whole and with a copy, or failed.
 
-        Call this once the partitions have archived up to the point. Raises StoreFailed.
+        Call this once the partitions have archived up to the point. Returns False if it has failed.
+        Raises StoreFailed and StorageFailed.
         """
         try:
             # Bundles are deleted soon, so a point of our own must be whole by segments alone.
             is_foreign = point.moment.timeline not in self._record.timelines
             reader = Reader(self._archive, by_watermarks=is_foreign, cache=self.segment_cache)
-            whole = replace(point, whole_at=await reader.whole_at(point.moment))
+            whole = replace(point, whole_at=await reader.check_complete(point.moment))
         except NotRestorable as error:
-            if isinstance(error.__cause__, KeyMissing):  # A new key reaches one pod after another.
+            if not isinstance(error.__cause__, KeyMissing):
+                self.fail(point, str(error))
+                return False
+            if not point.whole_at:  # A new key reaches one pod after another.
                 raise error.__cause__ from None
-            self.fail(point, str(error))
-            return False
+            whole = point  # A missing key proves nothing about the objects.
         async with self._copying:
-            if (
-                self.waiting.get(point.name) is point
-                and point.moment.timeline in self._record.timelines
-            ):
+            if self._is_current(point) and point.moment.timeline in self._record.timelines:
                 await self._archive.put(
                     objects.retained_point_name(whole), objects.encode_retained_point(whole)
                 )
-            if self.waiting.get(point.name) is point:
+            if self._is_current(point):
                 self._record.save_retained_point(whole)
                 self._settle(point.name)
         return True
 
     async def check_backups(self) -> None:
-        """Fail the backups whose data the store lacks, and give it the copies of the others.
-
-        A failed one is whole again after a restart, if its data is there by then. Raises
-        StoreFailed and StorageFailed.
-        """
-        points = self._record.retained_points
-        for point in [it for it in points.values() if it.whole_at and not point_of_job(it)]:
-            lack = await self._lack_of(point)
-            async with self._copying:
-                if points.get(point.name) is not point:
-                    continue
-                if lack:
-                    logger.error("%s of %s has failed: %s", point.name, point.table.name, lack)
-                    self._record.save_retained_point(replace(point, whole_at=0))
-                    self._failed[point.name] = lack
-                else:
-                    name = objects.retained_point_name(point)
-                    await self._archive.create(name, objects.encode_retained_point(point))
-
-    async def _lack_of(self, point: RetainedPoint) -> str | None:
-        """Return what the store is known to lack of a point. A missing key proves nothing."""
-        try:
-            await Reader(self._archive, by_watermarks=False).check_complete(point.moment)
-        except NotRestorable as error:
-            return None if isinstance(error.__cause__, KeyMissing) else str(error)
-        return None
+        """Verify each whole backup again. Raises as `verify` does."""
+        for point in list(self._record.retained_points.values()):
+            if point.whole_at and not point_of_job(point):
+                await self.verify(point)
 
     async def sweep(self, now: int) -> bool:
         """Delete the copies of released points, and adopt those that another manager has left.
@@ -155,6 +127,11 @@ class RetainedPoints:
                 await remove_objects(self._archive, [copy], evidence)
                 self._record.forget_copy(copy)
         return is_alone
+
+    def _is_current(self, point: RetainedPoint) -> bool:
+        """Return whether the point has not been released, failed or replaced since it was read."""
+        points = self._record.retained_points if point.whole_at else self.waiting
+        return points.get(point.name) is point
 
     def _settle(self, name: str) -> None:
         self.waiting.pop(name, None)

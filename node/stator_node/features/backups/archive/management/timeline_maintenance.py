@@ -311,7 +311,7 @@ class TimelineMaintenance:
             if is_stored or self.table() is None:
                 if not is_stored and self.kept.days:
                     await write_missing_segments(shared.archive, shared.bundles(), self.name)
-                if not await shared.retained_points.make_whole(point):
+                if not await shared.retained_points.verify(point):
                     self._base_due.set()  # A new base frees later moments from the damaged object.
                 shared.news.set()
         if self.is_untidy or self._emptied_at is not None:

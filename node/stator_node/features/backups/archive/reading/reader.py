@@ -150,14 +150,14 @@ class Reader:
         await get_object(self._store, slices[0].name)
         await self.whole_at(moment)
 
-    async def check_complete(self, moment: Moment) -> None:
-        """Check that the store has all changes of a moment, and lists every slice of its base."""
+    async def check_complete(self, moment: Moment) -> int:
+        """Like `whole_at`, but also check that the store lists every slice of the moment's base."""
         base = await self._base_for(moment)
         listed = await self._store.listed(objects.slices_of(moment.timeline, base[0]))
         named = {each.name for each in await self._slices(moment.timeline, base)}
         if missing := named - {each.name for each in listed}:
             raise NotRestorable(f"{min(missing)} is not in the store")
-        await self.whole_at(moment)
+        return await self.whole_at(moment)
 
     async def base_size(self, moment: Moment) -> tuple[int, int]:
         """Return the items and bytes of a moment's base, as an estimate of the table's size."""

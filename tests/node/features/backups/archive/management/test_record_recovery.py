@@ -1,10 +1,15 @@
 """A record that is lost or outdated learns from the store what must be kept."""
 
+import asyncio
+from dataclasses import replace
+
 import pytest
 
 from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline
 from stator_core.features.backups.archive.unsure_times import Unsure
+from stator_node.engine.object_store.bucket import KeyMissing
 from stator_node.features.backups.archive.management.record import TimelineRecord
 from stator_node.features.backups.archive.management.record_recovery import (
     compare_timeline,
@@ -30,7 +35,7 @@ async def test_a_timeline_is_found_with_its_window_bases_and_unsure_times(ends, 
     store_timeline(it)
     for ended in ends:
         store_base(it.archive, ended - 1, ended)
-    await find_all(it.record, it.archive, 99)
+    await find_all(it.record, it.archive, 99, it.shared.retained_points.verify)
 
     expected = TimelineRecord(LINE, TABLE, 7, 10, 10, aged, 99, first, last, has_changed=True)
     assert (it.record.timelines, it.record.unsure) == ({LINE: expected}, {LINE: SPANS})
@@ -77,10 +82,45 @@ async def test_a_point_that_a_listing_lacked_does_not_count_as_released():
     it, point = ScriptedArchive(), RetainedPoint("b", Moment(LINE, 50), 50, TABLE, whole_at=50)
     store_timeline(it)
     it.record.save_retained_point(point)
-    await find_all(it.record, it.archive, 99)
+    await find_all(it.record, it.archive, 99, it.shared.retained_points.verify)
     assert not it.record.retained_points
 
     await it.archive.put(objects.retained_point_name(point), objects.encode_retained_point(point))
     await find_retained_points(it.record, it.archive, 99)
 
     assert list(it.record.retained_points) == ["b"]
+
+
+@pytest.mark.parametrize(
+    "harm, is_whole",
+    [("none", True), ("key", True), ("slice", False), ("slice of a failed backup", False)],
+)
+@in_virtual_time
+async def test_a_backup_that_differs_from_its_copy_is_whole_unless_it_lacks_data(harm, is_whole):
+    it = await ScriptedArchive().start()
+    await it.manager.retain_now("b", it.table, {"backup": {}})
+    point = await it.manager.until_whole("b")
+    await it.halt()
+    line, copy = point.moment.timeline, objects.retained_point_name(point)
+    [(began, ended)] = objects.numbers_in(it.names(objects.bases_of(line)))
+    first, last = (Slice(objects.slices_of(line, began) + end, b"", b"", 0, 0) for end in "ab")
+    base = store_base(it.archive, began, ended, first, last, timeline=line)
+    it.archive.objects |= {each.name: b"" for each in (first, last)[: 2 if is_whole else 1]}
+    if harm == "slice of a failed backup":
+        it.record.save_retained_point(replace(point, whole_at=0))
+    else:
+        del it.archive.objects[copy]
+
+    async def lack_the_key(_verb, name):
+        if harm == "key" and name == base:
+            raise KeyMissing("no key")
+
+    it.archive.before = lack_the_key
+    it.load()
+    it.manager.distrust_record()
+    await it.start()
+    await asyncio.sleep(1)
+
+    assert bool(it.record.retained_points["b"].whole_at) == is_whole
+    assert (it.manager.failure_of("b") is None and copy in it.archive.objects) == is_whole
+    await it.halt()

@@ -27,13 +27,13 @@ def it(monkeypatch):
     made = SimpleNamespace(archive=MemoryBucket(), in_segments=True, in_bundles=True, alone=True)
 
     def reader(_archive, *, by_watermarks, cache):
-        async def whole_at(_moment):
+        async def check_complete(_moment):
             made.meanwhile()
             if not (made.in_segments or (made.in_bundles and by_watermarks)):
                 raise NotRestorable("a segment is lacking")
             return 60
 
-        return SimpleNamespace(whole_at=whole_at)
+        return SimpleNamespace(check_complete=check_complete)
 
     async def is_alone():
         return made.alone
@@ -52,7 +52,7 @@ def it(monkeypatch):
 async def test_a_point_whose_changes_are_only_in_bundles_is_not_whole(it):
     it.in_segments = False
 
-    assert not await it.points.make_whole(POINT)
+    assert not await it.points.verify(POINT)
 
     with pytest.raises(NotRestorable, match="lacking"):
         await it.points.until_whole("backup")
@@ -63,7 +63,7 @@ async def test_a_point_is_not_whole_before_the_store_has_its_copy(it):
     it.archive.before = away
 
     with pytest.raises(StoreFailed):
-        await it.points.make_whole(POINT)
+        await it.points.verify(POINT)
 
     assert it.record.retained_points["backup"].whole_at == 0
 
@@ -72,14 +72,14 @@ async def test_a_point_is_not_whole_before_the_store_has_its_copy(it):
 async def test_a_point_that_is_released_while_it_is_checked_does_not_come_back(it):
     it.meanwhile = lambda: it.points.remove("backup")
 
-    await it.points.make_whole(POINT)
+    await it.points.verify(POINT)
 
     assert (it.record.retained_points, it.archive.objects) == ({}, {})
 
 
 @in_virtual_time
 async def test_the_copy_of_a_released_point_stays_while_another_manager_may_need_it(it):
-    await it.points.make_whole(POINT)
+    await it.points.verify(POINT)
     assert (await it.points.until_whole("backup")).whole_at == 60
     it.points.remove("backup")
 
@@ -106,9 +106,9 @@ async def test_a_key_that_has_not_come_yet_fails_no_point(it):
 
     it.meanwhile = lack_the_key
     with pytest.raises(KeyMissing):
-        await it.points.make_whole(POINT)
+        await it.points.verify(POINT)
     it.meanwhile = lambda: None
-    assert await it.points.make_whole(POINT) and it.points.failure_of("backup") is None
+    assert await it.points.verify(POINT) and it.points.failure_of("backup") is None
 
 
 @in_virtual_time

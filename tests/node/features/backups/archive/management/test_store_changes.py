@@ -102,6 +102,8 @@ def test_a_base_counts_only_with_all_its_slices(follow):  # noqa: F811
         await restart_with(store, *pool.region.processes())
 
         assert await write_and_check(pool, store, len(KEYS)) == [backup["BackupArn"]]
+        await restart_with(store, *pool.region.processes())
+        assert await write_and_check(pool, store, len(KEYS)) == [backup["BackupArn"]]
 
     follow(story, 1)
 

@@ -73,7 +73,7 @@ class Timeline:
     def waiting_on(self, _line):
         return self.waiting
 
-    async def make_whole(self, point):
+    async def verify(self, point):
         self.whole.append(point.name)
         return True
 
