@@ -30,9 +30,9 @@ class StoreSettings:
 
     @property
     def fingerprint(self) -> str:
-        """A short text that differs for an archive in another place."""
-        place = *place_of(self.archive), self.endpoint or ""
-        return f"{zlib.crc32(' '.join(each.rstrip('/') for each in place).encode()):08x}"
+        """The checksums of the archive's URL and of the endpoint, joined by a hyphen."""
+        texts = " ".join(place_of(self.archive)), self.endpoint or ""
+        return "-".join(f"{zlib.crc32(each.rstrip('/').encode()):08x}" for each in texts)
 
 
 class Place(NamedTuple):

@@ -29,8 +29,8 @@ logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.25
 WORK = "changing the object store"
 DIFFER = (
-    "the supervisor and the storage nodes name different stores, so recent times may not be "
-    "restorable: give all of them the same archive and endpoint"
+    "the supervisor and the storage nodes name different archives, so recent times may not be "
+    "restorable: give all of them the same one"
 )
 
 
@@ -58,7 +58,8 @@ class StoreChanges:
         self._followed = stores
         self.tasks.cancel()
         with problems.noted(WORK):
-            if len(stores) > 1:
+            # Different endpoints may well lead to one store, as when each zone has its own.
+            if len({each.partition("-")[0] for each in stores}) > 1:
                 raise StoresDiffer(DIFFER)
         if stores != record.stores:
             self.tasks.start(self._check_all(stores))
