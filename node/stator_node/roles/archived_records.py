@@ -31,4 +31,6 @@ class ArchivedRecords:
     # Set for records that guard items, which are then restored no later than these are known.
     # It takes a function to call at each change.
     watch: Callable[[Callable[[], None]], None] | None = None
-    precedes_tables: bool = False  # They must be back before the first table is.
+    # Records are back before the first table is made. These instead are named by tables, and each
+    # is restored once its table is made, in every try.
+    adopts_tables: bool = False

@@ -69,9 +69,7 @@ class Holders:
     def archived(self, team_of: Callable[[str], str | None]) -> ArchivedRecords:
         """`team_of` gives the namespace whose prefix a table has in this pool."""
         obstacle = partial(_foreign_prefix, team_of)
-        return ArchivedRecords(
-            self._offer, self._restore, lambda _: {}, obstacle=obstacle, precedes_tables=True
-        )
+        return ArchivedRecords(self._offer, self._restore, lambda _: {}, obstacle=obstacle)
 
     def _has_expired(self, name: str, holder: Holder) -> bool:
         if holder.deleted_at is None:

@@ -82,7 +82,7 @@ class OperatorObjects:
         }
 
     def archived(self) -> ArchivedRecords:
-        return ArchivedRecords(self._offer, self._restore, lambda _: {}, precedes_tables=True)
+        return ArchivedRecords(self._offer, self._restore, lambda _: {})
 
     @property
     def _numbering(self) -> Numbering:

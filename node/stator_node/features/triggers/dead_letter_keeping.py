@@ -30,7 +30,9 @@ class DeadLetterKeeping:
         self._records = Records(role.store, KIND, role.life.storage_failed)
         self._catalog = role.catalog
         self._role = role
-        role.archived[KIND] = ArchivedRecords(self.archived, self.restore, lambda _: {})
+        role.archived[KIND] = ArchivedRecords(
+            self.archived, self.restore, lambda _: {}, adopts_tables=True
+        )
 
     def state(self, source: str) -> Literal["absent", "ready", "full"]:
         table = self._own(dead_letters.table_name(source))

@@ -41,7 +41,7 @@ def test_a_restored_pool_knows_whose_a_table_is():
         (holders := opened(old)).save("Music", RED)
         archived = opened(new).archived({}.get)
         archived.restore(holders.archived({}.get).offer())
-        assert archived.precedes_tables
+        assert not archived.adopts_tables
         assert opened(new).namespaces() == {"Music": "red"}
         await new.create(create_body())
         assert opened(new).namespaces() == {"Music": "red"}

@@ -2,7 +2,8 @@
 
 The job is named by that pool's owner, and has the plan among its facts. So a repeated request finds
 it, and the instant stays. Each table is a job of `restores.py`. Invariants: nothing is made before
-all is known to be feasible; nothing that is there is replaced; the records are restored once.
+all is known to be feasible; nothing that is there is replaced; the records are restored once,
+and before any table is made.
 """
 
 from __future__ import annotations
@@ -140,14 +141,10 @@ class PoolRestores:
         except PoolKeyRefused as error:
             raise ValidationException(f"The archive cannot be read: {error}.") from None
         self._check_nothing_left(plan, opened)
+        if why := self._obstacle(opened):
+            raise ValidationException(why)
         counts: Counter[str] = Counter()
         for kind, records in opened.items():
-            if taken := self._records.kinds[kind].conflicts(records):
-                raise ValidationException(
-                    f"This pool has its own {_some(taken)}: delete them, or take an empty pool"
-                )
-            if why := self._records.kinds[kind].obstacle(records):
-                raise ValidationException(why)
             counts.update(self._records.kinds[kind].count(records))
         own = self._records.region
         if own is not None and any(region_of(each.arn) != own for each in record.tables):
@@ -169,6 +166,16 @@ class PoolRestores:
             if audit_tables.is_replaced(table, self._context.catalog.tables):
                 audit_tables.leave_out(facts, table)
         return facts
+
+    def _obstacle(self, opened: dict[str, ByName]) -> str | None:
+        """Return why the records cannot be restored. The request asks, and its job asks again."""
+        for name, records in opened.items():
+            kind = self._records.kinds[name]
+            if taken := kind.conflicts(records):
+                return f"This pool has its own {_some(taken)}: delete them, or take an empty pool"
+            if why := kind.obstacle(records):
+                return why
+        return None
 
     def _check_tables(self, record: PoolRecord) -> None:
         present, life = self._context.catalog.tables, self._context.life
@@ -258,11 +265,13 @@ class PoolRestores:
     # The job.
 
     def _reconcile(self, job: PoolRestoreJob, rewind: Rewind) -> None:
-        """End a job that a quorum recovery has rewound to before it restored the records.
+        """End a job that a quorum recovery has rewound to before it had begun all its parts.
 
         Going on could bring back tables and access keys that were deleted after its end.
         """
-        if rewind.includes_records and not job.facts["has_records"]:
+        facts = job.facts
+        has_begun = facts["has_records"] and len(self._children(job)) == len(facts["tables"])
+        if rewind.includes_records and not has_begun:
             self._jobs.end_rewound(job, "ask for it again if it had not ended")
 
     async def _work(self, job: PoolRestoreJob) -> None:
@@ -291,16 +300,15 @@ class PoolRestores:
         job.failure = job.failure or why
 
     async def _begin(self, job: PoolRestoreJob) -> None:
-        """Start all tables' jobs at once, so they take their names, and restore the records."""
+        """Restore the records, and start all tables' jobs at once, so they take their names."""
         facts = job.facts
         record = (await self._sources.read(job.name, facts["record"], facts["asked"])).record
         self._context.archive_manager.shared.interval.inherit(record.interval_seconds)
         sources = {each.name: each for each in record.tables}
-        for kind, records in () if facts["has_records"] else self._opened(record)[0].items():
-            if why := self._records.kinds[kind].obstacle(records):
-                raise NotRestorable(why)
-            if self._records.kinds[kind].precedes_tables:
-                self._records.kinds[kind].restore(records)
+        if not facts["has_records"]:
+            self._restore_records(record)
+            facts["has_records"] = True
+            self._jobs.save(job)
         for plan in _tables(facts):
             child = self._jobs.get(RESTORE, _child_name(job, plan))
             if child is not None and not (child.failure and child.facts["try"] < facts["try"]):
@@ -311,16 +319,28 @@ class PoolRestores:
                 await self._start(job, plan, sources[plan.name])
             else:
                 raise NotRestorable(f"the archive no longer has table {plan.name}")
-        if not facts["has_records"]:
-            for name in sorted(sources.keys() - {each.name for each in _tables(facts)}):
-                if audit_tables.is_replaced(sources[name], self._context.catalog.tables):
-                    audit_tables.hand_on_policy(self._context, sources[name])
-            for kind, records in self._opened(record)[0].items():
-                if taken := self._records.kinds[kind].conflicts(records):
-                    raise NotRestorable(f"this pool has got its own {_some(taken)}: delete them")
-                self._records.kinds[kind].restore(records)
-            facts["has_records"] = True
-            self._jobs.save(job)
+        self._adopt_tables(job, record)
+
+    def _restore_records(self, record: PoolRecord) -> None:
+        """Restore all kinds or none. Raises NotRestorable, PoolKeyRefused, StorageFailed."""
+        opened, _ = self._opened(record)
+        if why := self._obstacle(opened):
+            raise NotRestorable(why)
+        for table in record.tables:
+            if audit_tables.is_replaced(table, self._context.catalog.tables):
+                audit_tables.hand_on_policy(self._context, table)
+        for name, records in opened.items():
+            if not self._records.kinds[name].adopts_tables:
+                self._records.kinds[name].restore(records)
+
+    def _adopt_tables(self, job: PoolRestoreJob, record: PoolRecord) -> None:
+        """Restore the records that need their table, but none for a namesake of that table."""
+        ids = {each.facts["table_id"] for each in self._children(job)}
+        made = {it.name for it in self._context.catalog.tables.values() if it.table_id in ids}
+        for name, kind in self._records.kinds.items():
+            if kind.adopts_tables and name in record.parts:
+                records = self._records.opened(name, record.parts[name]) or {}
+                kind.restore({table: each for table, each in records.items() if table in made})
 
     def _has_left_its_table(self, failed: RestoreJob) -> bool:
         """Return whether a failed job has left its filled table, which may still lack recovery."""

@@ -3,6 +3,7 @@
 import asyncio
 import secrets
 from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
 
@@ -10,6 +11,7 @@ from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.model.keys import keys
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.backups.archive.writing import archiver
+from stator_node.features.backups.jobs.restore import pool_restores
 from stator_node.features.encryption.key_sources.key_source import KeyUnavailable, KeyUnknown
 from stator_node.features.encryption.table_keys import TableKeys
 from stator_node.features.vectors.rows import entry_of
@@ -18,7 +20,7 @@ from support import virtual_hosts
 from support.access.access_policies import allow, deny, document
 from support.backups.archived_pool import ArchivedPool, in_virtual_time
 from support.backups.memory_store import at_once
-from support.one_node import CALLER, item
+from support.one_node import CALLER, item, table_body
 from support.vectors import vector, vector_index
 
 
@@ -321,18 +323,66 @@ async def test_another_region_is_refused_only_if_a_deny_would_lapse_there():
 
 
 @in_virtual_time
-async def test_records_that_precede_the_tables_are_back_before_the_first_one():
+async def test_records_are_back_before_the_first_one():
     def restore(_):
         tables_then.append(list(pool.tables))
 
     old, tables_then = await ArchivedPool().make("Ann"), []
-    kind = ArchivedRecords(lambda: {"one": {}}, restore, lambda _: {}, precedes_tables=True)
+    kind = ArchivedRecords(lambda: {"one": {}}, restore, lambda _: {})
     old.kinds["objects"] = kind
     pool = await old.lose()
     pool.kinds["objects"] = kind
 
     assert (await pool.restore_all())["Status"] == "COMPLETED"
-    assert tables_then == [[], ["Ann"]]
+    assert tables_then == [[]]
+
+
+@in_virtual_time
+async def test_no_table_is_made_if_the_account_cannot_be_restored():
+    pool = await lost_pool()
+    await pool.ask(ClientToken="one")
+    pool.iam("CreateUser", UserName="Teller")
+
+    assert "its own users/teller" in (await pool.restore_all())["Message"]
+    assert pool.tables == {}
+    pool.iam("DeleteUser", UserName="Teller")
+    assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
+
+
+@in_virtual_time
+async def test_after_a_quorum_recovery_it_begins_no_further_table_unless_it_is_asked_again():
+    pool = await lost_pool()
+    with patch.object(pool_restores, "ACTIVATING_MAX", 0):
+        await pool.ask(ClientToken="one")
+        await asyncio.sleep(1)
+        assert (pool.users, pool.tables) == (["teller"], {})
+        pool.iam("DeleteUser", UserName="teller")
+        pool.archive.before = lambda *_: asyncio.Event().wait()
+        await pool.restart()
+    pool.archive.before = at_once
+
+    pool.process.backups.jobs.reconcile(Rewind(includes_records=True))
+
+    assert "ask for it again" in (await pool.restore_all())["Message"]
+    assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
+    assert (pool.users, sorted(pool.tables)) == ([], ["Ann", "Bob"])
+
+
+@in_virtual_time
+async def test_a_record_adopts_the_table_of_a_later_try_and_never_a_namesake():
+    old, adopted = await ArchivedPool().make("Ann"), []
+    kind = ArchivedRecords(lambda: {"Ann": {}}, adopted.extend, lambda _: {}, adopts_tables=True)
+    old.kinds["letters"] = kind
+    pool = await old.lose()
+    pool.kinds["letters"] = kind
+    pool.archive.before = lambda *_: asyncio.sleep(0.01)
+    await pool.ask(ClientToken="one")
+    await pool.process.create(table_body("Ann"))
+    assert ((await pool.restore_all())["Status"], adopted) == ("FAILED", [])
+
+    await pool.call("DeleteTable", TableName="Ann")
+    await pool.until(lambda: not pool.tables)
+    assert ((await pool.restore_all("two"))["Status"], adopted) == ("COMPLETED", ["Ann"])
 
 
 async def cancelled_after_ann(*, then):
