@@ -7,6 +7,7 @@ Invariant: a drain or a removal is recorded before anything follows from it.
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
@@ -44,6 +45,7 @@ class Membership:
         self._actions = actions
         self._clock = clock
         self._node_since: dict[str, tuple[NodeState, float]] = {}
+        self._unheard_since: dict[str, float] = {}
         self.peers_with_store: dict[str, frozenset[str]] = {}
         view.meet(record.members)
 
@@ -147,15 +149,21 @@ class Membership:
             for name, value in changes.items():
                 setattr(self._record, name, value)
 
-    def forget_emptied(self) -> None:
-        """Forget drained nodes that hold nothing and are gone. One that returns is met again."""
-        silent = [
-            node.node_id
-            for node in self._view.nodes.values()
-            if node.node_id in self.draining - self.replaced
-            and node.heard_at is not None  # One that has just been met is about to report.
-            and self._state_of(node) is NodeState.DEAD
-        ]
+    def forget_emptied(self, identifiers: Callable[[], Iterable[int]]) -> None:
+        """Forget drained nodes that hold nothing and are gone. One that returns is met again.
+
+        One that this supervisor has never heard gets time to report. It may have the only copy of
+        a partition, so it also stays until others report all of the tables with `identifiers`.
+        """
+        now, nodes = self._clock.monotonic(), self._view.nodes
+        drained = (self.draining - self.replaced) & nodes.keys()
+        dead = [it for it in sorted(drained) if self._state_of(nodes[it]) is NodeState.DEAD]
+        silent = [it for it in dead if nodes[it].heard_at is not None]
+        since = self._unheard_since
+        self._unheard_since = {it: since.get(it, now) for it in dead if it not in silent}
+        overdue = [it for it, at in self._unheard_since.items() if now - at > DEAD_SECONDS]
+        if overdue and not any(self._view.map_of(it).gaps() for it in identifiers()):
+            silent += overdue
         if not silent:
             return
         named = {

@@ -230,7 +230,7 @@ class Supervisor:
             self.descriptions.round()
         self.deleted_tables.round(self.gone, self._clock.now())
         deleted_tables.announce_gone(self._view, self._catalog, self._record.leaving)
-        self.membership.forget_emptied()
+        self.membership.forget_emptied(lambda: made_before(self._catalog))
         self.lacking_copies.save()
         if is_idle:
             return

@@ -86,6 +86,30 @@ def test_a_drained_node_that_has_gone_is_no_member_and_still_drained_when_it_ret
     virtual_hosts.run(run())
 
 
+@pytest.mark.parametrize("is_all_reported", [True, False])
+def test_a_new_supervisor_forgets_a_drained_node_that_it_never_hears(is_all_reported: bool) -> None:
+    async def run() -> None:
+        async with SmallCluster(nodes=4) as cluster:
+            await cluster.create_table()
+            pod, membership = cluster.pods[3], cluster.supervisor.membership
+            membership.drain("n3")
+            await cluster.until(lambda: not pod.partitions)
+            await pod.kill()
+            cluster.view.leave("n3")
+            cluster.view.meet(members_on_record(cluster))  # as a new supervisor does
+
+            if is_all_reported:
+                await asyncio.sleep(DEAD_SECONDS + 1)
+            else:
+                cluster.supervising.cancel()
+                for _ in range(2):
+                    membership.forget_emptied(lambda: [999])
+                    await asyncio.sleep(DEAD_SECONDS + 1)
+            assert ("n3" not in cluster.view.nodes) == is_all_reported
+
+    virtual_hosts.run(run())
+
+
 def test_a_pod_that_ends_is_given_no_leaders_and_keeps_none() -> None:
     """Between its being drained and its end, it may win an election or be handed a leader."""
 
