@@ -2,7 +2,8 @@
 
     teams/prefixes          a record of the control store, version 1: {"namespaces": by prefix}
     deleted-by/TABLE_ID     likewise: {"namespace"} that has held a deleted table, and its "name"
-                            unless a later table of that name was deleted
+                            unless a later table of that name was deleted; "stays" if the name had
+                            another team's prefix before the teams were last changed
 
 A table without an object goes with its prefix. So the object's namespace is recorded before the
 object is gone. The teams are recorded too, because an undeletion must work without the operator.
@@ -47,13 +48,16 @@ class TeamTables:
     async def put(self, request: OperatorRequest) -> Members:
         if not all(isinstance(each, str) for each in request.members.values()):
             raise malformed("each member is a prefix, with the name of a namespace")
-        self._deleted_by.save(self._needless())
+        staying = {it: {**each, "stays": True} for it, each in self._staying().items()}
+        self._deleted_by.save({**self._needless(), **staying})
         self._teams.save({PREFIXES: {"namespaces": request.members}})
         return {}
 
     def note_deletion(self, table: Table, namespace: str) -> None:
         """Record whose the table is, and forget those that need no record any more."""
-        record = {"namespace": namespace, "name": table.name}
+        record: Record = {"namespace": namespace, "name": table.name}
+        if (staying := {**record, "stays": True}) in self._staying().values():
+            record = staying
         if self._deleted_by.get(table.table_id) == record:
             return
         earlier = {
@@ -63,11 +67,13 @@ class TeamTables:
         }
         self._deleted_by.save({**earlier, **self._needless(), table.table_id: record})
 
-    def _with_foreign_prefixes(self) -> dict[str, Record]:
+    def _staying(self) -> dict[str, Record]:
+        """Return the records whose names have, or have had, another team's prefix."""
         return {
             table_id: each
             for table_id, each in self._deleted_by.items()
-            if self.team_of(each.get("name", "")) not in (None, each["namespace"])
+            if each.get("stays")
+            or self.team_of(each.get("name", "")) not in (None, each["namespace"])
         }
 
     def _needless(self) -> dict[str, Record | None]:
@@ -75,12 +81,12 @@ class TeamTables:
         tables = *self._catalog.tables.values(), *self._catalog.deleted.values()
         left = {each.table_id for each in tables}
         left |= {former.table_id for each in tables for former in former_tables(each)}
-        left |= self._with_foreign_prefixes().keys()
+        left |= self._staying().keys()
         return {each: None for each in self._deleted_by if each not in left}
 
     def holders(self, now: float) -> dict[str, str]:
         """Return the namespace of each name that a deleted table keeps from its prefix."""
-        for_good = {it["name"]: it["namespace"] for it in self._with_foreign_prefixes().values()}
+        for_good = {it["name"]: it["namespace"] for it in self._staying().values()}
         return for_good | {
             name: self._deleted_by[table_id]["namespace"]
             for _, name, table_id in sorted(self._remains(now))

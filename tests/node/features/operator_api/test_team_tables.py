@@ -79,3 +79,17 @@ def test_only_a_name_with_a_foreign_prefix_is_held_when_nothing_of_its_table_is_
         teams.note_deletion(kept(name=name, table_id=str(number)), namespace)
 
     assert started(store).holders(NOW) == {"red.a": "home"}
+
+
+@pytest.mark.parametrize("meanwhile", [None, "plain", "red.a"])
+def test_a_purged_tables_name_is_still_held_when_its_prefixs_team_returns(meanwhile):
+    teams = started(store := MemoryItemStore())
+    with_red = OperatorRequest("PUT", ("teams",), members={"red.": "red"})
+    run(teams.put(with_red))
+    teams.note_deletion(kept(name="red.a", table_id="1"), "home")
+    run(teams.put(OperatorRequest("PUT", ("teams",), members={})))
+    if meanwhile:
+        teams.note_deletion(kept(name=meanwhile, table_id="2"), "home")
+    run(teams.put(with_red))
+
+    assert started(store).holders(NOW) == {"red.a": "home"}
