@@ -72,9 +72,10 @@ class TeamKeys:
             self._read = {}
         self._past, self.pool_uid = past, uid
         await self._refresh(pool, teams)
+        shares = None
         for name, read in list(self._read.items()):
             if read.secret_key:
-                shares, seen = await self._sharing.shares(pool), read.former_uid or uid
+                shares, seen = shares or await self._sharing.shares(pool), read.former_uid or uid
                 self._manifests[name] = manifests_of(teams[name], shares, read.secret_key, seen)
         return [each for of_team in self._manifests.values() for each in of_team]
 

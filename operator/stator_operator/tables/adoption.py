@@ -69,8 +69,7 @@ class TableAdoption:
         sharing, shares = self.observer.sharing, shares_of(pool)
         said = supervisor_entry(entry)
         if shares.teams or said.is_held:
-            sharing.note_holder(pool, entry["name"], said.holder)
-            shares = await sharing.shares(pool)
+            shares = await sharing.shares(pool, entry["name"])
         namespace = shares.owner(entry["name"])
         is_wanted = namespace in (shares.pool[0], asked_by)
         if not is_wanted and not await sharing.has_joined(shares.pool, namespace):

@@ -167,8 +167,7 @@ class _Change:
             return self._namespace
         if not entry.is_held and not pool["spec"].get("teams"):
             return self._namespace
-        sharing.note_holder(pool, name, entry.holder)
-        shares = await sharing.shares(pool)
+        shares = await sharing.shares(pool, name)
         namespace = shares.owner(name)
         shares.check(namespace, name)
         if namespace == self._namespace or await sharing.has_joined(shares.pool, namespace):

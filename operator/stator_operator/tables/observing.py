@@ -77,7 +77,7 @@ class TableObserver:
         self.remembered_seconds = remembered_seconds
         self.records = ObjectRecords(self.api, self.supervisors, self.supervisor)
         self.sole = SoleObjects(self.api)
-        self.sharing = Sharing(pools, namespaces)
+        self.sharing = Sharing(pools, namespaces, self.supervisor)
         # The uids of the Tables that `change_handler.py` is deleting, which takes several writes.
         self.deleting: set[str] = set()
         self._known: dict[PoolName, _Pool] = {}
@@ -125,7 +125,6 @@ class TableObserver:
         refusal = None
         try:
             if pool is not None and _may_be_anothers(table, pool, entry):
-                self.sharing.note_holder(pool, table.table_name, entry.holder if entry else None)
                 await self.sharing.check(pool, table.namespace, table.table_name)
         except NotAllowed as error:
             entry, refusal = None, Waiting(error.reason, error.message)

@@ -1,31 +1,36 @@
 """Reads who has which table of a pool, and admits teams' tables one at a time.
 
 The evidence is the pool's spec, Tables' specs and the supervisor's records. A status is never
-evidence, because a namespace's administrator may be able to write it.
+evidence, because a namespace's administrator may be able to write it. The supervisor is asked
+for its holders at every use, so nothing has to announce that one has changed.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 from os.path import commonprefix
 from typing import Final
+from urllib.parse import urlencode
 from weakref import WeakValueDictionary
 
-from stator_core.features.operator_api.specs.holder import Holder
 from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.errors import RoleLacksRule
 from stator_operator.kubernetes.kinds import Object, PoolName
 from stator_operator.pools.observe import Observer
-from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
+from stator_operator.pools.supervisor_client import (
+    SupervisorAddress,
+    SupervisorAway,
+    SupervisorRefused,
+)
 from stator_operator.teams.quota import Usage, check_quota, check_restore
 from stator_operator.teams.shares import NotAllowed, Shares, shares_of
 
-# How long holders are remembered. Only a change of the pool's spec can add one, and finding them
-# lists all Tables, so the longer time applies once two listings have found none.
+# How long the holders that only Tables show are remembered. Finding them lists all Tables, so the
+# longer time applies once two listings have found none.
 HOLDERS_SECONDS: Final = 10.0
 NO_HOLDERS_SECONDS: Final = 120.0
 CREDENTIALS_READY: Final = "CredentialsReady"
@@ -34,20 +39,26 @@ CREDENTIALS_READY: Final = "CredentialsReady"
 @dataclass(frozen=True, slots=True)
 class _Remembered:
     basis: tuple[Shares, str, int]  # The pool's UID and generation show a change that was undone.
-    shares: Shares
+    holders: dict[str, str]
     until: float
 
 
 class Sharing:
     """Checks what teams may do with pools. The process has one.
 
-    `namespaces` are those that it serves, or None for all.
+    `namespaces` are those that it serves, or None for all. `supervisor` finds a pool's leader.
 
     Its coroutines raise ApiError and SupervisorAway.
     """
 
-    def __init__(self, pools: Observer, namespaces: tuple[str, ...] | None = None) -> None:
+    def __init__(
+        self,
+        pools: Observer,
+        namespaces: tuple[str, ...] | None = None,
+        supervisor: Callable[[str, str], Awaitable[SupervisorAddress | None]] | None = None,
+    ) -> None:
         self._pools, self._namespaces = pools, namespaces
+        self._supervisor = supervisor or pools.supervisor
         self._remembered: dict[PoolName, _Remembered] = {}
         self._locks: WeakValueDictionary[tuple[PoolName, str], asyncio.Lock] = WeakValueDictionary()
         # The state of each team's Secret, by pool and namespace. `access/team_keys.py` sets it.
@@ -72,34 +83,17 @@ class Sharing:
         """
         return self.serves(namespace) and bool(await self._tables(namespace, "/".join(pool)))
 
-    async def shares(self, pool: Object) -> Shares:
-        of_spec, now = shares_of(pool), asyncio.get_running_loop().time()
-        known = self._remembered.get(of_spec.pool)
-        basis = of_spec, pool["metadata"]["uid"], pool["metadata"]["generation"]
-        if known is None or known.basis != basis or now >= known.until:
-            claims, unreadable = await self._claims(of_spec)
-            earlier = known.shares.holders if known else {}
-            holders = {name: holder for name, holder in earlier.items() if holder in unreadable}
-            holders |= await self._holders(of_spec.pool, claims)
-            holders |= await self._recorded(of_spec)
-            holders = {name: it for name, it in holders.items() if of_spec.owner(name) != it}
-            is_settled = not (holders or unreadable) and known and known.shares == of_spec
-            until = now + (NO_HOLDERS_SECONDS if is_settled else HOLDERS_SECONDS)
-            shares = replace(of_spec, holders={**holders, **of_spec.holders})
-            known = self._remembered[of_spec.pool] = _Remembered(basis, shares, until)
-        return known.shares
-
-    def note_holder(self, pool: Object, table_name: str, holder: Holder | None) -> None:
-        """Forget the pool's shares if this record contradicts them, as after a pool's restore."""
-        name = shares_of(pool).pool
-        if (known := self._remembered.get(name)) and holder and holder.namespace is not None:
-            if known.shares.owner(table_name) != (holder.namespace or name[0]):
-                self._remembered[name] = replace(known, until=0.0)
+    async def shares(self, pool: Object, table_name: str | None = None) -> Shares:
+        """Return who has which name now. With `table_name`, the answer is only about that one."""
+        of_spec = shares_of(pool)
+        holders = await self._shown_by_tables(pool) | await self._recorded(of_spec, table_name)
+        holders = {name: it for name, it in holders.items() if of_spec.owner(name) != it}
+        return replace(of_spec, holders={**holders, **of_spec.holders})
 
     async def check(self, pool: Object, namespace: str, table_name: str) -> None:
         """Raise NotAllowed unless the namespace may manage a table of this name."""
         shares_of(pool).team(namespace)  # This refusal needs no supervisor.
-        (await self.shares(pool)).check(namespace, table_name)
+        (await self.shares(pool, table_name)).check(namespace, table_name)
 
     @asynccontextmanager
     async def admitting(
@@ -132,6 +126,21 @@ class Sharing:
                 check_restore(team, body, tables, source)
             yield
 
+    async def _shown_by_tables(self, pool: Object) -> dict[str, str]:
+        """Return the holders for which the pool may have no record, as in 0.4.0 and earlier."""
+        of_spec, now = shares_of(pool), asyncio.get_running_loop().time()
+        known = self._remembered.get(of_spec.pool)
+        basis = of_spec, pool["metadata"]["uid"], pool["metadata"]["generation"]
+        if known is None or known.basis != basis or now >= known.until:
+            claims, unreadable = await self._claims(of_spec)
+            earlier = known.holders if known else {}
+            holders = {name: holder for name, holder in earlier.items() if holder in unreadable}
+            holders |= await self._holders(of_spec.pool, claims)
+            is_settled = not (holders or unreadable or earlier) and known and known.basis == basis
+            until = now + (NO_HOLDERS_SECONDS if is_settled else HOLDERS_SECONDS)
+            known = self._remembered[of_spec.pool] = _Remembered(basis, holders, until)
+        return known.holders
+
     async def _claims(self, shares: Shares) -> tuple[list[Object], list[str]]:
         """Return the Tables that ask for another namespace's name, and the unreadable namespaces.
 
@@ -147,9 +156,10 @@ class Sharing:
                 unreadable.append(namespace)
         return [it for it in tables if shares.owner(it["name"]) != it["namespace"]], unreadable
 
-    async def _recorded(self, shares: Shares) -> dict[str, str]:
+    async def _recorded(self, shares: Shares, table_name: str | None) -> dict[str, str]:
         """Return the namespace of each table as the pool has it, whether or not a Table exists."""
-        said = await self._ask(shares.pool, "/v1/holders") or {"holders": {}}
+        query = "" if table_name is None else f"?{urlencode({'table': table_name})}"
+        said = await self._ask(shares.pool, f"/v1/holders{query}") or {"holders": {}}
         holders = {name: it or shares.pool[0] for name, it in said["holders"].items()}
         return {name: it for name, it in holders.items() if not shares.is_released(it, name)}
 
@@ -191,7 +201,7 @@ class Sharing:
 
     async def _ask(self, pool: PoolName, path: str) -> Object | None:
         """GET a path from the supervisor. Return None if its version lacks this route."""
-        if (address := await self._pools.supervisor(*pool)) is None:
+        if (address := await self._supervisor(*pool)) is None:
             raise SupervisorAway(f"pool {'/'.join(pool)} has no leading supervisor")
         try:
             return await self._pools.supervisors.ask(address, "GET", path)

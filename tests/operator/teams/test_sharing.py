@@ -20,7 +20,7 @@ from shared_pool import (
 from stator_core.errors import ValidationException
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.tables.adoption import TableAdoption
-from stator_operator.teams.shares import RELEASED_ANNOTATION
+from stator_operator.teams.shares import RELEASED_ANNOTATION, NotAllowed
 from stator_operator.teams.sharing import HOLDERS_SECONDS, Sharing
 from support.table_bodies import create_body
 from table_stories import annotate_as_told
@@ -122,6 +122,21 @@ async def test_a_team_that_returns_gets_no_table_that_was_created_meanwhile(kept
 
     shares = await kept.observer.sharing.shares(set_teams(kept, team("red")))
 
+    assert "red.a" in shares.withheld(shares.teams["red"])
+
+
+@with_two_teams
+async def test_a_holder_counts_as_soon_as_the_supervisor_has_it(kept, red, blue):
+    pool, sharing = kept.server.of("StoragePool")[0], kept.observer.sharing
+    await sharing.check(pool, "red", "red.a")
+
+    restored = {"red.a": {"namespace": "blue", "name": "a", "table_id": "1"}}
+    kept.supervisor.wanted.holders.archived({}.get).restore(restored)
+
+    for name in ("red.a", "red.a.dead-letters"):
+        with pytest.raises(NotAllowed, match="belongs to namespace blue"):
+            await sharing.check(pool, "red", name)
+    shares = await sharing.shares(pool)
     assert "red.a" in shares.withheld(shares.teams["red"])
 
 

@@ -45,14 +45,16 @@ class Holders:
         holder = Holder(**self._records[name])
         return Holder() if self._has_expired(name, holder) else holder
 
-    def namespaces(self) -> dict[str, str]:
+    def namespaces(self, table_name: str | None = None) -> dict[str, str]:
         """Return the namespace that holds each table.
 
         That includes a deleted one that is not yet gone, and one that a pool's restore is to bring.
+        `table_name` leaves only the names that it begins with, as dead letters do with their table.
         """
         names = *self._catalog.tables, *(each.name for each in self._catalog.deleted.values())
         restored = (name for name, each in self._records.items() if not each["uid"])
-        found = {name: self.get(name).namespace for name in (*names, *restored)}
+        asked = (it for it in (*names, *restored) if (table_name or it).startswith(it))
+        found = {name: self.get(name).namespace for name in asked}
         return {name: each for name, each in found.items() if each is not None}
 
     def save(self, name: str, holder: Holder | None, *along: Operation) -> None:

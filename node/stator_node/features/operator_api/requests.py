@@ -11,7 +11,8 @@
                                 The query is a `Claim` of `specs/holder.py`; 0.4.0 ignores it
     DELETE  /v1/tables/TABLE    {"uid", "generation", "table"}: its object wants it to go, with all
                                 items; where "table" is protected it stays
-    GET     /v1/holders         the namespace that holds each table, which is "" for the pool's
+    GET     /v1/holders         the namespace that holds each table, which is "" for the pool's;
+                                ?table=NAME may leave out those that do not bear on NAME
     PUT     /v1/holders/TABLE   {"global_table"}: which spec of its GlobalTable is carried out
     DELETE  /v1/holders/TABLE   {"uid", "releases"}: its object goes, and the table stays
     GET     /v1/usage?prefix=P  what a team's quota counts of each table with that prefix

@@ -133,9 +133,9 @@ class OperatorTables:
                 self.note_deletion(present, namespace)
         return self._accepted(request.path[1], members)
 
-    async def list_holders(self, _: OperatorRequest) -> Members:
+    async def list_holders(self, request: OperatorRequest) -> Members:
         of_deleted = self.holders_of_deleted(self.clock.now())
-        return {"holders": of_deleted | self.wanted.holders.namespaces()}
+        return {"holders": of_deleted | self.wanted.holders.namespaces(request.query.get("table"))}
 
     async def retain(self, request: OperatorRequest) -> Members:
         known = {"uid": str, "releases": bool}
