@@ -18,7 +18,6 @@ from stator_node.engine.object_store.bucket import (
     AccessRefused,
     Listed,
     NoSuchBucket,
-    StoreFailed,
     Tagged,
     check_unchanged,
     refuse_kms_key,
@@ -52,9 +51,12 @@ class ClientsFolder:
         ):
             before = _etag(os.fstat(file.fileno()))
             check_unchanged(name, etag, before)
-            while part := await asyncio.to_thread(file.read, obstore_buckets.READ_BYTES):
-                if _etag(os.fstat(file.fileno())) != before:
-                    raise StoreFailed(f"{name} was changed while it was read")
+            while True:
+                part = await asyncio.to_thread(file.read, obstore_buckets.READ_BYTES)
+                # An empty part is checked too, because a file that was cut short just seems to end.
+                check_unchanged(name, before, _etag(os.fstat(file.fileno())))
+                if not part:
+                    return
                 yield part
 
     async def upload(self, name: str, content: bytes, kms_key: str = "") -> str:

@@ -5,7 +5,8 @@ import os
 
 import pytest
 
-from stator_node.engine.object_store.bucket import AccessRefused
+from stator_node.engine.object_store import obstore_buckets
+from stator_node.engine.object_store.bucket import AccessRefused, ObjectChanged
 from stator_node.engine.object_store.settings import beside
 from stator_node.engine.object_store.store import open_store
 
@@ -34,3 +35,23 @@ def test_no_link_is_followed_out_of_a_folder(tmp_path):
 
     asyncio.run(story())
     assert [(each.name, each.read_text()) for each in outside.iterdir()] == [("secret", "x")]
+
+
+@pytest.mark.parametrize("rewritten", [b"", b"new", b"new and longer"])
+def test_a_file_that_is_rewritten_while_it_is_read_does_not_just_end(
+    tmp_path, monkeypatch, rewritten
+):
+    file = tmp_path / "buckets" / "harbour" / "boats"
+    file.parent.mkdir(parents=True)
+    size = 1 << 20  # more than a file's buffer holds
+    file.write_bytes(bytes(2 * size))
+    monkeypatch.setattr(obstore_buckets, "READ_BYTES", size)
+
+    async def story():
+        parts = open_store(beside(tmp_path)).bucket("harbour").read("boats")
+        assert len(await anext(parts)) == size
+        file.write_bytes(rewritten)
+        with pytest.raises(ObjectChanged):
+            await anext(parts, None)
+
+    asyncio.run(story())
