@@ -30,6 +30,7 @@ class Outcome(StrEnum):
     WAIT = "wait"  # a later attempt with this token holds an item, and will give way
     TOO_LARGE = "too large"  # for one entry of the log: the items have to be prepared
     TOO_SLOW = "too slow"  # for a quick attempt, because of large items; nothing was done
+    OVERTAKEN = "overtaken"  # its token was cancelled at the verdict's stamp, after `Votes.since`
 
 
 @dataclass(slots=True)
@@ -47,13 +48,16 @@ class Votes(NamedTuple):
     """The gateway's report to the primary on the actions that other partitions have prepared.
 
     `answers` are in request order, with None for the primary's own actions. `anchors` (table and
-    hash) locate the locks, and `stamp` is the latest timestamp at which one was taken.
+    hash) locate the locks, and `stamp` is the latest timestamp at which one was taken. The
+    attempt must not commit if its token was cancelled after `since`. Versions up to 0.4.0 send
+    none, and do not know OVERTAKEN.
     """
 
     answers: Sequence[dict[str, Any] | None] = ()
     anchors: Sequence[bytes] = ()
     stamp: int = 0
     all_agree: bool = True
+    since: int | None = None
 
 
 NO_VOTES: Final = Votes()
@@ -81,16 +85,17 @@ def step_body(
     told = votes.answers, [each.hex() for each in votes.anchors], votes.stamp, votes.all_agree
     sent, sizes = [each.sent for each in actions], [each.size for each in actions]
     named = [*map(bytes.hex, attempt)]
-    return orjson.dumps(
-        {"attempt": named, "sent": sent, "votes": told, "sizes": sizes, "alone": is_alone}
-    )
+    members = {"attempt": named, "sent": sent, "votes": told, "sizes": sizes, "alone": is_alone}
+    return orjson.dumps(members | {"since": votes.since})
 
 
 def read_step(body: bytes) -> tuple[Attempt, list[Write], Votes]:
     """Parse a `step_body`. Older versions send no sizes. Raises DynamoDBError."""
     members = orjson.loads(body)
     answers, anchors, stamp, all_agree = members["votes"]
-    votes = Votes(answers, list(map(bytes.fromhex, anchors)), stamp, all_agree)
+    votes = Votes(
+        answers, list(map(bytes.fromhex, anchors)), stamp, all_agree, members.get("since")
+    )
     writes = [*map(parse_action, members["sent"], members.get("sizes") or repeat(0))]
     return Attempt(*map(bytes.fromhex, members["attempt"])), writes, votes
 

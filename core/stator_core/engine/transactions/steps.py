@@ -55,6 +55,7 @@ MISMATCH: Final = (
     "Specified idempotent token was used with different request parameters within the "
     "idempotency window"
 )
+_INVERTED: Final = bytes(reversed(range(256)))
 
 Step = tuple[list[StoredWrite], Verdict]
 
@@ -67,6 +68,8 @@ def attempt_id(stamp: int, chance: int, lock_seconds: int = 0) -> bytes:
 def records_of(attempt: Attempt) -> list[bytes]:
     """Return the keys of the records that the primary's steps may read."""
     of_token = [MEMO + attempt.primary + attempt.token] if attempt.token != NO_DIGEST else []
+    if of_token and attempt.id != NO_DIGEST:
+        of_token.append(_cancellation_key(attempt))
     kinds = (MEMO, DECISION) if attempt.id != NO_DIGEST else ()
     return of_token + [kind + attempt.primary + attempt.id for kind in kinds]
 
@@ -110,15 +113,21 @@ def decide(
         return [], Verdict(Outcome.GIVEN_UP, stamp)
     # While this attempt was delayed, a retry may have committed and its token expired, so it would
     # be applied twice. In one process attempts have no ids, and no such delay.
-    if has_token and attempt.id != NO_DIGEST and is_late(attempt, stamp):
+    may_be_overtaken = has_token and attempt.id != NO_DIGEST
+    if may_be_overtaken and is_late(attempt, stamp):
         return [], Verdict(Outcome.GIVEN_UP, stamp)
+    # Or the retry was cancelled, and the client relies on that.
+    if may_be_overtaken and votes.all_agree and votes.since is not None:
+        if (cancelled_at := _cancelled_at(attempt, write_view)) > votes.since:
+            return [], Verdict(Outcome.OVERTAKEN, cancelled_at)
     trial = try_actions(attempt, actions, write_view, stamp)
     if trial.is_too_slow:
         return [], Verdict(Outcome.TOO_SLOW, stamp)
     if trial.twins:
         raise _token_in_use(attempt, trial.twins[0])
     if any(trial.reasons) or not votes.all_agree:
-        return [], Verdict(Outcome.CANCELLED, stamp, reasons=trial.reasons)
+        noted = [_cancellation(attempt, stamp)] if may_be_overtaken else []
+        return noted, Verdict(Outcome.CANCELLED, stamp, reasons=trial.reasons)
     writes = [write for each in trial.evaluations for write in writes_of(each)]
     answers = trial.answers()
     if votes.anchors:
@@ -204,6 +213,21 @@ def write_and_remember(
     answer = evaluation.answer
     memo = records.memo_write(key, Memo(write_view.now + TOKEN_SPAN, answer=answer))
     return [*writes_of(evaluation), memo], answer
+
+
+def _cancellation_key(attempt: Attempt) -> bytes:
+    """The name is not the token's own, because older versions would replay that memo."""
+    return MEMO + attempt.primary + attempt.token.translate(_INVERTED)
+
+
+def _cancellation(attempt: Attempt, stamp: int) -> StoredWrite:
+    return records.memo_write(_cancellation_key(attempt), Memo(stamp + TOKEN_SPAN))
+
+
+def _cancelled_at(attempt: Attempt, write_view: WriteView) -> int:
+    """Return the timestamp at which the attempt's token was last cancelled, or 0."""
+    memo = remembered(_cancellation_key(attempt), write_view)
+    return 0 if memo is None else memo.until - TOKEN_SPAN
 
 
 def _end(attempt: Attempt) -> int:

@@ -84,7 +84,7 @@ class Decision(NamedTuple):
 
 
 class Memo(NamedTuple):
-    """What is remembered for a while: an answer, or that an attempt is aborted."""
+    """What is remembered for a while: an answer, an attempt's abort or a token's cancellation."""
 
     until: int
     fingerprint: bytes = NO_DIGEST

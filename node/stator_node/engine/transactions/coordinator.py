@@ -9,6 +9,11 @@ prepares one action at a time, so that no leader is blocked for long, and its lo
 
 A first attempt that has much work for one partition is *divided*: it prepares all its actions, in
 small requests. If its locks expire before it has decided, the next attempt is not divided.
+
+A call must not commit after a retry with its token was cancelled. An attempt with locks stops such
+a retry. One without locks is only a message under way, so it may commit only if it names its
+token's last cancellation, which the primary tells a first attempt. A call goes on from there only
+if it began later, because otherwise its client has stopped waiting for it.
 """
 
 from __future__ import annotations
@@ -120,12 +125,13 @@ class Coordinator:
             lock_seconds, deadline = slow_seconds, started + slow_seconds
         elif self._is_heavy_for_a_partition(actions):
             lock_seconds = DIVIDED_LOCK_SECONDS
+        called_at = cancelled_at = 0
         for _ in range(ATTEMPTS_MAX):
             began = self._stamps.next(int(clock.now() * 1000))
+            called_at = called_at or began
             own_id = steps.attempt_id(began, int(partition_calls.chance() * 2**53), lock_seconds)
-            run = AttemptRun(
-                partition_calls, Attempt(own_id, primary, *(token or ())), actions, deadline
-            )
+            attempt = Attempt(own_id, primary, *(token or ()))
+            run = AttemptRun(partition_calls, attempt, actions, deadline, called_at, cancelled_at)
             self._under_way += 1
             try:
                 verdict = await run.to_verdict()
@@ -147,7 +153,10 @@ class Coordinator:
                 return Written(verdict.answers, replayed=True)
             if verdict.outcome is Outcome.CANCELLED:
                 raise cancelled(run.reasons)
-            if verdict.outcome is Outcome.TOO_SLOW:
+            if verdict.outcome is Outcome.OVERTAKEN:
+                if (cancelled_at := verdict.stamp) > called_at:
+                    raise TransactionInProgressException(steps.IN_PROGRESS)
+            elif verdict.outcome is Outcome.TOO_SLOW:
                 lock_seconds, deadline = slow_seconds, clock.monotonic() + slow_seconds
             elif run.is_divided:
                 lock_seconds = QUICK_LOCK_SECONDS
@@ -188,7 +197,11 @@ class AttemptRun:
         attempt: Attempt,
         actions: Sequence[Action],
         deadline: float,
+        called_at: int = 0,
+        cancelled_at: int = 0,
     ) -> None:
+        """The timestamps are those of the call's start, and of a cancellation before it."""
+        self._called_at, self._cancelled_at = called_at, cancelled_at
         self._calls = partition_calls
         self._attempt = attempt
         self._actions = actions
@@ -305,7 +318,8 @@ class AttemptRun:
         Nothing was done then. The primary is asked even after a refusal, because it knows the token
         and may have cancellation reasons of its own.
         """
-        votes = Votes(self._answers, list(self.anchors), self._stamp, not any(self.reasons))
+        since = self._called_at if self.anchors else self._cancelled_at
+        votes = Votes(self._answers, list(self.anchors), self._stamp, not any(self.reasons), since)
         body = step_body(self._attempt, self._some(numbers), votes, is_alone=not self.anchors)
         keys = [self._attempt.primary, *map(self._key, numbers)]
         answer = fan_out.send(self._calls, OperationCode.DECIDE, keys, body, self._seconds())

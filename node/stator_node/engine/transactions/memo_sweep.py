@@ -1,4 +1,4 @@
-"""Deletes expired memos (tokens, answers, aborts and those of series), a few hundred at a time.
+"""Deletes expired memos (of tokens, answers, aborts, cancellations and series), in slices.
 
 Invariant: an abort's memo is deleted by an entry whose timestamp is past the memo's end. So every
 later leader finds the attempt too old (`steps.is_late`), and cannot commit it.

@@ -23,6 +23,7 @@ OF_ONE_ZONE = {
     **dict.fromkeys(("terminate", "wrong_clock", "slow_disk", "full_disk"), 0.0),
     "lose_supervisors_disk": ELECTION_SECONDS,
     "damage_item": 0.0,
+    "delay_a_decision": ELECTION_SECONDS,  # as for any crash
     "failing_disk": 5.0 + ELECTION_SECONDS,  # An idle node syncs every five seconds.
     "failing_sync": 0.0,
     "hanging_disk": 5.0 + 5.0,

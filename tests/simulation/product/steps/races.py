@@ -1,9 +1,10 @@
-"""A step whose requests race on a table of its own, which the ledger could not follow.
+"""Steps whose requests race on a table of their own, which the ledger could not follow.
 
-Each request is sent once, so the step knows which ones may have had an effect.
+Each request is sent once, so a step knows which ones may have had an effect.
 """
 
 import asyncio
+import contextlib
 import itertools
 from collections.abc import Callable
 from math import inf
@@ -12,7 +13,7 @@ from typing import NamedTuple
 from simulation.product.client import Failed, Refused, Unknown
 from simulation.product.ledger import Copy, Table
 from simulation.product.steps import tables
-from simulation.product.steps.kinds import operation
+from simulation.product.steps.kinds import fault, operation
 from simulation.promise import PromiseBroken
 
 DEFINITION = {
@@ -22,6 +23,7 @@ DEFINITION = {
 }
 VALUES = tables.VIEWS  # They also serve as the names of attributes, and as the values of a tag.
 PAUSE_SECONDS = 0.02, 0.5  # between the first requests, and at most
+DELAY_SECONDS = 1.0  # shorter than a node keeps a silent connection
 
 
 class Setting(NamedTuple):
@@ -152,10 +154,8 @@ async def _recreate(scene, copy, check):
     scene.run.counts["put into a recreated table"] += len(found)
 
 
-@operation(causes=tables.CHANGE, weight=0.7)
-async def race_on_one_name(scene):
-    """Race changes of one setting. Then delete and create the table at once, amid puts."""
-    run, region, setting = scene.run, scene.region(), scene.one_of(SETTINGS)
+async def _own_table(run, region):
+    """Create a table. Return it, and a check that raises Refused after a disaster."""
     copy, began = Copy(Table(f"table{next(run.numbers)}", None, region, []), region), run.now
 
     def check():
@@ -164,9 +164,59 @@ async def race_on_one_name(scene):
 
     await _insist(copy, "CreateTable", DEFINITION, check)
     await tables.until_active(copy)
+    return copy, check
+
+
+@operation(causes=tables.CHANGE, weight=0.7)
+async def race_on_one_name(scene):
+    """Race changes of one setting. Then delete and create the table at once, amid puts."""
+    region, setting = scene.region(), scene.one_of(SETTINGS)
+    copy, check = await _own_table(scene.run, region)
     changes = await _race_changes(scene, copy, setting, check)
     await _recreate(scene, copy, check)
     shown = await _shown(copy, setting)
     check()
     if shown not in {None, *(each.value for each in changes if each.ended == inf)}:
         raise PromiseBroken(f"a new table has the old one's setting: {shown} of {copy}")
+
+
+async def _failure(run, gateway, body):
+    try:
+        await run.client.once(gateway.region, "TransactWriteItems", body, gateway=gateway)
+    except Failed as error:
+        return str(error)
+    return ""
+
+
+@fault("pool", "second gateway", weight=0.7)
+async def delay_a_decision(scene):
+    """A lost gateway's transaction arrives after its retry was cancelled, when it could commit."""
+    run, region = scene.run, scene.region(lambda it: len(it.gateways) > 1)
+    copy, check = await _own_table(run, region)
+    slow, other = scene.chance.sample(region.gateways, 2)
+    item = {"TableName": copy.table.name, "Item": {"pk": {"S": "a"}}}
+    delete = {"TableName": copy.table.name, "Key": item["Item"]}
+    actions = [{"Delete": delete | {"ConditionExpression": "attribute_exists(pk)"}}]
+    body = {"TransactItems": actions, "ClientRequestToken": copy.table.name}
+    await _failure(run, slow, {"TransactItems": actions})  # so that it knows the leader
+
+    scene.victims.append(slow)
+    until = run.now + DELAY_SECONDS + 0.5
+    for each in region.processes("node"):
+        run.world.network.clog(slow.name, each.name, DELAY_SECONDS)
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(0.1):
+            raise Refused(f"it was not delayed: {await _failure(run, slow, body)}")
+    with slow.down(power=True):  # A living gateway would reset its silent connections.
+        try:
+            if "TransactionCanceled" not in (retry := await _failure(run, other, body)):
+                raise Refused(f"another fault has come between: {retry}")
+            await run.client.once(region, "PutItem", item, gateway=other)
+        except Failed as error:
+            raise Refused(str(error)) from None
+        await asyncio.sleep(until - run.now)
+    found = await run.client.call(region, "GetItem", ConsistentRead=True, **delete)
+    check()
+    if "Item" not in found:
+        raise PromiseBroken(f"a cancelled transaction has taken effect: {copy}")
+    run.counts["cancelled after a delayed decision"] += 1
