@@ -5,8 +5,8 @@ MarkTableDeleted, DeleteStray, RemoveNode.
 
 Invariants: partitions are created only for a CREATING table, and each range is recorded once. A gap
 in any other table is an outage to report, never a hole to fill. A replica is deleted only if its
-table is, or its group has provably left it behind. Partitions of an unknown table stay, so that
-losing the catalog does not lose the tables too.
+table is, or `leftovers.py` finds that nothing needs it. Partitions of an unknown table stay, so
+that losing the catalog does not lose the tables too.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from stator_core.engine.partitions.descriptor import (
     new_partition,
 )
 from stator_core.engine.placement.ledger import Ledger
+from stator_core.engine.placement.leftovers import why_keep
 from stator_core.engine.placement.types import (
     AddLearner,
     CreatePartition,
@@ -36,7 +37,7 @@ from stator_core.engine.placement.types import (
     TableSpecification,
     Unplaced,
 )
-from stator_core.engine.placement.view import ClusterView, Partition, majority
+from stator_core.engine.placement.view import ClusterView, majority
 from stator_core.model.keys.key_format import HASH_SPACE
 
 Rank = tuple[bool, bool, int, int, str]
@@ -232,7 +233,7 @@ class TableRules:
         if is_member or descriptor.partition_id in self.ledger.touched:
             return
         subject = f"partition {descriptor.partition_id} of {descriptor.table_name}"
-        why_not = self._why_keep(report)
+        why_not = why_keep(report, self.view, self.ledger)
         if why_not and led is None:
             self.ledger.skip(subject, self.view.partitions[descriptor.partition_id].unled)
         elif why_not:
@@ -247,66 +248,6 @@ class TableRules:
                     report.replica_id,
                 )
             )
-
-    def _why_keep(self, report: ReplicaReport) -> str:
-        """Return why a leftover replica must stay, or "" if it may be deleted.
-
-        Newer, healthy partitions must hold all its hashes. If its own group lives on and has
-        removed it, that is enough. Otherwise the group was merged into a neighbour, whose replica
-        on the same node still needs the data when it reaches the merge in its log.
-        Without such a replica the leftover must go, because it would refuse others' snapshots.
-        For the same reason, it does not wait for good copies of a partition that votes on its node.
-        """
-        old = report.descriptor
-        if self.view.state_of(report.node_id) is NodeState.SUSPECT:
-            return "its node is silent"
-        known = self.view.map_of(old.table_identifier)
-        if any(gap.overlaps(old.range) for gap in known.gaps()):
-            return "nobody leads some of its hashes"
-        was_removed = old.partition_id in self.view.led
-        for descriptor in known.partitions_between(old.range.low, old.range.high):
-            partition = self.view.led.get(descriptor.partition_id)
-            is_own_group = descriptor.partition_id == old.partition_id
-            # A leader that was removed has applied that itself: it knows as much as its group.
-            is_old = descriptor.is_newer_than(old) or (
-                is_own_group and descriptor.epochs == old.epochs
-            )
-            if partition is None or not is_old:
-                return "nothing newer holds all of its hashes"
-            if (member := descriptor.replica_on(report.node_id)) is not None:
-                if is_own_group or (not was_removed and self._has_left_neighbour(report)):
-                    return "its node is a member of what holds its hashes now"
-            if member not in descriptor.voters and not self.view.has_good_majority(partition):
-                return "too few good copies of its hashes"
-            if is_own_group and not self._are_members_known(partition):
-                return "too few voters have applied its removal"
-        arriving = any(
-            isinstance(action, AddLearner)
-            and action.table_identifier == old.table_identifier
-            and action.node_id == report.node_id
-            for action in (*(f.action for f in self.view.in_flight), *self.ledger.actions)
-        )
-        return "its node is about to get a replica of its table" if arriving else ""
-
-    def _are_members_known(self, partition: Partition) -> bool:
-        """Return whether a majority of good voters has applied the latest change of members.
-
-        A voter that has not may need the vote of a removed replica to replace the leader.
-        """
-        descriptor = partition.descriptor
-        reports = [partition.members[each.replica_id] for each in self.view.good_voters(partition)]
-        knowing = sum(each.descriptor.members_epoch == descriptor.members_epoch for each in reports)
-        return knowing >= majority(len(descriptor.voters))
-
-    def _has_left_neighbour(self, report: ReplicaReport) -> bool:
-        """Return whether a replica on the same node reaches up to this one's first key."""
-        old = report.descriptor
-        return any(
-            each.descriptor.range.low < old.range.low <= each.descriptor.range.high
-            for each in self.view.reports
-            if each.node_id == report.node_id
-            and each.descriptor.table_identifier == old.table_identifier
-        )
 
     # -------------------------------------------------------------------------------------- nodes
 
