@@ -205,3 +205,59 @@ async def test_no_stream_is_skipped_while_the_next_tables_shards_are_not_reporte
     await reconcile(music, 5)
 
     await music.has_taken(1, 2)
+
+
+def url(text):
+    return {"url": text, "secrets": {}, "timeout_seconds": 5}
+
+
+@in_one_process
+async def test_writes_to_the_next_stream_do_not_keep_the_mapping_of_the_last_one(music):
+    bucket = url("s3://lake/music?seconds=1")
+    old = await put(music, target=bucket)
+    await new_stream(music)
+
+    for number in range(160):  # More often than a bucket's changes are measured.
+        await music.put(number)
+        await asyncio.sleep(0.043)
+
+    assert (await put(music, target=bucket))["uuid"] != old["uuid"]
+
+
+@in_one_process
+async def test_a_streams_last_window_ends_though_the_next_stream_has_records_already(music):
+    async def slowly(_):
+        await asyncio.sleep(10)
+        return {"state": {}}
+
+    music.function.handler = slowly
+    await asyncio.sleep(900 - music.process.clock.now() % 900)
+    await reconcile(music, 1, TumblingWindowInSeconds=900)
+    await music.put(1)
+    await asyncio.sleep(1)
+    await music.put(2)
+    await new_stream(music)
+    await music.put(3)
+
+    await reconcile(music, 16, TumblingWindowInSeconds=900)
+
+    assert music.function.batches == [[1], [2], [], [3]]
+
+
+@in_one_process
+async def test_an_item_that_changed_between_two_streams_gets_a_later_version_in_an_index(music):
+    asked = {"target": url("opensearch+http://search/music"), "mapping": WITH_ITEMS}
+    await music.put(1)
+    await put(music, **asked)
+    await music.has_taken(1)
+    await music.call("UpdateTable", TableName="Music", StreamSpecification={"StreamEnabled": False})
+    await music.until(lambda: music.table.status == "ACTIVE")
+    await music.put(2)
+    await music.call("UpdateTable", TableName="Music", StreamSpecification=STREAM)
+    await asyncio.sleep(10)
+
+    await put(music, **asked)
+
+    await music.has_taken(1, 2)
+    first, second = (int(each["dynamodb"]["SequenceNumber"]) for each in music.function.taken)
+    assert first < second

@@ -102,9 +102,14 @@ class Deliverer(Consumer):
         self._unreported_at = -math.inf  # when the last message was given up, if none went since
 
     def progress(self) -> Progress:
-        lag = 0.0
+        """Report the progress. An ended stream has a lag exactly until all of it is delivered.
+
+        So its open window counts, and later changes of the table do not: `handover.py` needs that.
+        """
+        lag, end = 0.0, self._group.end()
+        after = self._sent if end == STAMPS else self.position.delivered
         with suppress(StorageFailed):  # The next step reports the failure.
-            if oldest := self.reader.first_stamp(self._sent):
+            if 0 < (oldest := self.reader.first_stamp(after)) < end:
                 lag = max(0.0, self._context.clock.now() - milliseconds_of(oldest) / 1000)
         return Progress(
             lag,
@@ -180,7 +185,8 @@ class Deliverer(Consumer):
         seconds = math.inf
         if (window := self._window) is not None:
             left = window.end + WINDOW_GRACE_SECONDS - self._context.clock.now()
-            if left <= 0 or last_shard_end(self.source.shards()) >= self._sent:
+            sent = (each.shard_id for each in self.source.shards() if each.until <= self._sent)
+            if left <= 0 or window.shard_id in sent:
                 await self._end_window(definition)
                 return
             seconds = min(left, WINDOW_GRACE_SECONDS)  # The clock may be moved.

@@ -11,6 +11,8 @@ from stator_core.features.triggers.batches import Batch
 from stator_core.features.triggers.progress import FILTERED
 from stator_core.features.triggers.records import KinesisRecords, StreamRecords
 from stator_core.features.triggers.trigger import Definition, Settings
+from stator_core.model.feeds.stream import STAMPS
+from stator_core.model.feeds.stream_shards import Shard
 from stator_core.model.formats import change_format
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.former import former_of_stream
@@ -71,7 +73,7 @@ class GroupReader:
         """
         items = await self._reader.items(start, ITEMS)
         # In the turn of the snapshot: a later change must not be sent before the older item.
-        last = self._reader.last_stamp(after)
+        last = self._reader.last_stamp(max(after, self._before_stream()))
         table = self._reader.source.table()
         if table.status == DELETED or former_of_stream(table, self._trigger.stream_label):
             return None, last  # Its table is gone, though the items may be kept or undeleted.
@@ -82,6 +84,24 @@ class GroupReader:
             if record is not None and not batch.add(record):
                 break
         return items.following, last
+
+    def end(self) -> int:
+        """Return the timestamp at which the trigger's stream has ended here, or else STAMPS."""
+        if self._trigger.stream_label is None:
+            return STAMPS
+        return max((each.end or STAMPS for each in self._shards()), default=0)
+
+    def _before_stream(self) -> int:
+        """Return the last timestamp before the stream began in this partition.
+
+        Items are at least that recent, whatever the feed holds. Otherwise an index would keep what
+        an earlier stream has given it, instead of what was written before this one began.
+        """
+        return min((each.start for each in self._shards()), default=0) - 1
+
+    def _shards(self) -> list[Shard]:
+        label = self._trigger.stream_label
+        return [each for each in self._reader.source.shards() if each.label == label]
 
     def _is_own(self, item_key: bytes) -> bool:
         groups = self._trigger.groups
