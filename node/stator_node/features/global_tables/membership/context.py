@@ -110,6 +110,7 @@ class RegionsContext:
         self.endpoints = dict(endpoints)
         self.tables = catalog.tables
         self.lacks_key = catalog.lacks_key
+        self.check_key = catalog.check_key
         self.life = lifecycle
         self.replicating = replicating
         self.clock = clock

@@ -161,9 +161,9 @@ class StatorOperations:
 
     async def _conflicts(self, body: Members) -> Members:
         check(body, SHAPE)
-        found = await self._context.replicating.conflicts(
-            self._context.table(read_table_name(body))
-        )
+        table = self._context.table(read_table_name(body))
+        self._context.check_key(table)  # A conflict shows its item's key.
+        found = await self._context.replicating.conflicts(table)
         names = "DateTime", "Key", "LostDateTime", "WinnerDateTime", "WinnerRegion"
         return {"Conflicts": [dict(zip(names, each, strict=True)) for each in found]}
 

@@ -53,6 +53,10 @@ class HotKeys:
         found = (it for table in self._catalog.selected(table_name) for it in subjects_of(table))
         return sorted(found, key=lambda each: each.name)
 
+    def readable(self, subjects: list[Subject]) -> list[Subject]:
+        """Leave out the tables whose encryption key is unavailable: rankings show their keys."""
+        return [each for each in subjects if not self._catalog.lacks_key(each.table)]
+
     def operations(self) -> dict[str, ApiOperation]:
         return {"StatorListHotKeys": self._start}
 
@@ -79,7 +83,9 @@ class HotKeys:
         return self._tasks.start(self._list(hot_keys.parse(body)))
 
     async def _list(self, request: hot_keys.ListHotKeys) -> bytes:
-        subjects = self.subjects(request.table_name)
+        if request.table_name is not None:
+            self._catalog.check_key(*self._catalog.selected(request.table_name))
+        subjects = self.readable(self.subjects(request.table_name))
         await self.gather()
         listed, room = [], ANSWER_BYTES_MAX
         for subject in subjects:

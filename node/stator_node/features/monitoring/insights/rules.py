@@ -87,7 +87,7 @@ class InsightRules:
             raise rule_requests.no_rule(name)
         await self._hot.gather()
         report = Report(asked, rule)
-        for subject in subjects:
+        for subject in self._hot.readable(subjects):
             report.add(subject, self._hot.history)
             await running_scheduler().next_slice(WorkClass.PAGES)
         return orjson.dumps(report.answer())

@@ -87,3 +87,14 @@ async def test_its_items_reach_an_existing_table_only_when_the_key_is_back(way, 
     west.node.catalog.keys_away = set()
     await together(west, east)
     assert await east.held() == "a"
+
+
+@in_regions
+async def test_its_conflicts_are_listed_only_when_the_key_is_back(west, east):
+    await linked(west, east)
+
+    west.node.catalog.keys_away = {""}
+    assert "KMS key disabled" in await refusal(west.call("StatorListConflicts"))
+
+    west.node.catalog.keys_away = set()
+    assert await west.call("StatorListConflicts") == {"Conflicts": []}

@@ -39,5 +39,6 @@ def test_the_deltas_of_two_nodes_are_added_up_and_their_metrics_end_with_the_tra
         clock.advance(361)
         assert await shares() == []
 
-    hot = HotKeys(SimpleNamespace(selected=lambda _: [MUSIC]), clock, gather)
+    catalog = SimpleNamespace(selected=lambda _: [MUSIC], lacks_key=lambda _: False)
+    hot = HotKeys(catalog, clock, gather)
     virtual_time.run(main())

@@ -7,6 +7,7 @@ import json
 import orjson
 import pytest
 
+from stator_core.errors import ValidationException
 from stator_core.features.monitoring.insights.rules import SCHEMA
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
@@ -102,5 +103,32 @@ def test_reports_follow_the_rules_state_and_the_tables_setting():
         assert (await it.states(), await it.top("own")) == ({"own": "ENABLED"}, [])
         with pytest.raises(ServiceError, match="There is no rule"):
             await it.top(accessed)
+
+    virtual_time.run(main())
+
+
+def test_no_ranking_shows_a_tables_keys_while_its_encryption_key_is_unavailable():
+    async def listed(it, **members):
+        answer = it.role.operations["StatorListHotKeys"](members, CALLER)
+        return [each["TableName"] for each in orjson.loads(await as_pending(answer))["Insights"]]
+
+    async def main():
+        it, counted = Overseen(), key_counters.KeyCounters()
+        it.role.sources.add(key_counters.TOPIC, counted.drain)
+        await it.node.create(table_body())
+        await it.switch("ENABLE")
+        table = it.node.catalog.tables["Music"]
+        counted.watcher_of(table)(None, keys.item_key(table, key("a")), False, 4, False)
+        await it.call("PutInsightRule", RuleName="own", RuleDefinition=DEFINITION)
+        accessed, *_ = await it.states()
+
+        it.node.catalog.keys_away = {""}
+        assert (await it.top("own"), await it.top(accessed), await listed(it)) == ([], [], [])
+        with pytest.raises(ValidationException, match="KMS key disabled error"):
+            await listed(it, TableName="Music")
+
+        it.node.catalog.keys_away = set()
+        assert await it.top("own") == await it.top(accessed) == [("a", 4)]
+        assert await listed(it) == await listed(it, TableName="Music") == ["Music"]
 
     virtual_time.run(main())
