@@ -17,7 +17,7 @@ RECORD_CHARACTERS_MAX: Final = 3 * ITEM_SIZE_BYTES_MAX  # Quotes are doubled.
 # Each step takes a whole run of text, so that an open quote costs no step for each line after it.
 _IN_QUOTES: Final = re.compile(r'(?>(?:[^"]++|""){0,4096})')
 _OUTSIDE_QUOTES: Final = re.compile(r'([^"\r\n]*+)("|\r\n?|\n|\Z)')
-_START, _BARE, _QUOTED, _CLOSED = range(4)
+_START, _BARE, _QUOTED, _CLOSED, _PADDED = range(5)  # _PADDED: blanks follow a closing quote
 
 
 class Records:
@@ -96,6 +96,8 @@ class Records:
             assert rest is not None
             self._field.append(rest[0])
             return rest.end(), False
+        if self._state == _PADDED:
+            raise _after_closing_quote(after)
         if self._state == _CLOSED:  # It is the second of two quotes, and the text was cut between.
             self._field.append('"')
         self._state = _QUOTED
@@ -107,14 +109,20 @@ class Records:
         if self._is_spaced:
             first = first.lstrip(" ") if self._state == _START else first
             others = [each.lstrip(" ") for each in others]
-        if first and self._state != _CLOSED:
+        if first and self._state not in (_CLOSED, _PADDED):
             self._field.append(first)
             self._state = _BARE
         elif first.strip(" \t\x1a"):
-            raise Unreadable(
-                f"{shown(first)} follows a closing quote. A quote inside a field must be doubled"
-            )
+            raise _after_closing_quote(first)
+        elif first:
+            self._state = _PADDED
         if others:
             self._fields += ["".join(self._field), *others[:-1]]
             self._field = others[-1:]
             self._state = _BARE if others[-1] else _START
+
+
+def _after_closing_quote(text: str) -> Unreadable:
+    return Unreadable(
+        f"{shown(text)} follows a closing quote. A quote inside a field must be doubled"
+    )
