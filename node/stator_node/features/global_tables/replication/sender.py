@@ -112,10 +112,11 @@ class Sender(BatchConsumer):
         if start is None:
             turns.leave(self.name, self._turn)
         if is_paused:
-            await self._read(await self.reader.changes(self.position.delivered, self.limit))
+            await self._hold_changes()
             self.problem = None
             await asyncio.sleep(COUNT_SECONDS)
         elif duty is Duty.SENDS:
+            self._is_holding = False
             await super().step()
         else:
             await self._hold_changes()

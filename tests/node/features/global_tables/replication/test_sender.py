@@ -2,7 +2,11 @@
 
 import asyncio
 
+import pytest
+
+from stator_core.features.global_tables.batches import WRITES_MAX
 from support.global_tables.replicating import between_two, cut, settled
+from support.global_tables.virtual_regions import in_regions, linked
 from support.monitoring.sdk_page import page
 from support.one_node import item
 
@@ -83,3 +87,22 @@ async def test_rubbish_for_an_answer_confirms_nothing(west, east):
     await asyncio.sleep(1)
     assert (await west.state()).trouble == "Its answer cannot be read"
     assert await settled(west, east) == {"a": "v"}
+
+
+@pytest.mark.long
+@in_regions
+async def test_a_pause_counts_the_changes_behind_those_of_a_third_region(west, east, south):
+    await linked(west, east, south)
+    for _ in range(2):
+        await west.steer("PAUSE", "east")
+        for number in range(WRITES_MAX):
+            await south.put(str(number))
+        await asyncio.sleep(2)
+        await west.put("b")
+        await asyncio.sleep(3)
+
+        (table,) = (await west.call("StatorDescribeReplication"))["Tables"]
+        (paused,) = (each for each in table["Regions"] if each["Paused"])
+        assert paused["Pending"] == 1 and paused["LagSeconds"] > 1
+        await west.steer("RESUME", "east")
+        await asyncio.sleep(3)
