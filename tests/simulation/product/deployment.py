@@ -27,6 +27,8 @@ from stator_node.roles.role import CannotStart
 
 REGIONS = {"eu-west-1": "127.0.1.1", "us-east-1": "127.0.2.1", "ap-south-1": "127.0.3.1"}
 HTTP_PORT, CACHE_PORT = 8000, 8112
+# Clients do not find a single process with these flags, so their steps just wait for it.
+ALONE = {"regions": None, "port": 8090, "cache-port": None}
 RESTART_SECONDS = 0.5
 DAY = 86_400
 SERVE = {
@@ -73,7 +75,7 @@ class Process:
         self.first_start = run.begin_harm("start", [self] * (command in ("gateway", "local")))
         self.on_write = run.moments.look_at
         self.is_lost = self.may_end = False
-        self._holds = 0
+        self._holds = self._starts_alone = 0
         disk = DiskSettings(sync_seconds_mean=run.plan.limits.get("sync_seconds", 0.0005))
         self.node = run.world.add_node(name, self._boot, zone=zone, disk=disk)
         self.node.clock.jump(run.now)  # A new clock shows the time at which the world began.
@@ -87,7 +89,10 @@ class Process:
 
     @cached_property
     def _settings(self):
-        flags = self.region.flags_of(self).items()
+        return self._parsed({})
+
+    def _parsed(self, other_flags):
+        flags = (self.region.flags_of(self) | other_flags).items()
         words = [f"--{name}" if it is True else f"--{name}={it}" for name, it in flags if it]
         if self.command in ("local", "supervisor"):
             words += [f"--function={name}=http://functions.invalid/{name}" for name in FUNCTIONS]
@@ -116,7 +121,8 @@ class Process:
     async def _serve(self, life):
         failure = None
         try:
-            await SERVE[self.command](self._settings)
+            settings = self._parsed(ALONE) if self._starts_alone else self._settings
+            await SERVE[self.command](settings)
         except (CannotStart, StorageFailed) as error:
             failure = error
             self.may_end |= KMS_FAILURE in str(error)
@@ -164,6 +170,17 @@ class Process:
         finally:
             self._holds -= 1
             self._start()
+
+    @contextlib.contextmanager
+    def without_regions(self):
+        """Restart it with the flags of `ALONE`, and afterwards with its own again."""
+        self._starts_alone += 1
+        self.crash()
+        try:
+            yield
+        finally:
+            self._starts_alone -= 1
+            self.crash()
 
     def terminate(self):
         if handler := self.node.loop.signal_handlers.get(signal.SIGTERM):

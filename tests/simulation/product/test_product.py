@@ -53,6 +53,15 @@ def test_nodes_become_ready_although_a_table_was_deleted_after_its_key():
 
 
 @pytest.mark.long
+def test_a_replica_keeps_every_promise_through_a_start_without_its_regions():
+    steps = (Step("start_without_regions", 1),)
+    outcome = simulate(Plan(1, (1, 1), ("replica", "expiring items"), {}, steps))
+
+    assert outcome.failure == ""
+    assert "without Regions its changes wait here" in str(outcome.journal)
+
+
+@pytest.mark.long
 def test_a_table_whose_key_is_destroyed_gets_no_replica_and_no_recovery():
     outcome = simulate(Plan(1, (1, 1), ("encryption",), {}, (Step("destroy_key", 7299),)))
 

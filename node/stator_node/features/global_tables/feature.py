@@ -77,6 +77,10 @@ class GlobalTables(Feature):
             logger.error("global tables are not kept: %s", why_not)
         own = make(regions) if regions and not why_not else None
         self.service = own
+        if own is None and any(each.replication for each in role.catalog.tables.values()):
+            from stator_node.features.global_tables import wiring
+
+            wiring.control_without_regions(role)
         if regions is None:
             role.at_start(partial(_stop_awaiting_regions, role))
 

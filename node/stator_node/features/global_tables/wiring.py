@@ -1,4 +1,4 @@
-"""Puts global tables together in each role. `feature.py` imports it only if there are Regions."""
+"""Puts global tables together in each role. `feature.py` imports it only if they are in use."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from stator_node.features.global_tables.links.calls import RegionCalls
 from stator_node.features.global_tables.links.forwarding import Forwarding
 from stator_node.features.global_tables.links.link import RegionUnreachable
 from stator_node.features.global_tables.links.server import RegionServer, listen
-from stator_node.features.global_tables.membership import service
+from stator_node.features.global_tables.membership import service, without_regions
 from stator_node.features.global_tables.membership.context import RegionsContext
 from stator_node.features.global_tables.region_health import StorageFaults
 from stator_node.features.global_tables.replication.cluster import ClusterReplication
@@ -53,6 +53,10 @@ def cluster_control(
     return _service(
         role, regions, region_calls(role, regions), ClusterReplication(data.partition_calls)
     )
+
+
+def control_without_regions(role: ControlRole) -> None:
+    role.life.amend = partial(without_regions.amended, role.clock)
 
 
 def _service(

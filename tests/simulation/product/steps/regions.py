@@ -6,7 +6,8 @@ import itertools
 import re
 from functools import partial
 
-from simulation.product.client import Refused
+from simulation.product.client import Failed, Refused
+from simulation.product.deployment import ALONE
 from simulation.product.ledger import Copy, Kept, Trigger
 from simulation.product.outside import FUNCTIONS
 from simulation.product.steps import tables
@@ -16,6 +17,7 @@ from simulation.promise import PromiseBroken
 
 TABLES_MAX = 3
 NO_MEMBER = ("PLAIN", "ABSENT")
+ALONE_SECONDS = 8
 HELD_FILL_SECONDS = (0.2, 3, 8, 1)
 APART_SECONDS = (1, 13, 13)  # In the longer time items fall due, and a sweep finds them.
 
@@ -268,6 +270,43 @@ async def switch_time_to_live_apart(scene):
             await tables.toggle_time_to_live(scene, copy)
             await asyncio.sleep(scene.one_of(APART_SECONDS))
             copy = tables.any_replica(scene, table) if is_contested else copy
+
+
+class _CopyAlone(Copy):
+    """A replica whose process runs without its Regions."""
+
+    async def call(self, operation, retry_if=None, done_if=None, **body):
+        client, body = self.region.run.client, {"TableName": self.table.name, **body}
+        while True:
+            try:
+                return await client.once(self.region, operation, body, port=ALONE["port"])
+            except Refused:
+                raise
+            except Failed as error:
+                await client.wait(error)
+
+
+@fault("regions", "expiring items", causes=("restart",), weight=0.5)
+async def start_without_regions(scene):
+    """What is changed meanwhile must hold afterwards, and no replica may go with its writes."""
+
+    def fits(copy):
+        # Such a start releases the restored tables that wait for the other Regions.
+        is_first_process = copy.region.size == 1 and not copy.region.generation
+        return is_first_process and len(copy.table.copies) > 1 and not copy.table.is_strong
+
+    await _replicated(scene)
+    copy = scene.copy(fits)
+    if not await copy.expires_by():
+        await tables.toggle_time_to_live(scene, copy)
+    process, alone = scene.one_of(copy.region.processes()), _CopyAlone(copy.table, copy.region)
+    harm = scene.run.harm("crash_everything", [process])
+    with harm, process.without_regions(), contextlib.suppress(Refused, TimeoutError):
+        async with asyncio.timeout(ALONE_SECONDS):
+            await tables.toggle_time_to_live(scene, alone)
+            if (await alone.describe()).get("Replicas"):
+                await alone.call("DeleteTable")
+                raise PromiseBroken(f"a replica is deleted with its unsent writes: {copy}")
 
 
 @contextlib.contextmanager

@@ -157,10 +157,7 @@ class RegionsContext:
         )
 
     def described(self, table: Table, agreement: Agreement, why: str = membership.ALONE) -> Table:
-        describe = strong.described if agreement.is_strong else membership.described
-        table = separation.noted(table, agreement, now := self.clock.now())
-        after = describe(table, agreement, self.endpoints, now, why)
-        return after if Agreement.of(after) else memberships.left(after, agreement.me)
+        return described(table, agreement, self.endpoints, self.clock.now(), why)
 
     def save(self, table: Table, agreement: Agreement, why: str = membership.ALONE) -> Table:
         """Store the table as this agreement describes it, if that changes it, and return it.
@@ -226,6 +223,19 @@ class RegionsContext:
     async def request(self, operation: str, body: Members) -> None:
         """Change a table here as a client would, so that its `Table` object learns of it."""
         await answer_to(self.operations[operation](body, self.caller))
+
+
+def described(
+    table: Table,
+    agreement: Agreement,
+    endpoints: Mapping[str, str],
+    now: float,
+    why: str = membership.ALONE,
+) -> Table:
+    """Return the table as this agreement describes it, whichever its consistency."""
+    describe = strong.described if agreement.is_strong else membership.described
+    after = describe(separation.noted(table, agreement, now), agreement, endpoints, now, why)
+    return after if Agreement.of(after) else memberships.left(after, agreement.me)
 
 
 @contextmanager
