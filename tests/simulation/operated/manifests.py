@@ -23,6 +23,7 @@ STORAGE = {
     "replaceAfterSeconds": REPLACE_AFTER_SECONDS,
 }
 STREAM = {"streamEnabled": True, "streamViewType": "NEW_AND_OLD_IMAGES"}
+LAKE = {"url": f"s3://{BUCKET}/changes?seconds=1"}
 KEY = [{"attributeName": "id", "keyType": "HASH"}]
 INDEX = {"indexName": "by-id", "keySchema": KEY, "projection": {"projectionType": "ALL"}}
 ONCE = {"schedule": "0 3 1 7 *", "immediate": True}  # No simulation lasts until its second run.

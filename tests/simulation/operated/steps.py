@@ -22,6 +22,7 @@ from stator_operator.resources.custom_resource import API_VERSION
 POLICIES = ("Retain", "Delete")
 DELAYS = (0, 0, 0.3, 1, 3)
 LONG_DELAY = 12  # Each of the operator's periodic cleanups runs in this time.
+BUSY_SECONDS = 0.02
 KINDS = {}
 
 
@@ -296,6 +297,38 @@ async def recreate_under_trigger(run, chance):
     _new_table(run, chance, HOME, table.table_name)
     await run.judge.settle()
     run.snapshots.clear()  # In those, the Trigger has the mapping of the deleted table.
+
+
+@step(0.7)
+async def change_stream_under_trigger(run, chance):
+    """A busy table gets a new stream, and its Trigger to a bucket must go on to that."""
+    people, table = run.people, await _lone_table(run, chance, (HOME,))
+    spec = {"tableName": table.table_name, "target": manifests.LAKE}
+    trigger = _create(run, manifest("Trigger", HOME, _name(run, "Trigger"), **spec))
+    await run.judge.settle()
+    await write_items(run)
+    writer = asyncio.create_task(_keep_busy(run, table.table_name))
+    streams = manifests.STREAM, manifests.STREAM | {"streamViewType": "NEW_IMAGE"}
+    other = next(each for each in streams if each != table.spec["streamSpecification"])
+    people.edit(table, streamSpecification=other)
+    trigger.former_uuids.append(trigger.result)
+    trigger.result = ""
+    try:
+        await run.judge.settle()
+    finally:
+        writer.cancel()
+    run.snapshots.clear()  # In those, the Table and the Trigger have the former stream.
+
+
+async def _keep_busy(run, name):
+    """Change one item more often than a bucket's changes are measured."""
+    data = run.people.tables[name]
+    data.sent.add("busy")
+    while True:
+        item = {"id": {"S": "busy"}, "n": {"N": str(next(run.numbers))}}
+        with contextlib.suppress(Failed):
+            await run.ask("PutItem", data.pool, TableName=name, Item=item)
+        await asyncio.sleep(BUSY_SECONDS)
 
 
 @step(2)
