@@ -5,7 +5,8 @@
 A process is started for each scan and ends with it. After a portion it stays a few seconds for the
 next one, of any job. So an idle node has none. Invariant: every job is done, with the same result
 as on the event loop, whatever becomes of the worker. What fails there is done on the loop, so
-damage is always met and reported by the node itself.
+damage is always met and reported by the node itself. Only a still scan that would fill the disk is
+given up (`scan_room.py`).
 See docs/design/storage.md.
 """
 
@@ -21,7 +22,7 @@ import subprocess
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -31,6 +32,7 @@ from stator_core.engine.scheduling import WORKER_SHARE, Clients, WorkClass, work
 from stator_node.engine.storage.log_files import log_sizes
 from stator_node.engine.storage.memory_budget import MIB, MemoryBudget, bytes_below_limit
 from stator_node.engine.storage.rocksdb import RocksItemStore
+from stator_node.engine.storage.volume import Volume
 from stator_node.engine.storage.worker.overwritten import Overwritten, WatchedItemStore
 from stator_node.engine.storage.worker.range_walks import (
     RangeJob,
@@ -40,6 +42,7 @@ from stator_node.engine.storage.worker.range_walks import (
     applied_index,
     fold_in_slices,
 )
+from stator_node.engine.storage.worker.scan_room import RoomWatch
 from stator_node.engine.storage.worker.worker_process import (
     COMMAND,
     Call,
@@ -155,6 +158,7 @@ class WorkerWalker(Walker):
         self.command: Sequence[str] = COMMAND
         self.read_ahead_bytes = 0  # of every cursor of a portion
         self.bytes_below_limit: Callable[[], float] = bytes_below_limit
+        self.free_bytes: Callable[[], int] = Volume(database.path.parent).free_bytes
         self.bytes_min, self.silence_seconds = BYTES_MIN, SILENCE_SECONDS
         self.idle_seconds, self.view_seconds_max = IDLE_SECONDS, VIEW_SECONDS_MAX
         # Returns when all writes so far are in the log's file, for a store that holds them back.
@@ -162,11 +166,21 @@ class WorkerWalker(Walker):
         shutil.rmtree(self._scratch, ignore_errors=True)  # of a node that was killed
 
     async def recent(self, job: RangeJob[T]) -> T:
-        if (done := await self._walk(job)) is not None:
-            return done.value
+        with suppress(TimeoutError):  # The event loop's scan keeps no files.
+            async with asyncio.timeout(None) as limit:
+                with closing(RoomWatch(self.free_bytes, partial(limit.reschedule, 0))):
+                    if (done := await self._walk(job)) is not None:
+                        return done.value
         return await super().recent(job)
 
     def still(self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
+        """The task is cancelled if the files that it keeps fill the disk."""
+        task = self._still(job, partition_id)
+        watch = RoomWatch(self.free_bytes, task.cancel)
+        task.add_done_callback(lambda _: watch.close())
+        return task
+
+    def _still(self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
         store = self.store
         if not (isinstance(store, WatchedItemStore) and self.has_worker(job.size_bytes)):
             return super().still(job, partition_id)

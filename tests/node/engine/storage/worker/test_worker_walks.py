@@ -16,6 +16,7 @@ from stator_core.engine.scheduling import CLIENTS_LOOK_SECONDS, Clients, WorkCla
 from stator_core.model.formats import item_format
 from stator_core.model.tables.table import Index, IndexProjection
 from stator_node.engine.replicas.scrub_comparison import Digest
+from stator_node.engine.storage.worker import scan_room
 from stator_node.engine.storage.worker.overwritten import BYTES_MAX
 from stator_node.engine.storage.worker.range_walks import RangeJob, SharedFold, Walked, Walker
 from stator_node.engine.storage.worker.worker_process import Done, Order
@@ -81,6 +82,24 @@ def test_a_worker_that_is_killed_is_followed_by_another(tmp_path):
     async def story(walker):
         assert await walker.recent(listing(signal.SIGKILL, tmp_path / "pid")) == (True, ENTRIES)
         assert is_gone(tmp_path / "pid")
+
+    with_walker(tmp_path, story)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_still", [False, True])
+def test_a_scan_gives_up_its_view_before_the_disk_is_full(tmp_path, monkeypatch, is_still):
+    monkeypatch.setattr(scan_room, "LOOK_SECONDS", 0.01)
+    pid = tmp_path / "pid"
+
+    async def story(walker):
+        walker.free_bytes = lambda: 49 if is_written(pid) else 100
+        job = listing(signal.SIGSTOP, pid)
+        scan = walker.still(job, 1) if is_still else asyncio.create_task(walker.recent(job))
+        await asyncio.wait([scan], timeout=30)
+
+        assert scan.cancelled() if is_still else scan.result() == (False, ENTRIES)
+        assert is_gone(pid)
 
     with_walker(tmp_path, story)
 
