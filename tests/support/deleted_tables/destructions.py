@@ -78,7 +78,7 @@ GUARDED = {
         ("replicas/lifecycle destroy", "supervisor/actions delete destroy"),
         (
             # A committed split or merge has given its keys to another partition.
-            *("replicas/lifecycle _tombstone_of end", "log_store ended_record"),
+            *("replicas/lifecycle _tombstone_of end _wipe_merged_log", "log_store ended_record"),
             *("replica_requests handlers", "system_partition/epochs"),
         ),
     ),

@@ -25,13 +25,14 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
 from stator_core.engine.partitions.changes import first_configuration
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.evidence.replicas import DestroyEvidence
-from stator_core.model.formats.log_format import REPLICA_MAX
+from stator_core.model.formats.log_format import REPLICA_MAX, LogDamaged
 from stator_core.raft.messages import Configuration
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.replicas.host import Host
@@ -39,6 +40,7 @@ from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.owned_data import delete_owned, share_data
 from stator_node.engine.storage.log_store import (
     NOTHING_PROMISED,
+    LockedLog,
     ReplicaRecord,
     ended_record,
     first_records,
@@ -46,6 +48,7 @@ from stator_node.engine.storage.log_store import (
     replica_operation,
     stored_partitions,
 )
+from stator_node.engine.storage.worker.range_walks import applied_index
 from stator_node.interfaces import Operation
 
 logger = logging.getLogger(__name__)
@@ -87,6 +90,17 @@ class ReplicaLifecycle:
                 self._host.adopt(partition_id, record)
         for partition_id, record in left:
             self._clear_destroyed(partition_id, record)
+            if record.replica_id == REPLICA_MAX:
+                self._wipe_merged_log(partition_id)
+
+    def _wipe_merged_log(self, partition_id: int) -> None:
+        """Wipe the log of a replica that was merged away, if a crash has kept `end` from that.
+
+        The table's key may be missing by now. Nothing needs this log, so its damage stops no start.
+        """
+        with suppress(LogDamaged):
+            if applied_index(self._store, partition_id):
+                self._store.write(LockedLog(self._store, partition_id).wipe(), sync=False)
 
     def create(
         self, state: PartitionState, done: Callable[[], None], *, takes_keys: bool = False

@@ -14,7 +14,7 @@ from stator_core.engine.partitions.merge import freeze_body, refuse_body
 from stator_core.engine.placement.types import MergePartitions
 from stator_core.errors import InternalServerError
 from stator_core.model.formats.entry_format import EntryKind
-from stator_core.model.formats.log_format import REPLICA_MAX
+from stator_core.model.formats.log_format import REPLICA_MAX, entry_key
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.log_store import read_replica, stored_partitions
@@ -221,6 +221,41 @@ def test_no_pod_remembers_more_of_the_right_one_than_that_it_is_gone() -> None:
             await pod.start()
             assert set(stored_partitions(pod.store)) == {1, 2}
             assert set(pod.partitions) == {1}, "the tombstone holds"
+
+    virtual_hosts.run(run())
+
+
+def test_the_log_of_the_right_one_goes_though_its_pod_crashes_right_after_the_merge() -> None:
+    """That log holds items, and no later deletion of the table would find it."""
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            await split(cluster)
+            await put(cluster, range(ITEMS // 4))
+            pod = next(pod for pod in cluster.pods if pod is not cluster.leader(1))
+            right, has_ended = pod.partitions[2], asyncio.Event()
+            assert pod.node is not None
+            sync = pod.node.host.sync
+
+            def hang(_partition_id: int) -> None:
+                """Keep later writes queued, as a sync under way does."""
+                sync.append = lambda *_: None
+                has_ended.set()
+
+            def entries() -> list[tuple[bytes, bytes]]:
+                keys = entry_key(2, 0), entry_key(2, right.raft.last_index + 1)
+                return pod.store.cursor("log", *keys).take(ITEMS)
+
+            pod.node.host.on_dropped.append(hang)
+            await merge(cluster)
+            await has_ended.wait()
+            pod.store.sync()
+            await pod.kill()
+            assert entries()
+            await pod.start()
+            assert set(pod.partitions) == {1}
+            assert not entries()
 
     virtual_hosts.run(run())
 
