@@ -21,7 +21,7 @@ from stator_core.json_types import Members
 from stator_core.tls_verification import explained
 from stator_operator import naming
 from stator_operator.certificates.supervisor_tls import Identity, IdentityRefused, context_of
-from stator_operator.kubernetes.kinds import Object, is_ending
+from stator_operator.kubernetes.kinds import Object, is_live
 from stator_operator.objects.supervisor import OPERATOR_PORT
 
 ANSWER_SECONDS_MAX = 5.0
@@ -57,8 +57,11 @@ class SupervisorAddress:
 def supervisor_address(
     pod: Object | None, identity: Identity | None = None
 ) -> SupervisorAddress | None:
-    """Return where the supervisor of this pod answers, or None if it does not run."""
-    if pod is None or is_ending(pod):
+    """Return where the supervisor of this pod answers, or None if it does not run.
+
+    An evicted pod goes on showing its address, which another pool's supervisor may have by now.
+    """
+    if pod is None or not is_live(pod):
         return None
     host = pod.get("status", {}).get("podIP")
     if not host:

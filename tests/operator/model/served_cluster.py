@@ -69,6 +69,7 @@ class ServedKubernetes(Kubernetes):
     def _read(self):
         """Return the objects that the controllers may remove."""
         sets, claims, pods = (copied(self.server.of(it)) for it in ("StatefulSet", CLAIM, "Pod"))
+        pods = [each for each in pods if not has_failed(each)]  # These stay for people to read.
         self.sets = {name_of(each): each for each in sets}
         self.claims = {name_of(each).removeprefix("data-"): each for each in claims}
         self.volumes = {}
@@ -96,6 +97,7 @@ class ServedKubernetes(Kubernetes):
             for each in self.server.of("Pod")
             if has_labels(each, spec["selector"]["matchLabels"])
             and each["spec"] == template["spec"]
+            and not has_failed(each)
         ]
         while len(pods) < count:
             uid = self._uid()
@@ -129,6 +131,10 @@ class ServedKubernetes(Kubernetes):
         found = self.server.objects.get(("pods", self.namespace, name_of(pod.body)))
         if found and not is_ending(found):
             self.server.put(pod.body)
+
+
+def has_failed(pod):
+    return pod.get("status", {}).get("phase") == "Failed"
 
 
 def _owned_by(owner):

@@ -123,6 +123,12 @@ def test_a_supervisor_is_where_its_pod_is() -> None:
     assert supervisor_address(ending) is None
 
 
+@pytest.mark.parametrize("phase", ["Failed", "Succeeded"])
+def test_a_pod_that_has_ended_is_not_asked_at_its_former_address(phase: str) -> None:
+    assert supervisor_address(pod(podIP="10.0.0.7", phase="Running")) is not None
+    assert supervisor_address(pod(podIP="10.0.0.7", phase=phase)) is None
+
+
 async def echo(request: web.Request) -> web.Response:
     return web.json_response({"path": request.raw_path})
 

@@ -7,15 +7,16 @@ from typing import NamedTuple
 
 from fake_api import copied
 from model import objects
-from model.served_cluster import CLAIM
+from model.served_cluster import CLAIM, has_failed
 from simulation.operated import manifests
 from simulation.operated.judge import SETTLE_SECONDS, require
 from simulation.operated.manifests import HELD, HOME, OF_A_TABLE, TEAMS, manifest
 from simulation.operated.people import Data
 from simulation.product.client import Failed
 from stator_core.features.operator_api.specs.table_objects import desired_body
+from stator_operator import naming
 from stator_operator.global_tables import plan as global_tables
-from stator_operator.kubernetes.kinds import is_ending
+from stator_operator.kubernetes.kinds import has_labels, is_ending
 from stator_operator.pools.supervisor_client import SupervisorAddress
 from stator_operator.resources.custom_resource import API_VERSION
 
@@ -376,6 +377,31 @@ async def drain(run, chance):
     await _pause(run, manifests.REPLACE_AFTER_SECONDS + 2 * LONG_DELAY)
     machine.is_cordoned = False
     run.snapshots.clear()  # Those would give the spare pod a second volume.
+
+
+@step(0.4)
+async def evict_supervisors(run, chance):
+    """Evicted pods go on showing their addresses, and another pool's supervisor gets one."""
+    evicted = await _evict_supervisors(run, "default")
+    if (other := run.kubelet.pools["own"]).processes("supervisor"):
+        for _ in range(2):  # Its epoch is then the greater one.
+            await _evict_supervisors(run, "own")
+        pod = chance.choice(evicted)
+        pod["status"]["podIP"] = other.processes("supervisor")[0].host
+        run.server.put(pod)
+    _new_table(run, chance, HOME)
+
+
+async def _evict_supervisors(run, pool):
+    labels = naming.selector(pool, naming.SUPERVISOR)
+    pods = [copied(it) for it in run.server.of("Pod") if has_labels(it, labels)]
+    pods = [each for each in pods if not has_failed(each)]
+    for pod in pods:
+        pod["status"] = {"phase": "Failed", "reason": "Evicted", "podIP": pod["status"]["podIP"]}
+        run.server.put(pod)
+    await _pause(run, 1)
+    await run.judge.settle()
+    return pods
 
 
 def _recent_snapshot(run, chance):
