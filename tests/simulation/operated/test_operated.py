@@ -33,6 +33,14 @@ def test_a_restored_pool_gives_no_team_the_table_that_only_has_its_prefix():
 
 
 @pytest.mark.long
+@pytest.mark.thorough
+def test_no_table_goes_to_the_pool_that_has_an_evicted_supervisors_address():
+    steps = (Step("evict_supervisors", 1),)
+
+    assert simulate(Plan(1, (3,), ("own storage",), CALM, steps)).failure == ""
+
+
+@pytest.mark.long
 @pytest.mark.parametrize(
     "seed",
     [pytest.param(it, marks=[pytest.mark.thorough] * (it >= SEEDS_IN_CI)) for it in range(SEEDS)],
