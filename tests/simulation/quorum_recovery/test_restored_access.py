@@ -1,4 +1,4 @@
-"""A restored pool denies what the lost one denied when its restored items were written."""
+"""Denies hold after the restore of a pool, and after a recovery that has lost other changes."""
 
 import asyncio
 import random
@@ -7,7 +7,7 @@ import pytest
 
 from simulation.deleted_tables.keeping_pool import follow
 from simulation.product.judge.test_rewound import Plain
-from simulation.product.steps import access, backups, lost_regions, tables
+from simulation.product.steps import access, backups, lost_regions, quorum, tables
 
 pytestmark = pytest.mark.long
 
@@ -66,3 +66,16 @@ def test_a_cancelled_restore_whose_tables_were_deleted_begins_anew(tmp_path):
         await lost_regions.lose_pools(scene, pool.region, begins_twice=True)
 
     follow(story, tmp_path, 1)
+
+
+def test_a_deny_after_a_recovery_holds_at_a_gateway_that_remembers_lost_tags(tmp_path):
+    async def story(pool):
+        await tables.create_table(scene := Plain(pool, random.Random(1)))
+        await quorum.lose_two_copies(scene)
+
+        await access.deny(scene)
+
+        await access.try_everywhere(pool, pool.focus)
+        assert pool.focus.denial.gateways
+
+    follow(story, tmp_path, 3, features=("missed tags",))

@@ -126,6 +126,16 @@ def corrections(
     return found
 
 
+def with_later_revision(table: Table, epoch: int) -> Table:
+    """Raise the access revision above any that was lost, by the epoch of the recovery.
+
+    A gateway may remember a lost one, and would ignore new policies until they had counted as far.
+    A new table keeps its 0, by which the restore of a pool knows that it has not served.
+    """
+    is_new = table.status == "CREATING" and not table.access_revision
+    return table if is_new else table.changed(access_revision=table.access_revision + epoch)
+
+
 def _kept_anew(
     table: Table, others: Sequence[Description], now: float | None, notes: Notes
 ) -> Table:

@@ -20,7 +20,12 @@ from typing import Any, Final, NamedTuple
 
 from stator_core.engine.partitions.descriptor import gaps_between
 from stator_core.engine.quorum_recovery import answers, fills
-from stator_core.engine.quorum_recovery.catalog import Corrections, Description, corrections
+from stator_core.engine.quorum_recovery.catalog import (
+    Corrections,
+    Description,
+    corrections,
+    with_later_revision,
+)
 from stator_core.engine.quorum_recovery.evidence import (
     DeletionEvent,
     NoReplicaLeft,
@@ -213,6 +218,9 @@ def take_over(
         [fills.restarted_kept(it, rewind.notes, lost, covered, identifiers) for it in some]
         for some in (tables, [*found.deleted.values()])
     )
+    if rewind.includes_records:
+        tables = [with_later_revision(it, rewind.epoch) for it in tables]
+        deleted = [with_later_revision(it, rewind.epoch) if it.is_kept else it for it in deleted]
     kept = _table_ids((*tables, *deleted))
     record.deleted |= {
         identifier: table_id
@@ -311,7 +319,11 @@ def _activated(catalog: Catalog, view: ClusterView) -> dict[str, Table]:
         name: table_active(table)
         for name, table in catalog.tables.items()
         if table.status == "CREATING" and table.fill and table.replication is None
-        if any(each.table.fill is None for each in view.replicas_of(table.identifier))
+        # A replica that has missed an undeletion has no fill either.
+        if any(
+            each.table.fill is None and each.table.table_id == table.table_id
+            for each in view.replicas_of(table.identifier)
+        )
     }
 
 

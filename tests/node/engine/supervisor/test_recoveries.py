@@ -8,7 +8,8 @@ from simulation.quorum_recovery.recovery_world import pool_of
 from stator_core.engine.quorum_recovery.catalog import NO_EXPIRY
 from stator_core.engine.quorum_recovery.record import Recovery, TableLoss
 from stator_core.engine.system_partition.records import SYSTEM_NAME
-from stator_core.model.tables.table import TimeToLive
+from stator_core.model.tables.deleted import table_undeleted
+from stator_core.model.tables.table import Fill, TimeToLive
 from stator_node.engine.supervisor import record, recoveries
 from stator_node.engine.supervisor.old_record import NotYet
 from stator_node.engine.tables.catalog import Catalog
@@ -154,3 +155,28 @@ def test_each_purge_is_audited_once_even_if_the_correction_was_interrupted():
         recoveries.reconcile(store, [], deletions)
 
     assert events == [("StatorTablePurged", "NoReplicaLeft")] * 110
+
+
+def test_access_revisions_go_on_above_those_that_were_lost_but_a_new_table_keeps_its_0():
+    catalog = Catalog(store := MemoryItemStore())
+    catalog.save(table_of(3).changed(name="Old", status="ACTIVE", access_revision=2))
+    catalog.save(table_of(4).changed(name="New", status="CREATING", fill=Fill()))
+    catalog.save_deleted(kept(table_of(5)))
+
+    recoveries.take_over(store, view_of(is_silent=True), [OF_SYSTEM], recoveries.OwnCopy())
+
+    catalog = Catalog(store)
+    tables = catalog.tables["Old"], catalog.tables["New"], *catalog.kept()
+    assert [each.access_revision for each in tables] == [2 + OF_SYSTEM.epoch, 0, OF_SYSTEM.epoch]
+
+
+def test_a_replica_that_has_missed_an_undeletion_does_not_end_the_fill_of_the_indexes():
+    deleted = kept(table_of(3))
+    unfinished = table_undeleted(deleted, deleted.name, "new", 5.0).changed(fill=Fill(is_done=True))
+    Catalog(store := MemoryItemStore()).save(unfinished)
+    view = view_of()
+    view.replicas_of = lambda _: [SimpleNamespace(table=deleted)]
+
+    recoveries.take_over(store, view, [Recovery("id", 7, 1_000.0, "ann")], recoveries.OwnCopy())
+
+    assert Catalog(store).tables[deleted.name].status == "CREATING"

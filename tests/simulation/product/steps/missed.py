@@ -77,9 +77,33 @@ async def _end_of_a_kept_table(scene, pool):
     return SYSTEM_NAME if scene.maybe() else name, partial(take, kind)
 
 
+async def _change_tags(scene, copy):
+    """Make more changes than a later Deny needs, so that their count stays ahead of it."""
+    for value in "abc":
+        tags = [{"Key": "missed", "Value": value}]
+        await scene.client.call(copy.region, "TagResource", ResourceArn=copy.arn, Tags=tags)
+    await asyncio.sleep(3)  # Gateways hear of them.
+
+
+async def _tags_of_a_stalled_table(scene, pool):
+    """Gateways get the tags from the supervisor. Its copy is lost, so only they remember them."""
+    copy = scene.copy(lambda it: it.region is pool)
+
+    async def change():
+        scene.run.begin_step("stall_partition", scene.chance.randrange(10_000))
+        await asyncio.sleep(4)
+        await asyncio.wait([scene.run.start(_change_tags(scene, copy))], timeout=5)
+        with scene.run.harm("crash", supervisors := pool.processes("supervisor")):
+            for each in supervisors:
+                each.lose_disk()
+
+    return SYSTEM_NAME, change
+
+
 MISSED = {
     "missed job": _end_of_a_job,
     "missed backfill": _end_of_a_backfill,
     "missed time to live": _end_of_time_to_live,
     "missed undeletion": _end_of_a_kept_table,
+    "missed tags": _tags_of_a_stalled_table,
 }
