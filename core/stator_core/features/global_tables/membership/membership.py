@@ -167,7 +167,8 @@ def _parted(table: Table, before: Agreement, after: Agreement, now: float, why: 
     table = time_to_live.without_outdated(table, after, now)
     if table.replication and table.replication.is_closed:
         table = announced(table)
-    return table.changed(replication=None, parted=table.parted and why)
+    # Only a table that has had a peer is ALONE. Any other keeps the reason of its earlier parting.
+    return table.changed(replication=None, parted=why if table.parted == ALONE else table.parted)
 
 
 def replica_status(agreement: Agreement, member: Member) -> str:

@@ -55,6 +55,15 @@ def diverged(region: str, parted: str, mark: str) -> Problem:
     return Problem("Diverged", f"{said}, and would bring deleted items back. {known}{_CHOOSE}")
 
 
+def may_be_outdated(region: str, silent: str) -> Problem:
+    """Explain why a former replica does not fill a new Region."""
+    return Problem(
+        "Diverged",
+        f"The table in {region} was a replica before, and {silent} may have later writes. It fills "
+        f"no other Region until {silent} takes part or is given up",
+    )
+
+
 def refused(region: str, why: str) -> Problem:
     return Problem("ReplicaRefused", f"{region} has refused the new replica: {why}")
 

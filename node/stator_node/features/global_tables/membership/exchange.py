@@ -66,7 +66,7 @@ class Exchange:
                 logger.warning("no contact with Region %s: %s", region, error)
             contact.trouble = Problem(reason, str(error))
             for name in names:
-                self._specs.seen(name, region, None, {})
+                self._specs.seen(name, region, None, {}, wants=False)
         else:
             if contact.trouble is not None:
                 logger.info("Region %s answers again", region)
@@ -121,7 +121,7 @@ class Exchange:
             found = await joining.find_items(context, wanted)
             for name in names:
                 there = joining.read_summary(answer["looks"][name])
-                self._specs.seen(name, region, there if name in wanted else None, found)
+                self._specs.seen(name, region, there, found, wants=name in wanted)
         except UNREADABLE:
             logger.debug("the answer of %s cannot be read", region, exc_info=True)
             raise bad_answer(region) from None

@@ -70,30 +70,35 @@ class GlobalTableSpecs:
     def trouble(self, name: str, region: str) -> Problem | None:
         return self._specs[name].problems.get(region)
 
-    def seen(self, name: str, region: str, there: TableSummary | None, found: HasItems) -> None:
+    def seen(
+        self, name: str, region: str, there: TableSummary | None, found: HasItems, *, wants: bool
+    ) -> None:
         """Note what a Region has said of its table, and invite it if it can join.
 
-        `there` is None if it is unavailable, or has no table that wants this Region.
+        `there` is None if it is unavailable or has no table. `wants` says that its spec names this
+        Region.
         """
         if region not in self.missing(name):
             return
         spec = self._specs[name]
-        spec.looks[region] = there
+        # A table that has, or has outlived, other replicas goes first even before its spec arrives.
+        is_survivor = there is not None and (bool(there.members) or there.parted == ALONE)
+        spec.looks[region] = there if wants or is_survivor else None
+        if there is None or not wants:
+            message = f"No GlobalTable of this table in {region} names {self._context.region} yet"
+            spec.problems[region] = Problem("NotWanted", message)
+            return
         try:
-            spec.problems[region] = self._approach(self._context.tables[name], spec, region, found)
+            table = self._context.tables[name]
+            spec.problems[region] = self._approach(table, spec, region, there, found)
         except DynamoDBError as error:
             spec.problems[region] = Problem("Refused", str(error))
-        # A table that is refused for its items must not go on to invite a third Region.
-        if (problem := spec.problems[region]) and problem.reason != advice.HAS_ITEMS:
-            spec.looks[region] = None
 
     def _approach(
-        self, table: Table, spec: GlobalTableSpec, region: str, found: HasItems
+        self, table: Table, spec: GlobalTableSpec, region: str, there: TableSummary, found: HasItems
     ) -> Problem | None:
         context, own = self._context, self._context.region
-        here, there = joining.summary_with_items(table, found), spec.looks[region]
-        if there is None:
-            return Problem("NotWanted", f"No GlobalTable of this table in {region} names {own} yet")
+        here = joining.summary_with_items(table, found)
         if own in there.members and there.members[own] != table.table_id:
             return Problem(
                 "RegionNameInUse",
@@ -106,6 +111,9 @@ class GlobalTableSpecs:
             return _obstacle(spec, there, here, own)
         if problem := _obstacle(spec, here, there, region):
             return problem
+        silent = [name for name in spec.regions if spec.looks.get(name) is None]
+        if silent and not here.members and here.parted not in ("", ALONE):
+            return advice.may_be_outdated(own, silent[0])
         # Only the first of all invites, lest two global tables arise.
         is_first = len(spec.looks) == len(spec.regions) and all(
             _goes_first(own, here, name, look) for name, look in spec.looks.items() if look

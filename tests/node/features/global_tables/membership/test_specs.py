@@ -2,7 +2,9 @@
 
 import asyncio
 
-from support.global_tables.virtual_regions import in_regions, together, until, want, wanting
+import pytest
+
+from support.global_tables.virtual_regions import in_regions, linked, together, until, want, wanting
 from support.storage.slow_disk import SlowDisk
 from support.table_bodies import attributes
 
@@ -73,3 +75,71 @@ async def test_of_two_that_parted_the_one_that_left_is_to_begin_anew(west, east)
     for each in (west, east):
         (other,) = want(each, west, east)["Regions"]
         assert other["Trouble"]["Message"].startswith("The table in east was a replica before")
+
+
+async def parted(survivor, other):
+    """Give the other Region up. It keeps `a`, and the survivor has `b` instead."""
+    await linked(survivor, other)
+    await survivor.steer("GIVE_UP", other.name)
+    await together(other)
+    await survivor.delete("a")
+    await survivor.put("b")
+
+
+@pytest.mark.parametrize("survivor", ["wants it", "does not want it yet", "is cut off"])
+@in_regions
+async def test_a_former_replica_does_not_fill_a_third_region(survivor, west, east, south):
+    await parted(west, east)
+    west.cut = {"south", "east"} if survivor == "is cut off" else {"south"}
+    await south.create()
+    for each in (east, south, west)[: 3 if survivor == "wants it" else 2]:
+        want(each, west, east, south)
+    await asyncio.sleep(3)
+    assert south.table.replication is None
+    if survivor == "is cut off":
+        assert (await east.problems())["south"] == "Diverged"
+    west.cut = set()
+    await wanting(west, east, south)
+    await together(west, south)
+    assert (await south.held(), east.table.parted) == ("b", "GivenUp")
+
+
+@in_regions
+async def test_a_former_replica_fills_a_new_region_once_the_silent_one_is_given_up(
+    west, east, south
+):
+    await parted(west, east)
+    west.cut = {"south", "east"}
+    await wanting(east, south, GivenUp=["west"])
+    await together(east, south)
+    assert await south.held() == "a"
+
+
+@pytest.mark.parametrize("is_given_up", [False, True])
+@in_regions
+async def test_two_replaced_regions_wait_for_the_survivor(is_given_up, west, east, south):
+    await linked(west, east, south)
+    for each in (east, south):
+        await each.crash(put_back=SlowDisk())
+        await each.create()
+    if is_given_up:
+        want(west, west, GivenUp=["east", "south"])
+    else:
+        want(west, west, east, south)
+    for each in (east, south):
+        want(each, west, east, south)
+    await asyncio.sleep(3)
+    assert (east.table.replication, south.table.replication) == (None, None)
+    want(west, west, GivenUp=["east", "south"])
+    await wanting(west, east, south)
+    await together(west, east, south)
+    assert await south.held() == "a"
+
+
+@in_regions
+async def test_a_failed_invitation_does_not_make_a_former_replica_the_survivor(west, east, south):
+    await parted(west, east)
+    await east.change("Create", "south")
+    east.cut = {"south"}
+    await east.steer("GIVE_UP", "south")
+    assert (east.table.replication, await east.problems()) == (None, {"east": "GivenUp"})
