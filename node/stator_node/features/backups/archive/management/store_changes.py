@@ -4,6 +4,7 @@ People copy the objects while the cluster runs, and its processes then change st
 the new store may lack segments and slices, although their writers have moved their cursors past
 them. Nothing else would notice that before a restore. Invariant: a store is recorded as the only
 one after each fed timeline and each backup has been found whole in it, or has been given up.
+Until then the record has several, so that a return to the old store is checked too.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import logging
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 
+from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
@@ -21,6 +23,7 @@ from stator_node.features.backups.archive.management.timeline_maintenance import
     TimelineContext,
     TimelineMaintenance,
 )
+from stator_node.features.backups.archive.reading.listing import numbers_under
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.pending import Tasks
 
@@ -55,6 +58,8 @@ class StoreChanges:
             return
         if len(stores) > 1 or not record.stores:
             record.save_stores(stores)
+        elif len(record.stores) == 1 and stores != record.stores:
+            record.save_stores(sorted(record.stores + stores))
         self._followed = stores
         self.tasks.cancel()
         with problems.noted(WORK):
@@ -88,7 +93,7 @@ class StoreChanges:
             problems.forget(work)
 
     async def _check(self, work: TimelineMaintenance) -> None:
-        """Mark a fed timeline as broken, unless the store can restore its present."""
+        """Mark a fed timeline as broken, unless the store can restore all of its window."""
         shared = self._shared
 
         async def is_fed_until(is_so: Callable[[], bool]) -> bool:
@@ -103,17 +108,34 @@ class StoreChanges:
             stamp, _ = await shared.partitions.checkpoint(table, work.kept.based)
             work.ask_for_segments(stamp)
             if await is_fed_until(lambda: work.watermark >= stamp):
-                await self._check_moment(Moment(work.name, stamp))
+                await self._check_window(work.name, stamp)
 
-    async def _check_moment(self, moment: Moment) -> None:
-        shared = self._shared
+    async def _check_window(self, timeline: str, present: int) -> None:
+        """Check both ends of the window, and the last moment that each older base serves."""
+        shared, record = self._shared, self._shared.record
+
+        def counts(stamp: int) -> bool:
+            """The window moves on during a check, and the objects that it leaves are removed."""
+            if (kept := record.timelines.get(timeline)) is None or kept.is_broken:
+                return False
+            return stamp == present or (kept.days > 0 and kept.earliest <= stamp < present)
+
+        earliest = record.timelines[timeline].earliest
+        bases = await numbers_under(shared.archive, objects.bases_of(timeline))
+        stamps = sorted({present, earliest, *(ended - 1 for _, ended in bases)}, reverse=True)
+        for stamp in filter(counts, stamps):
+            if (gap := await self._gap_at(Moment(timeline, stamp))) and counts(stamp):
+                logger.warning("the new store lacks a part of the archive: %s", gap)
+                record.change_timeline(timeline, is_broken=True)
+                shared.news.set()
+
+    async def _gap_at(self, moment: Moment) -> str | None:
+        """Return what the store lacks of a moment, or None."""
         try:
-            async with shared.tidying:
-                await Reader(shared.archive, by_watermarks=False).check_complete(moment)
+            async with self._shared.tidying:
+                await Reader(self._shared.archive, by_watermarks=False).check_complete(moment)
         except NotRestorable as error:
             if isinstance(error.__cause__, KeyMissing):  # A key proves nothing about the objects.
                 raise error.__cause__ from None
-            if moment.timeline in shared.record.timelines:
-                logger.warning("the new store lacks a part of the archive: %s", error)
-                shared.record.change_timeline(moment.timeline, is_broken=True)
-                shared.news.set()
+            return str(error)
+        return None

@@ -28,11 +28,11 @@ def copy_of_the_store(pool):
     return copy
 
 
-async def restart_with(store, *processes):
+async def restart_with(store, *processes, url="s3://new"):
     """Restart the processes one by one, as the operator does after a change of `url`."""
     for each in processes:
         stand_ins = each._stand_ins() | {OpenStore: lambda _: store}
-        flags = each.region.flags_of(each) | {"archive": "s3://new"}
+        flags = each.region.flags_of(each) | {"archive": url}
         each._stand_ins = stand_ins.copy
         with each.down(), pytest.MonkeyPatch.context() as patch:
             patch.setattr(each.region, "flags_of", lambda _, flags=flags: flags)
@@ -104,6 +104,53 @@ def test_a_base_counts_only_with_all_its_slices(follow):  # noqa: F811
         assert await write_and_check(pool, store, len(KEYS)) == [backup["BackupArn"]]
         await restart_with(store, *pool.region.processes())
         assert await write_and_check(pool, store, len(KEYS)) == [backup["BackupArn"]]
+
+    follow(story, 1)
+
+
+@pytest.mark.long
+def test_a_return_to_the_old_store_before_the_check_has_ended_is_checked_too(follow):  # noqa: F811
+    async def list_slices_slowly(verb, name):
+        await asyncio.sleep(20 if verb == "list" and "/slices/" in name else 0)
+
+    async def story(pool):
+        await begin(pool)
+        old, new = copy_of_the_store(pool), copy_of_the_store(pool)
+        await restart_with(old, *pool.region.processes(), url="s3://old")
+        await asyncio.sleep(2)
+        new.archive.objects |= old.archive.objects
+        new.archive.before = list_slices_slowly
+        await restart_with(new, *pool.region.processes())
+        await pool.ask("PutItem", "Music", Item=item_of("between"))
+        await asyncio.sleep(2)
+        await restart_with(old, *pool.region.processes(), url="s3://old")
+
+        assert await write_and_check(pool, old, len(KEYS) + 1) == []
+
+    follow(story, 1)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("lost", [None, "/changes/", "/slices/", "/bases/"])
+def test_the_window_stays_only_if_it_is_whole_before_its_newest_base_too(follow, lost):  # noqa: F811
+    async def story(pool):
+        await begin(pool)
+        earliest, _ = await window(pool)
+        names = pool.region.outside.store.archive.objects
+        for key in KEYS:
+            await pool.ask("PutItem", "Music", Item=item_of(key) | {"v": {"S": "new" * 99}})
+        await pool.back_up()
+        for node in pool.world.nodes.values():
+            node.clock.jump(5 * 86_400)
+        while sum("/bases/" in each for each in names) < 2:
+            await pool.client.wait("there is no second base")
+        store = copy_of_the_store(pool)
+        if lost:
+            del store.archive.objects[min(each for each in names if lost in each)]
+        await restart_with(store, *pool.region.processes())
+
+        await write_and_check(pool, store, len(KEYS))
+        assert ((await window(pool))[0] == earliest) == (lost is None)
 
     follow(story, 1)
 
