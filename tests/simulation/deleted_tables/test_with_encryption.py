@@ -7,7 +7,7 @@ import pytest
 from simulation.deleted_tables.keeping_pool import follow, in_both
 from simulation.product.client import Refused
 from simulation.product.outside import TABLE_KEY
-from simulation.quorum_recovery.recovery_world import INDEX
+from simulation.quorum_recovery.recovery_world import INDEX, item_of
 from simulation.quorum_recovery.test_reconciliation import INDEXED, KEYS
 
 pytestmark = pytest.mark.long
@@ -67,5 +67,34 @@ def test_a_purge_removes_the_data_keys_without_the_key(tmp_path, nodes):
 
         while left := data_keys(pool) - before:
             await pool.client.wait(f"the data keys {left} are left")
+
+    follow(story, tmp_path, nodes, features=("encryption",))
+
+
+@pytest.mark.parametrize("nodes, store_seconds", [(1, 0), (1, 0.5), (3, 0.5)])
+def test_a_deletion_just_after_a_start_without_the_key_leaves_all_that_was_archived(
+    tmp_path, nodes, store_seconds
+):
+    async def story(pool):
+        await pool.create(**OWN)
+        on = {"PointInTimeRecoveryEnabled": True}
+        await pool.ask("UpdateContinuousBackups", "Music", PointInTimeRecoverySpecification=on)
+        await pool.until("LatestRestorable", "DescribeContinuousBackups", "Music")
+        await pool.ask("PutItem", "Music", Item=item_of("later"))
+        await asyncio.sleep(6)
+        key_file(pool).unlink()
+        archive = pool.region.outside.store.archive
+        usual, archive.after = archive.after, lambda *_: asyncio.sleep(store_seconds)
+        for each in pool.storing:
+            each.crash()
+
+        await pool.delete()
+
+        archive.after = usual
+        (last,) = (await pool.ask("ListBackups", BackupType="SYSTEM"))["BackupSummaries"]
+        source = {"BackupArn": last["BackupArn"], "SSESpecificationOverride": {"Enabled": False}}
+        await pool.ask("RestoreTableFromBackup", TargetTableName="Copy", **source)
+        await pool.active("Copy")
+        assert await pool.keys("Copy") == [*KEYS, "later"]
 
     follow(story, tmp_path, nodes, features=("encryption",))

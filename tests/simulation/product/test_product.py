@@ -62,6 +62,14 @@ def test_a_replica_keeps_every_promise_through_a_start_without_its_regions():
 
 
 @pytest.mark.long
+def test_a_table_that_is_deleted_after_its_key_leaves_a_system_backup():
+    outcome = simulate(Plan(1, (1,), ("encryption", "recovery"), {}, (Step("destroy_key", 7299),)))
+
+    assert outcome.failure == ""
+    assert outcome.counts["keyless table backed up"] == 1
+
+
+@pytest.mark.long
 def test_a_table_whose_key_is_destroyed_gets_no_replica_and_no_recovery():
     outcome = simulate(Plan(1, (1, 1), ("encryption",), {}, (Step("destroy_key", 7299),)))
 

@@ -165,7 +165,12 @@ async def destroy_key(scene):
     region, key = scene.region(), f"doomed{next(scene.run.numbers)}"
     region.outside.make_key(key)
     copy, is_table_first = await _create_under(scene, region, key), scene.maybe(0.7)
-    holders = region.processes("node", "local")
+    holders, began = region.processes("node", "local"), scene.run.now
+    is_archived = "recovery" in scene.run.plan.features and "LatestRestorable" in str(
+        await copy.call("DescribeContinuousBackups")
+    )
+    if is_archived:  # No segment has this change, so a last backup would have to read the feed.
+        await copy.call("PutItem", Item=copy.table.schema.key("cold1"))
     with contextlib.ExitStack() as stack:
         if len(holders) > 1 and not region.has_lost_a_copy and scene.maybe(0.3):
             absent = scene.one_of(holders)  # It misses the deletion.
@@ -188,3 +193,15 @@ async def destroy_key(scene):
             await _ask_for_copies(scene.run, copy)
         scene.run.allow_time()
         await delete(copy)
+        if is_archived:
+            await _check_last_backup(scene.run, copy, began)
+
+
+async def _check_last_backup(run, copy, began):
+    """A table that had a restorable time leaves a SYSTEM backup, also without its key."""
+    asked = {"TableName": copy.table.name, "BackupType": "SYSTEM"}
+    listed = await run.client.call(copy.region, "ListBackups", **asked)
+    if run.is_calm_since(began, but=("destroy_key",)):
+        run.counts["keyless table backed up"] += 1
+        if not listed["BackupSummaries"]:
+            raise PromiseBroken(f"a table without its key leaves no SYSTEM backup: {copy}")

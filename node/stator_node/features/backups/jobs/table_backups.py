@@ -9,10 +9,11 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 
 from stator_core.errors import BackupInUseException, DynamoDBError
+from stator_core.features.backups.archive.timelines import Moment, Timeline
 from stator_core.features.backups.evidence import (
     PointEvidence,
     backup_deletion_requested,
@@ -26,6 +27,7 @@ from stator_core.json_types import Members
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.table import Table
 from stator_node import machine
+from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.tables.missing_keys import unless_locked
 from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.jobs import ARCHIVE_WAIT_SECONDS_MAX, OVERDUE
@@ -89,21 +91,40 @@ class TableBackups:
         self._archive_manager.keep_access(table)
         is_locked = partial(self._context.catalog.missing_keys.is_locked, table)
         loss = f"table {table.name} leaves only what the archive has already"
-        if not await unless_locked(self._archive_all(table), is_locked, loss):
-            self._keep_archived_state(table)
+        while not await unless_locked(self._archive_all(table), is_locked, loss):
+            try:
+                await self._keep_archived_state(table)
+                return
+            except (DynamoDBError, StoreFailed) as error:
+                logger.warning("table %s waits for its last backup: %s", table.name, error)
 
-    def _keep_archived_state(self, table: Table) -> None:
-        """Make the latest restorable time the SYSTEM backup, since the table cannot be read."""
+    async def _keep_archived_state(self, table: Table) -> None:
+        """Make the last archived state the SYSTEM backup, since the table cannot be read."""
         manager = self._archive_manager
-        if last := self._last_backup(table):
+        moment = await self._last_archived(table)
+        # Without a window, an earlier process may have made that backup and ended the timeline.
+        if manager.window(table) and (last := self._last_backup(table)):
             self._drop_unfinished(last, "its table's key is gone")
-        if (window := manager.stored_window(table)) and self._last_backup(table) is None:
+        if moment and manager.window(table) and self._last_backup(table) is None:
             statistics, now = self._context.life.statistics(table), self._context.clock.now()
             described = backup.described_at_deletion(table, statistics, now)
             name = backup.pin_name(described["BackupDetails"]["BackupArn"])
-            moment = recovery.moment_in(window, None, table.name)
             manager.retain(name, table, moment, {"backup": described, "token": None})
         manager.end_timelines(table)
+
+    async def _last_archived(self, table: Table) -> Moment | None:
+        """Return the last moment of a table that the store has. Raises StoreFailed.
+
+        The store is read, because the manager knows only the time that a client last asked for, and
+        none just after a start.
+        """
+        manager, found = self._archive_manager, None
+        if window := manager.window(table):
+            with suppress(NotRestorable):
+                timeline = Timeline(window.timeline, table, 0, window.days)
+                found = await self._context.reader.window(timeline)
+        found = found or manager.stored_window(table)
+        return Moment(found.timeline, found.latest) if found else None
 
     async def _archive_all(self, table: Table) -> None:
         while True:
