@@ -11,7 +11,7 @@ from simulation.promise import PromiseBroken
 from simulation.regions.region_clients import TABLE
 from stator_core.model.tables.replication import region_number
 from stator_node.interfaces import FAMILIES
-from support.table_bodies import attributes, index, new_index
+from support.table_bodies import attributes, create_body, index, new_index
 
 # Clocks jump in `jump` alone, where the clients' history hears of it.
 FAULTS = {kind: weight for kind, weight in EVERYTHING.items() if kind != "clock jump"}
@@ -233,6 +233,29 @@ def given_up(run):
     asked = run.world.random.choice(run.members)
     run.ask(asked, "StatorUpdateReplication", Action="GIVE_UP", RegionName=lost.name)
     run.pass_time(0.5)
+
+
+def wanted_again(run):
+    """GlobalTables name a Region that was given up, and a new one. The survivor's comes last."""
+    survivor, former, new = run.world.random.sample(run.regions, 3)
+    link(run, [survivor, former])
+    run.pass_time(0.5)
+    run.clients.is_open = False
+    run.need(run.why_not_calm)
+    run.ask(survivor, "StatorUpdateReplication", Action="GIVE_UP", RegionName=former.name)
+    run.need(lambda: "it is a replica" * bool(former.catalog.tables[TABLE].replication))
+    run.result(survivor, run.clients.write(survivor, "PutItem", "later"))
+    ends = {"Enabled": True, "AttributeName": "ends"}
+    run.ask(new, "CreateTable", **create_body(StreamSpecification=run.stream))
+    run.ask(new, "UpdateTimeToLive", TableName=TABLE, TimeToLiveSpecification=ends)
+
+    async def want(region):
+        region.want({"TableName": TABLE, "Regions": [{"Name": it.name} for it in run.regions]})
+
+    for region in (former, new, survivor):
+        run.result(region, want(region))
+        run.pass_time(2.0)
+    run.members = [survivor, new]
 
 
 def removed(run):

@@ -93,6 +93,7 @@ class Region:
         life = TableLifecycle(catalog, work, clock, delay_seconds=0.0, account=ACCOUNT)
         context = RegionsContext(self.name, self._endpoints, catalog, life, items, calls.ask, clock)
         tables = GlobalTables(context)
+        self.want = tables.want
         self.start(RegionServer(self.name, items.arrivals.take, tables.receive).start("", PORT))
         life.resume()
         self.start(tables.run())

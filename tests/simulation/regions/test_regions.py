@@ -103,6 +103,12 @@ def test_a_repair_round_that_could_not_be_saved_is_begun_later():
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("seed", range(3))
+def test_the_survivor_fills_a_new_region_whichever_object_is_applied_first(seed):
+    region_run.run(seed, plots.wanted_again, (1, 1, 1))
+
+
+@pytest.mark.long
 def test_seed_37_holds_however_few_seeds_are_asked_for(clean_run):
     assert clean_run(region_run, 37).operations["PutItem"]
 
