@@ -120,12 +120,19 @@ class OperatorTriggers:
         # First, or the records of an earlier object of this name could reach this one's target.
         while (old := self._mapping_of(owner)) and self._is_over(old, members, target):
             await self._service.delete(old.uuid)
-        self._functions.bind(on_failure_name(owner), on_failure)
-        self._functions.bind(owner, target)
         if old is None:
+            self._bind(owner, target, on_failure)
             new = self._created(owner, members, target)
         else:
-            new = mappings.updated(old, members["mapping"], self._clock.now())
+            try:
+                new = mappings.updated(old, members["mapping"], self._clock.now())
+            except DynamoDBError:
+                # The old filter stays, so a new target must wait. The old one may be withdrawn.
+                bound = self._functions.get(owner)
+                is_same = target and bound and target.url == bound.url
+                self._bind(owner, target if is_same else None, on_failure)
+                raise
+            self._bind(owner, target, on_failure)
             uuid_of = partial(_uuid_of, members["uid"], place=mappings.place_of(old))
             new = self._service.successor(new, uuid_of) or new
         new = mappings.limited(new, members.get("limit"))
@@ -134,6 +141,10 @@ class OperatorTriggers:
             await self._service.save(new, replacing=replaced)
         self._streamed(members)  # Without a stream, the last records are still sent.
         return new
+
+    def _bind(self, owner: str, target: Target | None, on_failure: Target | None) -> None:
+        self._functions.bind(on_failure_name(owner), on_failure)
+        self._functions.bind(owner, target)
 
     def _created(self, owner: str, members: Members, target: Target | None) -> Trigger:
         table = self._streamed(members)

@@ -261,3 +261,38 @@ async def test_an_item_that_changed_between_two_streams_gets_a_later_version_in_
     await music.has_taken(1, 2)
     first, second = (int(each["dynamodb"]["SequenceNumber"]) for each in music.function.taken)
     assert first < second
+
+
+def filtered(pattern):
+    return SPEC["mapping"] | {"FilterCriteria": {"Filters": [{"Pattern": pattern}]}}
+
+
+@in_one_process
+async def test_a_new_target_gets_nothing_until_the_filter_that_came_with_it_is_valid(music):
+    other = TARGET | {"url": "http://other"}
+    await put(music)
+    with pytest.raises(Refused, match="Invalid filter"):
+        await put(music, target=other, mapping=filtered("{"))
+    await music.put(1, 2)
+    await asyncio.sleep(3)
+    assert not music.function.taken
+
+    await put(music, target=other, mapping=filtered('{"dynamodb.NewImage.n.N": ["2"]}'))
+
+    await music.has_taken(2)
+
+
+@in_one_process
+async def test_an_invalid_filter_leaves_the_target_going_but_keeps_none_that_is_withdrawn(music):
+    renewed = TARGET | {"headers": {"Authorization": "new"}}
+    await put(music)
+    with pytest.raises(Refused, match="Invalid filter"):
+        await put(music, target=renewed, mapping=filtered("{"))
+    await music.put(1)
+    await music.has_taken(1)
+    assert music.kept.functions["shop/a"].headers == renewed["headers"]
+
+    with pytest.raises(Refused, match="Invalid filter"):
+        await put(music, target=url("wrong://"), mapping=filtered("{"))
+
+    assert "shop/a" not in music.kept.functions
