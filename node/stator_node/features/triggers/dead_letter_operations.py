@@ -70,7 +70,7 @@ class DeadLetterOperations:
         letters, marker = await self._read(trigger, body, trigger.settings.batch_size)
         count = len(letters)
         if definition.target.is_index:
-            letters = await self._drop_outdated(trigger.table_name, letters)
+            letters = await self._drop_outdated(trigger, letters)
         outdated = count - len(letters)  # They count as delivered, as those that an index ignores.
         if not letters:
             return {"Delivered": outdated} | _next(marker)
@@ -91,19 +91,29 @@ class DeadLetterOperations:
             return answer | {"Problem": f"Delivered dead letters were not deleted: {error}"}
         return answer | (_next(marker) if outcome.problem is None else {"Problem": outcome.problem})
 
-    async def _drop_outdated(self, source: str, letters: list[Letter]) -> list[Letter]:
+    async def _drop_outdated(self, trigger: Trigger, letters: list[Letter]) -> list[Letter]:
         """Delete the letters whose items have changed since, and return the others.
 
-        A search index may have forgotten that their items were deleted.
+        A search index may have forgotten that their items were deleted. Raises DynamoDBError.
         """
-        tables = self._kept.dead_letters
+        tables, source = self._kept.dead_letters, trigger.table_name
         current: list[Letter] = []
         outdated: list[Letter] = []
         for each in letters:
-            item = await tables.item_of(source, each)
+            try:
+                item = await tables.item_of(source, each)
+            finally:  # After the read, because that goes to whichever table has the name.
+                self._check_table(trigger)
             (current if is_current(each.record, item) else outdated).append(each)
         await tables.delete(source, outdated)
         return current
+
+    def _check_table(self, trigger: Trigger) -> None:
+        if self._kept.service.table_of(trigger) is None:
+            raise ValidationException(
+                f"Table {trigger.table_name} was deleted, so nothing shows which of these records "
+                "are outdated. They stay: see `stator triggers dead-letters`"
+            )
 
     async def _read(self, trigger: Trigger, body: Json, limit: int) -> tuple[list[Letter], str]:
         """Read a page of letters, but none from a table of that name that somebody else made."""

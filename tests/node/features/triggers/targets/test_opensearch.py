@@ -131,6 +131,23 @@ async def test_a_redrive_drops_the_letters_of_items_that_have_changed_or_gone(mu
     assert (answer, await music.letters()) == ({"Delivered": 3}, ([], ""))
 
 
+@in_one_process
+async def test_a_redrive_does_not_compare_letters_with_a_later_table_of_the_same_name(music):
+    bind_index(music)
+    music.function.handler = lambda _: Outcome(1, refused=((0, "no"),))
+    await music.add()
+    await music.put(1)
+    await music.until(lambda: music.status.counts[DEAD_LETTERS] == 1)
+    await music.call("DeleteTable", TableName="Music")
+    await music.until(lambda: "Music" not in music.process.catalog.tables)
+    await music.make_music()
+
+    with pytest.raises(DynamoDBError, match="Music was deleted"):
+        await music.ask("StatorRedriveDeadLetters", UUID=music.trigger.uuid)
+
+    assert [len((await music.letters())[0]), len(music.function.events)] == [1, 1]
+
+
 class Index:
     """It takes one record at a time. `mappings` None: it is absent."""
 
