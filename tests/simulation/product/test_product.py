@@ -85,6 +85,13 @@ def test_a_trigger_gets_all_records_although_its_groups_were_changed_back_during
 
 
 @pytest.mark.long
+def test_a_trigger_gets_all_existing_items_although_a_split_follows_its_streams_end():
+    outcome = simulate(Plan(1, (3,), (), {}, (Step("split_after_a_streams_end", 1),)))
+
+    assert outcome.failure == ""
+
+
+@pytest.mark.long
 def test_a_window_that_has_begun_to_move_is_exact_in_its_oldest_second():
     outcome = simulate(Plan(1, (1,), (), {}, (Step("switch_recovery", 1),)))
 

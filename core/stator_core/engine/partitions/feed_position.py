@@ -7,6 +7,7 @@ monotonic clock, so a wall clock that jumps changes nothing here.
 from __future__ import annotations
 
 import math
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -14,6 +15,7 @@ from stator_core.clock import milliseconds_of
 from stator_core.engine.partitions.state import FeedCursor
 from stator_core.model.feeds.stream import STAMPS
 from stator_core.model.feeds.stream_shards import Shards, partition_of
+from stator_core.model.tables.table import Table
 
 # A consumer that had read everything so recently is current. The archive reads every two seconds.
 CURRENT_SECONDS: Final = 3.0
@@ -89,6 +91,26 @@ def split_ahead(shards: Shards, label: str | None, partition_id: int, cursor: in
         return None
     parent_id = partition_of(first.parent_id)
     return None if parent_id == partition_id else Split(parent_id, first.start)
+
+
+def streams_awaiting_items(table: Table, cursors: Iterable[FeedCursor]) -> set[str | None]:
+    """Return the labels of the streams whose triggers have existing items left to send."""
+    filling = [each.name for each in cursors if each.filled is not None]
+    return {
+        trigger.stream_label
+        for trigger in table.triggers
+        if any(name.startswith(trigger.consumer_prefix) for name in filling)
+    }
+
+
+def owes_items_of_ended_stream(table: Table, cursors: Iterable[FeedCursor]) -> bool:
+    """Return whether a partition must not split, because its child would skip existing items.
+
+    The child gets no shard of an ended stream. Without one it can neither make that stream's
+    records, nor wait for its parent's older changes.
+    """
+    current = table.latest_stream_label if table.stream_view is not None else None
+    return any(label != current for label in streams_awaiting_items(table, cursors))
 
 
 def last_shard_end(shards: Shards, until: int = STAMPS) -> int:

@@ -32,6 +32,9 @@ Pair = tuple[Partition, Partition]
 # rate itself, so its partition would never quite reach that.
 THROTTLED_HEAT: Final = 0.9
 HOT_KEY_HEAT: Final = 0.75  # A pod's one core serves little more than one partition's split rate.
+OWES_ITEMS: Final = (
+    "a trigger of an ended stream has existing items left to send: let it finish, or delete it"
+)
 
 
 def hot_halves(partitions: list[Partition], view: ClusterView) -> list[Partition]:
@@ -128,6 +131,8 @@ class SplitRules:
             return f"should be split, but its table has {known} partitions, the most there may be"
         if not self.view.has_good_majority(partition):
             return "should be split, but too few members have caught up"
+        if partition.leader is not None and partition.leader.owes_items:
+            return f"should be split, but {OWES_ITEMS}"
         return ""
 
 

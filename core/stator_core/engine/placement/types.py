@@ -118,6 +118,7 @@ class ReplicaReport:
     traffic_cut: Bound | None = field(default=None, repr=False)
     hot_hash: int | None = None
     has_one_hash: bool = False
+    owes_items: bool = False  # to a trigger whose stream has ended
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,6 +15,7 @@ from stator_core import problems as reported_problems
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor
+from stator_core.engine.partitions.feed_position import owes_items_of_ended_stream
 from stator_core.engine.partitions.map import PartitionMap
 from stator_core.engine.partitions.merge_steps import ReplicaSeen
 from stator_core.engine.placement.types import Receiving, ReplicaReport
@@ -77,6 +78,9 @@ class ReportedReplica:
             traffic_cut=_bound(said.get("traffic_cut")),
             hot_hash=_place(said.get("hot_hash")),
             has_one_hash=said.get("has_one_hash", False),
+            owes_items=owes_items_of_ended_stream(
+                self.table, map(partition_state.cursor_of, said.get("followers", ()))
+            ),
         )
 
     @cached_property

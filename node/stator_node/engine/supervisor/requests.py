@@ -20,6 +20,7 @@ from stator_core.engine.partitions.descriptor import (
     ChangeRefused,
     PartitionDescriptor,
 )
+from stator_core.engine.placement.splits import OWES_ITEMS
 from stator_core.engine.placement.types import (
     MergePartitions,
     NodeState,
@@ -318,6 +319,9 @@ class SupervisorRequests:
 
         if not await self._done_in_time(action, is_done):
             self._same_range(partition)
+            for each in self._view.leaders_of(partition.table_identifier):
+                if each.descriptor == partition and each.planned_by.owes_items:
+                    raise NotPossible(f"partition {partition.partition_id} waits: {OWES_ITEMS}")
             raise NotPossible(f"partition {partition.partition_id} has no leader that can split it")
         return {
             "partition_id": partition.partition_id,

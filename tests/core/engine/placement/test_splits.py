@@ -88,6 +88,17 @@ def test_a_range_of_one_hash_cannot_be_cut() -> None:
     assert [r.text for r in reasons] == ["too big, but no hash cuts it in halves"]
 
 
+def test_a_split_waits_for_the_existing_items_of_an_ended_stream() -> None:
+    world, group = one_partition()
+    group.size_bytes = 20 * GIB
+    seen = world.observation()
+    owing = replace(seen, replicas=tuple(replace(r, owes_items=True) for r in seen.replicas))
+
+    assert plan(world.specification(), seen, world.now)
+    assert plan(world.specification(), owing, world.now) == ()
+    assert "existing items" in explain(world.specification(), owing, world.now)[0].text
+
+
 def test_a_pinned_table_is_not_split() -> None:
     world, group = one_partition(pinned=True)
     group.size_bytes = 20 * GIB

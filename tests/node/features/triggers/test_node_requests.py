@@ -1,6 +1,7 @@
 """Triggers on three nodes, through splits, lost zones and another supervisor, in virtual time."""
 
 import asyncio
+import contextlib
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -151,3 +152,34 @@ async def test_a_target_that_a_release_does_not_know_waits_there_and_others_go_o
     await music.change(settings=replace(music.trigger.settings, batch_size=9))  # It is told anew.
     await music.has_taken(1, 1)
     assert not music.status.counts["Errors"]
+
+
+async def split_amid_items(music, *, is_ended):
+    await write_all(music, 1)
+    music.function.handler = lambda _: AWAY
+    await music.map(StartingPosition="EXISTING_ITEMS", BatchSize=1)
+    if is_ended:
+        off = {"StreamEnabled": False}
+        await music.call("UpdateTable", TableName="Music", StreamSpecification=off)
+        await music.until(lambda: music.table.status == "ACTIVE")
+    with contextlib.suppress(TimeoutError):  # The split may be refused.
+        await split(music, 1, HASH_SPACE // 2, 101)
+    was_split = music.process.has_leader(101)
+
+    music.function.handler = lambda _: None
+    await music.until(lambda: not music.status.progress.sends_items)
+    await asyncio.sleep(5)
+
+    assert by_item(music) == [[1]] * len(KEYS)
+    return was_split
+
+
+@in_a_cluster
+async def test_both_halves_of_a_split_send_their_existing_items(music):
+    assert await split_amid_items(music, is_ended=False)
+
+
+@in_a_cluster
+async def test_a_split_waits_until_the_existing_items_of_an_ended_stream_are_sent(music):
+    assert not await split_amid_items(music, is_ended=True)
+    await split(music, 1, HASH_SPACE // 2, 101)

@@ -153,6 +153,7 @@ async def streams_are_equal(run, copy, items):
             writes = _own_writes(copy, key)
             if wrong := fault_of_changes(changes, writes, stream.period, values.get(key, "")):
                 raise NotYet(f"a stream {wrong}: {key} of {copy}, {stream}: {changes} for {writes}")
+        ended = stream.period.ended
         for trigger in stream.triggers:
             delivered = by_key(copy.region.outside.records[trigger.uuid])
             for key in table.keys:
@@ -165,10 +166,20 @@ async def streams_are_equal(run, copy, items):
                 is_whole = stream.period.ended == math.inf and not stream.is_rewound
                 if trigger.position == "EXISTING_ITEMS" and is_whole:
                     wrong = wrong or _fault_of_last(found, values.get(key, ""))
+                elif trigger.position == "EXISTING_ITEMS" and not stream.is_rewound and not found:
+                    if _has_had(copy, key, values.get(key), min(trigger.created_at, ended)):
+                        wrong = wrong or "skips an existing item"
                 if wrong:
                     raise NotYet(
                         f"a trigger {wrong}: {key} of {copy}, {trigger}: {found} for {expected}"
                     )
+
+
+def _has_had(copy, key, value, since):
+    """Return whether the table has surely had this value of an item ever since that time."""
+    writes = _own_writes(copy, key)
+    is_own = len(copy.table.copies) == 1 and any(it.value == value for it in writes)
+    return bool(value) and is_own and all(it.ended < since for it in writes)
 
 
 def _is_after(record, moment):

@@ -1,7 +1,9 @@
 """Steps that an operator takes with `stator cluster`, or with a pool's pods."""
 
 import asyncio
+import contextlib
 
+from simulation.product.client import Refused
 from simulation.product.steps import tables
 from simulation.product.steps.kinds import operation
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
@@ -21,6 +23,15 @@ async def _partition(scene, pool, fits=lambda _: True):
 async def split(scene):
     partition = await _partition(scene, pool := scene.pool())
     await scene.client.command(pool, "split", subject=str(partition["partition_id"]))
+
+
+@operation("pool", causes=("split", "election", "delivery"), weight=0.3)
+async def split_after_a_streams_end(scene):
+    """Split a table whose stream has ended before a trigger has sent its existing items."""
+    copy = scene.copy(lambda it: it.region.size > 1 and len(it.table.copies) == 1)
+    async with tables.ended_stream_with_paused_trigger(scene, copy):
+        with contextlib.suppress(Refused):
+            await scene.client.command(copy.region, "split", subject=copy.table.name)
 
 
 def _is_of_index(partition):

@@ -33,6 +33,7 @@ OF_RECORDS = (
     "change_destination",
     "change_trigger",
     "regroup_amid_a_call",
+    "split_after_a_streams_end",
     "deny",
     "deny_stream",
     "destroy_key",

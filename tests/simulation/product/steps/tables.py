@@ -209,6 +209,24 @@ async def _add_trigger(scene, copy, groups):
     return stream, Trigger(made["UUID"], position, scene.run.now)
 
 
+@contextlib.asynccontextmanager
+async def ended_stream_with_paused_trigger(scene, copy):
+    """The trigger begins with the existing items, and is enabled afterwards."""
+    await _write_at_once(scene, copy, copy.table.cold)
+    stream, call = await with_stream(scene, copy), scene.client.call
+    function, position = scene.one_of(FUNCTIONS if stream else ()), "EXISTING_ITEMS"
+    asked = {"FunctionName": function, "StartingPosition": position, "Enabled": False}
+    made = await call(copy.region, "lambda:POST", EventSourceArn=stream.arn, **asked)
+    trigger = Trigger(made["UUID"], position, scene.run.now)
+    with contextlib.suppress(Refused):  # Left paused, it would hold back all later splits.
+        async with copy.table.changing["stream"]:
+            if len(copy.table.copies) == 1 and await note_stream(copy) is stream:
+                await _switch_stream(scene, copy)
+    yield
+    await call(copy.region, f"lambda:PUT {trigger.uuid}", Enabled=True)
+    stream.triggers.append(trigger._replace(changed_at=scene.run.now))
+
+
 @operation(causes=(*CHANGE, "delivery"))
 async def change_trigger(scene):
     """Add a trigger, and perhaps pause, regroup or delete it after a while."""

@@ -11,6 +11,7 @@ from functools import partial
 import orjson
 
 from stator_core.engine.partitions import changes as partition_changes
+from stator_core.engine.partitions import feed_position
 from stator_core.engine.partitions import merge as partition_merge
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.descriptor import KEY_CUTS_FORMAT_LEVEL
@@ -55,6 +56,11 @@ def _split(host: ReplicaHost, request: Request) -> None:
     if members["child_id"] in hosted.state.absorbed:
         # Its tombstones would keep the child from being created, and its range would be lost.
         raise ValueError(f"partition {members['child_id']} has been merged, and cannot return")
+    feed = hosted.state.table, hosted.state.cursors
+    if feed_position.owes_items_of_ended_stream(*feed) or (
+        hosted.awaits_description and feed_position.streams_awaiting_items(*feed)  # It may end one.
+    ):
+        raise ValueError("a trigger must first send the existing items of an ended stream")
     hosted.propose_change(EntryKind.SPLIT, body)
     request.answer(Status.RESULT, OK)
 
