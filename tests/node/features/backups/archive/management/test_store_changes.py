@@ -132,7 +132,7 @@ def test_a_return_to_the_old_store_before_the_check_has_ended_is_checked_too(fol
 
 @pytest.mark.long
 @pytest.mark.parametrize("lost", [None, "/changes/", "/slices/", "/bases/"])
-def test_the_window_stays_only_if_it_is_whole_before_its_newest_base_too(follow, lost):  # noqa: F811
+def test_the_window_stays_only_if_it_is_whole_before_its_last_base(follow, lost):  # noqa: F811
     async def story(pool):
         await begin(pool)
         earliest, _ = await window(pool)

@@ -3,7 +3,6 @@
 import asyncio
 import secrets
 from types import SimpleNamespace
-from unittest.mock import patch
 
 import pytest
 
@@ -352,7 +351,8 @@ async def test_no_table_is_made_if_the_account_cannot_be_restored():
 @in_virtual_time
 async def test_after_a_quorum_recovery_it_begins_no_further_table_unless_it_is_asked_again():
     pool = await lost_pool()
-    with patch.object(pool_restores, "ACTIVATING_MAX", 0):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(pool_restores, "ACTIVATING_MAX", 0)
         await pool.ask(ClientToken="one")
         await asyncio.sleep(1)
         assert (pool.users, pool.tables) == (["teller"], {})
