@@ -102,6 +102,9 @@ class ScriptedArchive:
         if self.is_unable:
             raise ServiceUnavailable("a node is silent")
 
+    def all_cover_records(self):
+        return True
+
     def all_bundle(self):
         return True
 

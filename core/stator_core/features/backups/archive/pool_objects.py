@@ -6,7 +6,8 @@
 
 Records are written after the changes that they hold, and apart from the items. So bundles and the
 watermark have one more cover, under the name `OWNER/records`: up to its end, every change of a
-table's description or of the account is in a stored record. Older versions ignore it.
+table's description or of the account is in a stored record. Older versions ignore it, and do not
+renew it. So it counts only if the newest record `is_covered`.
 
 Golden bytes in tests/core/features/backups/archive/test_pool_objects.py pin both: DO NOT CHANGE
 THEM, make a version 2. The readers raise NotRestorable.
@@ -53,6 +54,7 @@ class PoolRecord:
     label: str = ""  # the name by which people know the pool
     interval_seconds: int = INTERVAL_SECONDS  # its default between bundles
     changed: Changed | None = None  # since the record before; older versions do not say
+    is_covered: bool = False  # Every process that writes bundles renews the records' cover.
 
 
 def records_of(owner: str) -> str:
@@ -95,6 +97,8 @@ def encode_record(record: PoolRecord) -> bytes:
         head["interval"] = record.interval_seconds
     if record.changed is not None:  # Likewise.
         head["changed"] = [f"{each:x}" for each in record.changed]
+    if record.is_covered:  # Likewise.
+        head["covered"] = True
     parts = [(kind.encode(), content) for kind, content in sorted(record.parts.items())]
     return object_format.encode(record_name(record.owner, record.stamp), head, parts)
 
@@ -106,7 +110,7 @@ def read_record(owner: str, stamp: int, stored: bytes) -> PoolRecord:
     interval = head.get("interval", INTERVAL_SECONDS)
     changed = Changed(*(int(it, 16) for it in head["changed"])) if "changed" in head else None
     of_pool = head["account"], head["label"], interval
-    return PoolRecord(owner, stamp, tables, parts, *of_pool, changed)
+    return PoolRecord(owner, stamp, tables, parts, *of_pool, changed, head.get("covered", False))
 
 
 def encode_watermark(owner: str, covers: Mapping[str, Sequence[Cover]]) -> bytes:

@@ -34,6 +34,7 @@ ANSWER_SECONDS = 1.0
 CHECKPOINT_SECONDS = 3.0
 SLICE_SECONDS = 120.0
 LOOK_SECONDS = 0.05
+COVERING_LEVEL = 3  # Nodes that support this format level repeat the records' cover.
 NOT_ALL_ABLE = "Some storage nodes are of an older version, or have no archive yet: try again."
 
 
@@ -70,6 +71,10 @@ class ClusterPartitions:
 
     def all_bundle(self) -> bool:
         return all(BUNDLES in node.report for node in self._view.fresh())
+
+    def all_cover_records(self) -> bool:
+        levels = (node.report.get(SUPPORTED_LEVEL, 0) for node in self._view.fresh())
+        return all(each >= COVERING_LEVEL for each in levels)
 
     async def store_idle_covers(self, timelines: Sequence[str], above: int) -> list[str]:
         asked = [timelines, above, *self._of_records()]

@@ -64,6 +64,9 @@ class LocalPartitions:
     def all_bundle(self) -> bool:
         return True
 
+    def all_cover_records(self) -> bool:
+        return True
+
     async def store_idle_covers(self, timelines: Sequence[str], above: int) -> list[str]:
         covers, again = await self.archivers.idle_covers(set(timelines), above)
         self.archivers.relay(covers)

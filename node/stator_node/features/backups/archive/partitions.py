@@ -79,6 +79,9 @@ class Partitions(Protocol):
     def all_bundle(self) -> bool:
         """Return whether all nodes write bundles. Those of older versions write only segments."""
 
+    def all_cover_records(self) -> bool:
+        """Return whether all nodes' bundles repeat `records_until`. Older versions' do not."""
+
     async def store_idle_covers(self, timelines: Sequence[str], above: int) -> list[str]:
         """Checkpoint these timelines' partitions, and queue their idle covers for one bundle.
 

@@ -38,10 +38,10 @@ def test_a_record_has_its_tables_with_their_timelines():
 
 
 def test_the_times_of_a_record_s_changes_and_the_cover_of_all_records_have_golden_forms():
-    record = PoolRecord("ab", 32, (), changed=Changed(16, 31))
+    record = PoolRecord("ab", 32, (), changed=Changed(16, 31), is_covered=True)
     stored = pool_objects.encode_record(record)
 
-    assert b'"changed":["10","1f"]' in stored
+    assert b'"changed":["10","1f"],"covered":true' in stored
     assert pool_objects.read_record("ab", 32, stored) == record
     assert pool_objects.records_covers("ab", 9) == {"ab/records": [Cover(0, 2**64, 0, 9, 9)]}
     assert pool_objects.records_covers("ab", 0) == {}

@@ -102,7 +102,7 @@ class PoolSources:
         owner = record.owner
         covered = await self._reader.records_until(owner)
         if (stamps := await self._stamps(owner))[-1:] == [record.stamp]:
-            return covered or None
+            return covered if covered and record.is_covered else None
         later = await self._first_after(owner, stamps, record.stamp)
         return later.changed.first - 1 if later and later.changed else None
 

@@ -130,3 +130,18 @@ async def test_each_new_record_advances_the_watermark_and_at_rest_they_are_liste
     requests = requests_to(it.archive)
     await hours_pass(1)
     assert (requests, advances) == ([("list", pool_objects.records_of("owner"))], [True])
+
+
+@in_virtual_time
+async def test_a_cover_that_older_nodes_do_not_renew_takes_no_writes_from_a_restore():
+    old = await ArchivedPool().make("Music")
+    await asyncio.sleep(10)
+    partitions = old.process.archive_manager.shared.partitions
+    partitions.records_until, partitions.all_cover_records = int, lambda: False
+    await asyncio.sleep(10)
+    await old.put("Music", "later")
+    pool = await old.lose()
+
+    await pool.restore_all()
+
+    assert await pool.keys("Music") == ["first", "later"]
