@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from stator_core.clock import last_stamp_at, milliseconds_of, stamp_at
 from stator_core.errors import InvalidRestoreTimeException
 from stator_core.features.backups.archive.pool_objects import PoolRecord
-from stator_core.features.backups.archive.timelines import Timeline, Window
+from stator_core.features.backups.archive.timelines import Timeline, Window, beside
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import in_milliseconds, shown_time
 from stator_core.features.backups.requests.recovery import why_unsure
@@ -199,6 +199,8 @@ def _of_table(
 ) -> TablePlan:
     """Choose the table's state at the instant, else its last before, else its first after."""
     name = table.name
+    present = next((each for each in windows if each.timeline == table.archive_timeline), None)
+    windows = [part for each in windows if (part := beside(each, present))]
     for window in windows:
         if instant <= window.latest and (why := why_unsure(window, instant, name)):
             if not is_latest:

@@ -35,6 +35,21 @@ class Window(NamedTuple):
     present: int = 0
 
 
+def beside(window: Window, present: Window | None) -> Window | None:
+    """Return the part of a window that is its table's history, beside the timeline that it feeds.
+
+    Nodes that a quorum recovery has excluded may go on writing to the former timeline. So where
+    two overlap, the other one ends before the present one begins.
+    """
+    if present is None or window.timeline == present.timeline:
+        return window
+    if window.latest < present.earliest or present.latest < window.earliest:
+        return window
+    if (latest := present.earliest - 1) < window.earliest:
+        return None
+    return window._replace(latest=latest, present=window.present if window.present < latest else 0)
+
+
 def horizon_of(now: int, days: int) -> int:
     """Return the oldest timestamp that a window of so many days keeps.
 

@@ -88,6 +88,14 @@ def test_a_timeline_that_was_given_up_holds_no_other_table_back():
     assert times(plan) == [(100, False), (20, True)]
 
 
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize("asked, timeline", [(None, "a"), (60, "a"), (30, "excluded")])
+def test_a_former_timeline_counts_only_until_the_present_one_begins(order, asked, timeline):
+    windows = {"a": [Window("excluded", 0, at(200), 35), Window("a", at(50), at(100), 35)][::order]}
+    plan = pool_plan.plan(PoolRecord("o", 1, (table("a"),)), windows, (), asked and at(asked))
+    assert plan.tables == [pool_plan.TablePlan("a", timeline, at(asked or 100))]
+
+
 def test_in_a_release_s_archive_an_idle_table_holds_no_other_back():
     plan = planned({"a": (10, 503), "b": (10, 501), "idle": (10, 20)}, record=0)
     assert times(plan) == [(501, False), (501, False), (20, True)]

@@ -75,9 +75,9 @@ class PoolSources:
         record = record or pool_plan.without_record(owner, timelines, backups, asked)
         return StoredPool(record, timelines, backups)
 
-    async def tables_of(self, owner: str) -> tuple[Table, ...]:
-        """Return the tables of a pool's latest record. Raises NotRestorable."""
-        stamp = await self._at(owner, None)
+    async def tables_of(self, owner: str, asked: int | None = None) -> tuple[Table, ...]:
+        """Return a pool's tables as of `asked`, or the latest. Raises NotRestorable."""
+        stamp = await self._at(owner, asked)
         return (await self._record(owner, stamp)).tables if stamp else ()
 
     async def _record(self, owner: str, stamp: int) -> PoolRecord:

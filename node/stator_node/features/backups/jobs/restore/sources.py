@@ -8,14 +8,16 @@ gives it in time.
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
 from stator_core.clock import last_stamp_at
 from stator_core.errors import BackupNotFoundException, TableNotFoundException, ValidationException
 from stator_core.features.backups.archive.latest_state import later_backups
-from stator_core.features.backups.archive.timelines import Moment, Window
+from stator_core.features.backups.archive.timelines import Moment, Window, beside
 from stator_core.features.backups.requests import backup, recovery
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import in_milliseconds, shown_time, source_table
@@ -23,6 +25,7 @@ from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.features.backups.jobs.context import BackupContext
+from stator_node.features.backups.jobs.restore.pool_sources import PoolSources
 
 KEYS_SECONDS = 2.0  # for trying the keys on a source of this cluster
 KEYS_SECONDS_MIN = 0.4  # if the request has already waited for the window
@@ -187,7 +190,25 @@ class Sources:
                     end = last_stamp_at(in_milliseconds(seconds or 0))
                     if end >= timeline.earliest:
                         found.append((timeline.table, timeline.window_until(end)))
-        return found, unreadable
+        return await self._without_abandoned(found, seconds), unreadable
+
+    async def _without_abandoned(
+        self, found: list[tuple[Table, Window]], seconds: float | None
+    ) -> list[tuple[Table, Window]]:
+        """Leave out what a timeline got while its table was feeding another.
+
+        The catalog says which one a table feeds, or else its pool's record of that time.
+        """
+        fed = {it.table_id: it.archive_timeline for it in self._context.catalog.tables.values()}
+        counts = Counter(table.table_id for table, _ in found if table.table_id not in fed)
+        owners = {w.timeline.partition("/")[0] for t, w in found if counts[t.table_id] > 1}
+        asked = None if seconds is None else last_stamp_at(in_milliseconds(seconds))
+        for owner in sorted(owners):
+            with suppress(NotRestorable):  # Single tables are the way past a damaged record.
+                recorded = await PoolSources(self._context).tables_of(owner, asked)
+                fed = {each.table_id: each.archive_timeline for each in recorded} | fed
+        present = {t.table_id: w for t, w in found if w.timeline == fed.get(t.table_id)}
+        return [(t, part) for t, w in found if (part := beside(w, present.get(t.table_id)))]
 
     async def _latest(
         self,
