@@ -56,7 +56,7 @@ SEEDED := tests/simulation tests/core tests/fuzz
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help run compiled test-compiled kind kind-down setup packages-by-uv test test-kind test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
+.PHONY: help run compiled test-compiled kind kind-down setup packages-by-uv test test-kind test-real-size test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
 	test-long test-long-seeds test-long-processes test-thorough kubernetes-programs search simulate differential fuzz mutate \
 	soak bench docs release lock format screenshot profile proto crds version clean
 
@@ -102,6 +102,9 @@ test-kubernetes: setup kubernetes-packages ## the operator and the chart in a re
 test-thorough: setup .venv/installed-release $(if $(findstring kubernetes,$(AREA)),kubernetes-packages) # the thorough tests of an area: AREA=cluster/engine, a directory of tests/; or AREA=archive, a word of their paths or names
 	$(PYTEST) $(if $(findstring kubernetes,$(AREA)),-n auto --dist loadgroup,$(PARALLEL)) --timeout 900 -m thorough \
 		$(or $(wildcard tests/$(AREA)),-k "$(AREA)" tests)
+
+test-real-size: setup $(SERVERS) # a large table through an upgrade, a split, a lost volume and a restore: hours, root, 4 times its size on disk (GIGABYTES=11.2)
+	STATOR_GIGABYTES=$(or $(GIGABYTES),11.2) $(PYTEST) -s tests/cluster/real_size
 
 test-kind: setup .venv/installed-release # `docker run`, the Compose files and `make kind` in a Docker engine
 	$(PYTEST) tests/containers

@@ -82,17 +82,7 @@ class Site:
         self.stack.callback(self.other_api.close)
 
     def ask(self, operation, **request):
-        """One of Stator's own that is safe to repeat, until it is answered."""
-        signer = dict(
-            zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), ADMINISTRATOR, strict=True)
-        )
-
-        def answer():
-            url = next(each.url for each in self.pool.gateways.values() if each.runs)
-            with contextlib.suppress(Unanswered):
-                return Endpoint(url, signer | {"AWS_REGION": REGION}).call(operation, request)
-
-        return until(answer, operation)
+        return ask(self.pool, operation, **request)
 
     def all_subjects(self, step, *given):
         """Have them take a step, such as "check"."""
@@ -118,6 +108,18 @@ class Site:
         self.secrets.append(key[1])
         until(lambda: not any(reading(it, key) for it in self.pool.apis.values()), "the key works")
         return key
+
+
+def ask(pool, operation, **request):
+    """Send one of Stator's own operations that is safe to repeat, until it is answered."""
+    signer = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), ADMINISTRATOR, strict=True))
+
+    def answer():
+        url = next(each.url for each in pool.gateways.values() if each.runs)
+        with contextlib.suppress(Unanswered):
+            return Endpoint(url, signer | {"AWS_REGION": REGION}).call(operation, request)
+
+    return until(answer, operation)
 
 
 def history_load(pool, key=ADMINISTRATOR, seed=1):

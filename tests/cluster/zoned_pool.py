@@ -123,6 +123,7 @@ class Pod(Process):
         self.zone, self.data = zone, folder / zone / kind
         self.port, self.operator_port = free_port(), free_port()
         self.options = []
+        self.launcher = []  # a command that runs the pod's own
         self.is_frozen = False
         self._words = [*self.command, f"--port={self.port}", f"--cluster-id={CLUSTER_ID}"]
         self._words += [] if kind == "gateway" else [f"--folder={self.data}"]
@@ -133,7 +134,7 @@ class Pod(Process):
             with (self.folder / "earlier").open("a") as earlier:
                 earlier.write(self.written)
         self.data.parent.mkdir(exist_ok=True)
-        self.command, self.is_frozen = [*self._words, *self.options], False
+        self.command, self.is_frozen = [*self.launcher, *self._words, *self.options], False
         return super().start()
 
     @property
@@ -276,7 +277,7 @@ class ZonedPool:
         heard = [each for each in nodes if each["silent_seconds"] is not None]
         return min(heard, key=lambda each: each["silent_seconds"])
 
-    def wait_until_whole(self, without=None):
+    def wait_until_whole(self, without=None, seconds=PATIENCE_SECONDS):
         """Until each partition, also the system's, has three voters that are close behind."""
 
         def is_whole(partition):
@@ -296,7 +297,7 @@ class ZonedPool:
 
         seen = []
         try:
-            until(look, "every partition whole")
+            until(look, "every partition whole", seconds)
         except AssertionError as error:
             raise AssertionError(f"{error}\n{seen}") from None
 
