@@ -12,6 +12,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
+from stator_node import periodic
+
 logger = logging.getLogger(__name__)
 
 LOOK_SECONDS: Final = 1.0
@@ -29,6 +31,7 @@ class RoomWatch:
     def close(self) -> None:
         self._timer.cancel()
 
+    @periodic.timer
     def _look(self) -> None:
         with suppress(OSError):
             free = self._free_bytes()
