@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -34,3 +34,5 @@ class ArchivedRecords:
     # Records are back before the first table is made. These instead are named by tables, and each
     # is restored once its table is made, in every try.
     adopts_tables: bool = False
+    # Awaited before the restore ends, for records that wait until their tables are ACTIVE.
+    finish: Callable[[], Awaitable[None]] | None = None

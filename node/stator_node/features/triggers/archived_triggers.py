@@ -48,7 +48,10 @@ class ArchivedTriggers:
         self._service = service
         self._destinations = destinations
         self._news = asyncio.Event()
-        role.archived["triggers"] = ArchivedRecords(self.offer, self.restore, _counts)
+        self._giving = asyncio.Lock()
+        role.archived["triggers"] = ArchivedRecords(
+            self.offer, self.restore, _counts, finish=self._give_to_active_tables
+        )
         role.run(self.run)
 
     def offer(self) -> ByName:
@@ -72,6 +75,13 @@ class ArchivedTriggers:
 
     async def run(self) -> None:
         while True:
+            await self._give_to_active_tables()
+            if not self._waiting:
+                await self._news.wait()
+            await rest(self._news, ROUND_SECONDS)
+
+    async def _give_to_active_tables(self) -> None:
+        async with self._giving:
             for name in list(self._waiting):
                 table = self._catalog.tables.get(name)
                 if table is not None and table.status == "ACTIVE":
@@ -80,9 +90,6 @@ class ArchivedTriggers:
                         self._waiting.save({name: None})
                     except (DynamoDBError, StorageFailed) as error:
                         logger.debug("the triggers of %s wait: %s", name, error)
-            if not self._waiting:
-                await self._news.wait()
-            await rest(self._news, ROUND_SECONDS)
 
     async def _give(self, table: Table, record: Json) -> None:
         """Give a restored table its destinations and mappings.

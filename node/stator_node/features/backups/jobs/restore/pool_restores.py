@@ -287,6 +287,8 @@ class PoolRestores:
                 for child in running:
                     self._jobs.cancel(child)
             await asyncio.sleep(LOOK_SECONDS)
+        for finish in filter(None, [each.finish for each in self._records.kinds.values()]):
+            await finish()
         for child in self._children(job):  # This request's own record may have taken the name.
             if child.failure and self._context.loader.table_of(child) is None:
                 source = from_json(child.facts["settings"])
