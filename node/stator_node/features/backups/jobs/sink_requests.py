@@ -98,6 +98,8 @@ def _of_new_table(
         # An older version's supervisor would take a new replica for a restore's leftover, and
         # delete it.
         is_so = is_so and held.table.replication is None
+        # A promoted survivor may lack items, and the supervisor may not know of the recovery yet.
+        is_so = is_so and not held.is_unconfirmed
         return b"%x" % held.descriptor.range.end if is_so else b""
 
     return {
