@@ -73,7 +73,8 @@ class Rebuilding:
             await honest(place, file, is_wanted)
             self.ingested.append(file.first_key)
             self._step("ingested")
-            await asyncio.sleep(0.02)  # The record does not say so yet.
+            # The record does not say so yet. The first pause lets the payment reach the log.
+            await asyncio.sleep(0.02 if self.ingested[1:] else 0.15)
 
         staging.ingest = ingest
 
