@@ -103,10 +103,10 @@ class NodeLoop(asyncio.AbstractEventLoop):
         self, callback: Callable[..., Any], *args: Any, context: Context | None = None
     ) -> VirtualHandle:
         handle = VirtualHandle(callback, args, context)
-        if not self.dead:
+        if self.in_turn and not self.dead:  # The end of the turn plans the next one.
             self._ready.append(handle)
-            if not (self.in_turn or self._planned):  # The end of a turn plans the next one.
-                self._plan_turn()
+        else:
+            self._push(handle)
         return handle
 
     call_soon_threadsafe = call_soon  # type: ignore[assignment]
@@ -118,10 +118,10 @@ class NodeLoop(asyncio.AbstractEventLoop):
         *args: Any,
         context: Context | None = None,
     ) -> VirtualHandle:
-        clock, world = self.node.clock, self.world
-        handle = VirtualHandle(callback, args, context, clock.monotonic() + delay)
+        handle = VirtualHandle(callback, args, context, self.time() + delay)
         if not self.dead:
-            world.at(world.now + clock.true_nanoseconds(delay), self._push, handle)
+            wait = self.node.clock.true_nanoseconds(delay)
+            self.world.at(self.world.now + wait, self._push, handle)
         return handle
 
     def call_at(  # type: ignore[override]
@@ -137,8 +137,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
         if self.dead or handle._cancelled:
             return
         self._ready.append(handle)
-        if not self._planned:
-            self._plan_turn()
+        self._plan_turn()
 
     def _plan_turn(self) -> None:
         if self._planned or self.in_turn or self.frozen or self.dead or not self._ready:
@@ -150,8 +149,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
         while pause > TURN_NANOSECONDS_MAX:
             pause = TURN_NANOSECONDS_MIN + world.random.getrandbits(TURN_BITS)
         when = world.now + pause
-        busy = self._busy_until
-        world.at(when if when > busy else busy, self.context.run, self._turn)
+        world.at(max(when, self._busy_until), self.context.run, self._turn)
 
     def _turn(self) -> None:
         self._planned = False

@@ -118,13 +118,12 @@ class Simulator:
         """
         end = None if seconds is None else self.now + round(seconds * NANOSECONDS)
         last_event = self.events + events_max
-        heap = self._heap
-        while heap:
+        while self._heap:
             if until is not None and until():
                 return True
-            if end is not None and heap[0][0] > end:
+            if end is not None and self._heap[0][0] > end:
                 break
-            self.now, _, action, args = heappop(heap)
+            self.now, _, action, args = heappop(self._heap)
             self.events += 1
             if self.events > last_event:
                 self.fail("world", f"more than {events_max} events", None)
