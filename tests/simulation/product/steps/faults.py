@@ -259,14 +259,16 @@ def _is_spare(victim):
         return False
     if not region.has_lost_a_copy:
         return True
-    nodes = region.processes("node")
-    whole = {
-        (it.partition_id, it.replica_id)
-        for each in nodes
-        for it in each.replicas
-        if it.state and not it.rebuilding
+    replicas = [it for each in region.processes("node") for it in each.replicas if it.state]
+    whole = {(it.partition_id, it.replica_id) for it in replicas if not it.rebuilding}
+    # Another replica may know a newer configuration, and a joint one needs its old majority too.
+    numbers = {it.partition_id for it in victim.replicas}
+    voters = {
+        (it.partition_id, each)
+        for it in replicas
+        if it.partition_id in numbers
+        for each in it.configuration.voters | it.configuration.voters_outgoing
     }
-    voters = {(it.partition_id, each) for it in held for each in it.configuration.voters}
     return voters <= whole and not _may_be_damaged(region)
 
 
