@@ -8,7 +8,8 @@ The order of a change of authority: (1) the new authority is made and kept; (2) 
 the old one; (3) the certificate is signed by it; (4) the old one is trusted no more. A pod may see
 a Secret up to `spread_seconds` late, so that much lies between (2), (3) and (4). Invariant: any two
 pods whose files are at most that old accept each other. It needs no memory of its own: the step
-that is due follows from what the Secrets hold and when they were last changed.
+that is due follows from what the Secrets hold and when they were last changed. Once the certificate
+has ended, no pod accepts another anyway, so steps (1) to (3) need no wait.
 """
 
 from __future__ import annotations
@@ -107,7 +108,7 @@ Step = AddAuthority | Issue | Trust | ForgetAuthorities
 def next_step(wanted: Wanted, observed: ObservedCertificates, now: float) -> Step | None:
     """Return the step that is due, or None. `now` is in epoch seconds."""
     newest, certificate = observed.newest(), observed.certificate
-    if newest is None:
+    if newest is None or newest.ends_at <= now:
         return AddAuthority(wanted.rotation)
     if certificate is None or certificate.ends_at <= now:
         return Issue(newest.id, _with(observed, newest.id))

@@ -11,6 +11,8 @@ import pytest
 
 from samples.sample_pool import BODY, SETTINGS, a_pool
 from stator_node.api.access_key_forms import parse_file
+from stator_operator import naming
+from stator_operator.certificates.mounted import mounted_of
 from stator_operator.certificates.x509 import bundle_parts
 from stator_operator.pools.planning.actions import Apply, Create, Plan
 from stator_operator.pools.secrets import (
@@ -21,6 +23,7 @@ from stator_operator.pools.secrets import (
     plan_secrets,
     secret_names,
 )
+from stator_operator.resources.certificate_plan import AUTHORITY_SECONDS
 
 Object = dict[str, Any]
 NOW = 1_795_000_000.0
@@ -187,6 +190,24 @@ def test_a_lost_authority_is_replaced_in_steps_too(kubernetes: Kubernetes) -> No
     after = kubernetes.data(TLS)
     assert after["tls.crt"] == before["tls.crt"]
     assert len(bundle_parts(after["ca.crt"])) == 2
+
+
+@pytest.mark.parametrize("seconds_late", [-24 * HOUR, 0, 60, 24 * HOUR])
+@pytest.mark.parametrize("has_certificate", [True, False])
+def test_an_operator_that_returns_around_the_end_of_the_authority_replaces_it(
+    kubernetes: Kubernetes, seconds_late: float, has_certificate: bool
+) -> None:
+    now, old = NOW + AUTHORITY_SECONDS + seconds_late, kubernetes.data(AUTHORITY)
+    peer = naming.peer_name(POOL.name, POOL.namespace)
+    if not has_certificate:
+        del kubernetes.secrets[TLS]
+
+    for moment in (now, now + HOUR, now + 2 * HOUR):
+        kubernetes.reconcile(moment)
+        assert mounted_of(kubernetes.secrets[TLS]).why_refused(peer, moment) is None
+
+    assert not old.keys() & kubernetes.data(AUTHORITY).keys()
+    assert kubernetes.reconcile(now + 3 * HOUR) == Plan()
 
 
 @pytest.mark.parametrize("member", ["tls.crt", "tls.key", "ca.crt"])

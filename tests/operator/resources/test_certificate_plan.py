@@ -54,6 +54,7 @@ class RenewedSecrets:
                 self.kept = [each for each in self.kept if each.id == kept]
             case Issue(authority, trusted):
                 signs = next(each for each in self.kept if each.id == authority)
+                assert signs.ends_at > now, "an authority that has ended signs nothing"
                 ends_at = min(now + LIFETIME, signs.ends_at)
                 made = ObservedCertificate(authority, now, ends_at, trusted, now, NAMES)
                 self.give(made, now)
@@ -158,6 +159,17 @@ def test_an_authority_is_replaced_before_it_ends() -> None:
     assert [each.id for each in world.kept] == ["a1"]
     assert (world.given.issuer, world.given.trusted) == ("a1", ("a1",))
     assert end == pytest.approx(now + 2 * SPREAD)
+
+
+@pytest.mark.parametrize("seconds_late", [-2 * SPREAD, -SPREAD / 2, 0.0, AUTHORITY_SECONDS])
+def test_an_authority_is_replaced_however_late_the_operator_returns(seconds_late: float) -> None:
+    world = RenewedSecrets()
+    run_until_rest(world, WANTED, 0.0)
+
+    end = run_until_rest(world, WANTED, AUTHORITY_SECONDS + seconds_late)
+
+    assert [each.id for each in world.kept] == ["a2"]
+    assert_all_accept_each_other(world, end)
 
 
 def test_a_word_asks_for_one_new_authority_and_not_for_two() -> None:
