@@ -15,6 +15,7 @@ from stator_core.features.triggers import mappings
 from stator_core.features.triggers.progress import Progress
 from stator_core.features.triggers.trigger import Trigger
 from stator_core.limits import STREAM_RETENTION_SECONDS
+from stator_core.model.tables.arn import stream_arn
 from stator_core.model.tables.former import former_of_stream
 from stator_core.model.tables.table import Table
 
@@ -35,7 +36,11 @@ def successor(
     shards that the table's partitions have reported. `uuid_of` takes a TableId and a label.
     """
     label = _next_stream(old, table, labels)
-    if label is None or not _is_done(old, progress, now) or not _can_be_mapped(table, old):
+    if label is None or not _is_done(old, progress, now):
+        return None
+    stream = stream_arn(table.arn, label)
+    # Unlike a client's new mapping, a successor also takes a stream that has been disabled.
+    if mappings.why_refused(table, stream, has_items=old.feed.has_items, is_disabled=False):
         return None
     return mappings.at_start_of_stream(old, table, label, uuid_of(table.table_id, label), now)
 
@@ -61,10 +66,3 @@ def _is_done(old: Trigger, progress: Progress | None, now: float) -> bool:
     return not (
         progress is None or progress.lag_seconds or progress.problem or progress.sends_items
     )
-
-
-def _can_be_mapped(table: Table, old: Trigger) -> bool:
-    """Return False for the states of a table in which `mappings.created` refuses it too."""
-    is_restoring = table.fill is not None and table.replication is None
-    lacks_items = old.feed.has_items and table.is_being_filled
-    return not (table.status == "DELETING" or is_restoring or lacks_items)

@@ -59,21 +59,29 @@ def created(
     table = tables.get(source.table_name)
     if table is None or source.text != stream_arn(table.arn, table.latest_stream_label or ""):
         raise invalid(f"Stream not found: {source.text}")
-    if table.fill is not None and table.replication is None:
-        # A gateway may not know the policy of a restored table's stream yet.
-        raise invalid(f"Stream not found: {source.text}")
-    if table.stream_view is None or table.status == "DELETING":
-        raise invalid(f"Stream {source.text} is Disabled. Choose a stream that is enabled.")
     has_items = asked["StartingPosition"] == EXISTING_ITEMS
-    if has_items and table.is_being_filled:  # A replica's copy leaves no records in its stream.
-        raise invalid(
-            f"Table {table.name} is still being filled, so {EXISTING_ITEMS} would miss items. "
-            "Create the mapping when the table is ACTIVE."
-        )
+    is_disabled = table.stream_view is None
+    if why := why_refused(table, source.text, has_items=has_items, is_disabled=is_disabled):
+        raise invalid(why)
     feed = TableTrigger(uuid, source.stream_label, start, has_items=has_items)
     shown: Json = {name: asked[name] for name in _START if name in asked}
     new = Trigger(feed, table.name, table.table_id, "", now, shown=shown)
     return tagged(_changed(new, body, asked, is_strict=is_strict), asked.get("Tags", {}))
+
+
+def why_refused(table: Table, stream: str, *, has_items: bool, is_disabled: bool) -> str | None:
+    """Return why the table takes no new mapping now for the stream with this ARN, or None."""
+    if table.fill is not None and table.replication is None:
+        # A gateway may not know the policy of a restored table's stream yet.
+        return f"Stream not found: {stream}"
+    if is_disabled or table.status == "DELETING":
+        return f"Stream {stream} is Disabled. Choose a stream that is enabled."
+    if has_items and table.is_being_filled:  # A replica's copy leaves no records in its stream.
+        return (
+            f"Table {table.name} is still being filled, so {EXISTING_ITEMS} would miss items. "
+            "Create the mapping when the table is ACTIVE."
+        )
+    return None
 
 
 def updated(trigger: Trigger, body: Json, now: float, *, is_strict: bool = False) -> Trigger:
