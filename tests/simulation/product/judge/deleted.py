@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 
 from simulation.product.client import Refused
+from simulation.product.hardware import KMS_SPEED
 from simulation.product.judge import copies, kept
 from simulation.product.judge.copies import NotYet
 from simulation.product.ledger import Copy
@@ -14,6 +15,7 @@ from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_node.health import Phase
 
 READY_SECONDS = 30  # A node waits twice as long for a partition without a leader.
+KMS_SECONDS = 210 / KMS_SPEED  # until a disabled key is told from a throttled one, says the manual
 STEP_SECONDS = 8  # until all processes agree on the time again
 
 
@@ -61,6 +63,8 @@ async def lost_keys_do_no_harm(run, eventually):
     """Afterwards a day has passed, so the later clauses demand that nothing of them is left."""
     if not (regions := [each for each in run.regions if each.keyless]):
         return
+    if "kms" in run.plan.features:
+        await asyncio.sleep(KMS_SECONDS)
     for region in regions:
         until = run.now + READY_SECONDS
         while unready := [
