@@ -3,6 +3,7 @@
 # operator before it removes this policy, so a rollback fails here, before any pod is replaced.
 # A pool's level is the first number in the message of its condition Finalized. That condition's
 # status would not do, because it compares the level only with the release that the pool last ran.
+# Operators up to 0.4.0, of level 2, would also give a renamed Table a second pool, which is empty.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -27,15 +28,26 @@ spec:
   variables:
     - name: supported
       expression: int(object.metadata.?annotations[?'stator.dev/format-level'].orValue('1'))
+    - name: isRollback
+      expression: >-
+        variables.supported <
+        int(oldObject.metadata.?annotations[?'stator.dev/format-level'].orValue('1'))
   validations:
     - expression: >-
-        variables.supported >=
-        int(oldObject.metadata.?annotations[?'stator.dev/format-level'].orValue('1'))
-        || !params.?status.?conditions.orValue([]).exists(
+        !variables.isRollback || !params.?status.?conditions.orValue([]).exists(
         each, each.type == 'Finalized' && int(each.message.find('[0-9]+')) > variables.supported)
       messageExpression: >-
         'the upgrade of pool ' + params.metadata.namespace + '/' + params.metadata.name +
         ' is finalized, so an older release cannot open its data: run helm upgrade again'
+      reason: Forbidden
+    - expression: >-
+        !variables.isRollback || variables.supported > 2
+        || !params.metadata.?ownerReferences.orValue([]).exists(
+        each, each.kind == 'Table' && each.name != params.metadata.name)
+      messageExpression: >-
+        'the Table of pool ' + params.metadata.namespace + '/' + params.metadata.name +
+        ' was renamed, so an older release would give it an empty pool: run helm upgrade again,' +
+        ' and give the Table the name of its pool before the next rollback'
       reason: Forbidden
 {{- /* A binding takes its parameters from one namespace. */}}
 {{- range default (list .Release.Namespace) .Values.operator.namespaces | uniq }}

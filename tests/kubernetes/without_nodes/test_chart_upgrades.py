@@ -20,6 +20,7 @@ from stator_operator.kubernetes.api import FIELD_MANAGER
 from stator_operator.kubernetes.conditions import merged
 from stator_operator.objects.stateful_set import volume_claim
 from stator_operator.pools.finalizing import level_conditions
+from stator_operator.resources.custom_resource import controller_reference
 from support.blackbox import wait_for
 from support.variants import thorough_but
 from testbed.addons import admission
@@ -28,6 +29,7 @@ from testbed.control_plane import ControlPlane
 from testbed.kubectl import NUMBERS, KubectlFailed
 
 ENFORCE = "pool.spec.enforceCapacity"
+OPERATOR = "deployment/stator-operator"
 
 
 @pytest.fixture(scope="module")
@@ -79,6 +81,15 @@ class Release:
         status = f"--patch={json.dumps({'status': {'conditions': conditions}})}"
         words = "storagepool/default", "--subresource=status", "--type=merge", status, self.own
         self.kubectl("patch", *words)
+
+    def rollback_refusal(self, commit):
+        """What is said against the operator of that release. It is empty if nothing is."""
+        older = f"stator.dev/format-level={LEVELS[commit]}"
+        try:
+            self.kubectl("annotate", OPERATOR, older, "--overwrite", "--dry-run=server", self.own)
+        except KubectlFailed as refused:
+            return str(refused)
+        return ""
 
     def spec(self):
         return self.kubectl.get("storagepool/default", self.own)["spec"]
@@ -250,15 +261,10 @@ def test_a_namespace_stays_while_a_table_in_it_is_protected(release, kubectl):
 @pytest.mark.parametrize("release", ["Helm 3", "Helm 4"], indirect=True)
 @pytest.mark.parametrize("commit", LEVELS)
 def test_a_rollback_leaves_the_operator_alone_once_a_pool_is_finalized(release, commit):
-    kubectl, operator = release.kubectl, ("deployment/stator-operator", release.own)
+    kubectl, operator = release.kubectl, (OPERATOR, release.own)
 
     def is_guarded():
-        older = f"stator.dev/format-level={LEVELS[commit]}"
-        try:
-            kubectl("annotate", *operator, older, "--overwrite", "--dry-run=server")
-        except KubectlFailed as refused:
-            return "is finalized" in str(refused) or None
-        return None
+        return "is finalized" in release.rollback_refusal(commit) or None
 
     release.put("install", source(commit) / "charts/stator", "1Gi")
     release.put("upgrade", CHART, "1Gi")
@@ -279,3 +285,27 @@ def test_a_rollback_leaves_the_operator_alone_once_a_pool_is_finalized(release, 
     assert is_guarded()
     release.run("upgrade", CHART, "1Gi", f"--set=pool.spec.formatLevel={NEWEST}")
     assert release.spec()["formatLevel"] == NEWEST
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("release", ["Helm 4"], indirect=True)
+def test_a_rollback_is_refused_while_a_table_has_another_name_than_its_pool(release):
+    def give_pool_to(name):
+        body = table() | {"metadata": {"name": name}}
+        release.kubectl.apply(body, namespace=release.namespace)
+        uid = release.kubectl.get(f"table/{name}", release.own)["metadata"]["uid"]
+        owners = {"metadata": {"ownerReferences": [controller_reference("Table", name, uid)]}}
+        words = "storagepool/default", "--type=merge", f"--patch={json.dumps(owners)}"
+        release.kubectl("patch", *words, release.own)
+
+    release.put("install", source(LATEST) / "charts/stator", "1Gi")
+    release.put("upgrade", CHART, "1Gi")
+    give_pool_to("renamed")
+
+    wait_for(lambda: release.rollback_refusal(LATEST) or None, "the policy is in force", 90)
+    with pytest.raises(HelmFailed, match="was renamed, so an older release would give it an empty"):
+        release.helm("rollback", RELEASE, "1", release.own)
+    release.put("upgrade", CHART, "1Gi")
+    give_pool_to("default")
+    wait_for(lambda: not release.rollback_refusal(LATEST) or None, "the names agree", 30)
+    release.helm("rollback", RELEASE, "1", release.own)
