@@ -20,10 +20,12 @@ STALL_SECONDS = 10  # longer than a restart and the end of a stream take
 
 async def delete(copy):
     now, copy.serves = copy.region.run.now, False
-    for stream in copy.streams.values():
-        stream.period.ended = min(stream.period.ended, now)
-    await tables.when_free(copy, "DeleteTable", done_if="ResourceNotFound")
-    await tables.until_gone(copy)
+    try:
+        await tables.when_free(copy, "DeleteTable", done_if="ResourceNotFound")
+        await tables.until_gone(copy)
+    finally:  # Another step may have begun a stream meanwhile.
+        for stream in copy.streams.values():
+            stream.period.ended = min(stream.period.ended, now)
     copy.deleted_at, copy.gone_at = now, copy.region.run.now
 
 
