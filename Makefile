@@ -149,8 +149,8 @@ faults: setup # kill -9 under load, damaged files, full disks
 	$(PYTEST) tests/faults
 
 search: setup $(IF_COMPILED) ## simulate the whole product, and shrink what fails (MINUTES=10 COMPILED=0)
-	PYTHONPATH=$(if $(IF_COMPILED),.compiled:)tests $(BIN)/python -m simulation.product.search $(addprefix --minutes=,$(MINUTES)) \
-		$(addprefix --seeds=,$(SEEDS)) $(addprefix --first=,$(FIRST)) $(OPTIONS)
+	PYTHONPATH=tests $(BIN)/python -m simulation.product.search $(addprefix --minutes=,$(MINUTES)) \
+		$(addprefix --seeds=,$(SEEDS)) $(addprefix --first=,$(FIRST)) $(if $(IF_COMPILED),--compiled=.compiled) $(OPTIONS)
 
 simulate: setup # seeds of the simulations of single protocols: SEEDS=20000 FIRST=0
 	$(BIN)/python tests/simulation/simulate.py --seeds $(or $(SEEDS),20000) --first $(or $(FIRST),0)

@@ -50,6 +50,17 @@ def test_a_seed_has_the_same_history(compiled, interpreted, seed):
     assert journals[0] == journals[1]
 
 
+def test_a_search_shares_its_seeds_between_the_builds(compiled, interpreted):
+    words = [sys.executable, "-m", "simulation.product.search", "--first=1001", "--seeds=2"]
+    words += ["--workers=2", f"--compiled={compiled['PYTHONPATH']}"]
+
+    printed = subprocess.check_output(
+        words, env=os.environ | interpreted, cwd=blackbox.ROOT / "tests", text=True
+    )
+
+    assert printed.startswith("2 seeds (1 compiled) ")
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize("first", range(1_000, 1_040, 10))
 def test_further_seeds_keep_every_promise_in_the_compiled_build(compiled, first):

@@ -4,6 +4,7 @@ Exits with 1 if a seed has failed.
 """
 
 import argparse
+import contextlib
 import gc
 import itertools
 import math
@@ -22,6 +23,7 @@ from simulation.product.novelty import favouring_new_pairs
 from simulation.product.plan import plans_having
 from simulation.product.run import simulate
 from simulation.product.shrinking import shrink
+from stator_node import build
 
 FAILURE_CHARACTERS = 1_000
 CHOICES = 16
@@ -35,6 +37,7 @@ def _options():
     add("--minutes", type=float, help="begin no seed after this time (10, without --seeds)")
     add("--failures", type=int, default=10, help="begin no seed after so many have failed (10)")
     add("--workers", type=int, default=os.cpu_count(), help="processes (one for each core)")
+    add("--compiled", metavar="DIRECTORY", help="every other worker runs the build that is there")
     add("--having", nargs="+", default=(), help="skip plans without these steps or features")
     add("--choices", type=int, help=f"run one in so many seeds ({CHOICES}; with --seeds, 1)")
     add("--symptom", default="", metavar="REGEX", help="ignore failures that do not match")
@@ -42,7 +45,10 @@ def _options():
     add("--journal", choices=("log", "requests"), help="print what happens in each run")
     add("--pairs", action="store_true", help="report which operations have met which faults")
     add("--branches", action="store_true", help="report the engine's branches that no seed took")
-    return parser.parse_args()
+    options = parser.parse_args()
+    if options.compiled and options.branches:
+        parser.error("--branches cannot see into compiled code")
+    return options
 
 
 def _shrunk(simulate, plan, symptom, runs_max):
@@ -62,27 +68,40 @@ def _try(simulate, options, directory, plan):
     lines = [repr(plan), *outcome.journal, outcome.fingerprint] if options.journal else []
     if has_failed := bool(outcome.failure and re.search(options.symptom, outcome.failure)):
         lines.append(f"seed {plan.seed} fails: {outcome.failure[:FAILURE_CHARACTERS]}")
+        lines.append(f"  in the {build.name()} build")
         if options.shrink:
             lines.append(f"  shrunk: {_shrunk(simulate, plan, outcome.symptom, options.shrink)}")
-    return outcome.counts + Counter(seeds=1, failures=int(has_failed)), lines
+    return outcome.counts + Counter({build.name(): 1}, seeds=1, failures=int(has_failed)), lines
+
+
+def _worker(directory):
+    """Start a pool of one process, which looks for the product in this directory first."""
+    pool, usual = ProcessPoolExecutor(1, multiprocessing.get_context("spawn")), sys.path
+    sys.path = [directory, *usual] if directory else usual  # A new process takes it over.
+    pool.submit(gc.freeze)  # Each run ends with a collection, which need not search the modules.
+    sys.path = usual
+    return pool
 
 
 def _search(plans_having, simulate, options, directory):
     minutes = options.minutes or (math.inf if options.seeds else 10)
-    counts, running, until = Counter(), set(), time.monotonic() + 60 * minutes
+    counts, running, until = Counter(), {}, time.monotonic() + 60 * minutes
     choices = options.choices or (1 if options.seeds else CHOICES)
     plans = favouring_new_pairs(plans_having(options.having, options.first), counts, choices)
     plans = itertools.islice(plans, options.seeds)
-    gc.freeze()  # Each run ends with a collection, which need not search the modules.
-    with ProcessPoolExecutor(options.workers, multiprocessing.get_context("fork")) as pool:
+    builds = itertools.islice(itertools.cycle((options.compiled, None)), options.workers)
+    with contextlib.ExitStack() as stack:
+        workers = [stack.enter_context(_worker(each)) for each in builds]
         while True:
             if time.monotonic() < until and counts["failures"] < options.failures:
-                for plan in itertools.islice(plans, options.workers - len(running)):
-                    running.add(pool.submit(_try, simulate, options, directory, plan))
+                idle = [each for each in workers if each not in running.values()]
+                for worker, plan in zip(idle, plans, strict=False):
+                    running[worker.submit(_try, simulate, options, directory, plan)] = worker
             if not running:
                 return counts
-            done, running = wait(running, return_when=FIRST_COMPLETED)
-            for of_seed, lines in (each.result() for each in done):
+            for each in wait(running, return_when=FIRST_COMPLETED).done:
+                del running[each]
+                of_seed, lines = each.result()
                 counts.update(of_seed)
                 if counts["seeds"] % 50 == 0:
                     lines.append(f"{counts['seeds']} seeds so far")
@@ -98,7 +117,8 @@ def main(plans_having=plans_having, simulate=simulate):
     if options.pairs:
         print(reach.pairs_report(counts))
     minutes = sum(os.times()[:4]) / 60
-    print(f"{counts['seeds']} seeds in {minutes:.1f} CPU-minutes, {counts['failures']} failed")
+    seeds = f"{counts['seeds']} seeds ({counts['compiled']} compiled)"
+    print(f"{seeds} in {minutes:.1f} CPU-minutes, {counts['failures']} failed")
     return 1 if counts["failures"] else 0
 
 
