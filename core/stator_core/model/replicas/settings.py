@@ -76,6 +76,9 @@ def note(
 
 
 def override(agreement: Agreement, key: str, desired: Settings, now: float) -> None:
+    """Record one member's own values. A key brings its type of encryption, which it depends on."""
+    if desired.get("key:"):
+        desired = desired | {"encrypted:": True}
     for name, value in desired.items():
         agreement.put(f"{name}:{key}", None if value == agreement.get(name) else value, now)
 

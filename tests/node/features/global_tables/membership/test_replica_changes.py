@@ -12,9 +12,11 @@ from support.global_tables.virtual_regions import (
     Region,
     in_regions,
     linked,
+    merge,
     refusal,
     together,
     until,
+    wanting,
 )
 from support.small_cluster import SmallCluster
 from support.table_bodies import new_index
@@ -73,6 +75,42 @@ async def test_a_replica_that_names_no_key_gets_no_weaker_one_in_silence(west, e
     assert sum("gets the default key" in each for each in caplog.messages) == 1
     await west.call("UpdateTable", **sse("other"))
     assert "another key in this Region alone" in caplog.text
+
+
+@pytest.mark.parametrize("theirs", [{}, sse("theirs")], ids=["the default key", "their own key"])
+@pytest.mark.parametrize("join", [merge, wanting])
+@in_regions
+async def test_a_table_that_joins_keeps_its_own_key(join, theirs, west, east):
+    await linked(west, **theirs)
+    await east.create(**sse("orders"))
+    before = west.table.sse, east.table.sse
+
+    await join(west, east)
+    await together(west, east)
+    await asyncio.sleep(3)
+
+    assert (west.table.sse, east.table.sse) == before
+    assert await keys_of_replicas(west) == {"east": "orders"}
+    await east.call("UpdateTable", **sse("other"))
+    await asyncio.sleep(3)
+    assert (west.table.sse, east.table.sse["KMSMasterKeyId"]) == (before[0], "other")
+    await east.call("UpdateTable", SSESpecification={"Enabled": False})
+    await asyncio.sleep(3)
+    assert (west.table.sse, east.table.sse) == (None, None)
+
+
+@pytest.mark.parametrize("named", [{}, {"KMSMasterKeyId": "other"}], ids=["inherited", "named"])
+@in_regions
+async def test_a_new_replica_of_a_table_that_has_joined_gets_its_key(named, west, east, south):
+    await linked(west)
+    await east.create(**sse("orders"))
+    await merge(west, east)
+    await together(west, east)
+
+    await east.call("UpdateTable", ReplicaUpdates=[{"Create": {"RegionName": "south", **named}}])
+    await together(west, east, south)
+
+    assert south.table.sse["KMSMasterKeyId"] == named.get("KMSMasterKeyId", "orders")
 
 
 @in_regions
