@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from stator_core.model.tables.replication import UNCONFIRMED
+from stator_core.model.tables.replication import PARTED_ALONE, UNCONFIRMED
 from stator_core.model.tables.table import Table
 
 INCOMPLETE: Final = "Incomplete"  # It may lack items that these Regions had.
@@ -16,6 +16,7 @@ NOT_DELETED: Final = "NotDeleted"  # Its deletion was cancelled, because it lost
 SEPARATED: Final = "Separated"  # These Regions have given up all others, and gone on alone.
 FORGOTTEN: Final = "Forgotten"  # The tables of these Regions do not remember being its replicas.
 PARTED: Final = "Parted"  # It has left an agreement; see `memberships.py`.
+RESTORED: Final = "Restored"  # A pool's restore has made it from a replica of this Region.
 AUDIT_KEY_NAMES: Final = ("tableName", "moment")  # Only gateways know that table's name.
 
 
@@ -41,6 +42,11 @@ def marked(table: Table, kind: str, mark: Mark | None) -> Table:
         return table.changed(history=(*table.history, (f"{kind} {mark.regions}", mark.since)))
     others = (each for each in table.history if not each[0].startswith(f"{kind} "))
     return table.changed(history=tuple(others))
+
+
+def may_be_outdated(table: Table) -> bool:
+    """Return whether other replicas of this table, or of its restored source, may have gone on."""
+    return table.parted != PARTED_ALONE and bool(table.parted or mark_of(table, RESTORED))
 
 
 def as_unconfirmed(table: Table, region: str | None, now: float) -> Table:

@@ -15,6 +15,7 @@ STRONG_TABLES = "global tables with MultiRegionConsistency set to STRONG"  # in 
 NO_MORE = "Cannot add replicas to a global table with strong MultiRegionConsistency"
 NO_TIME_TO_LIVE = f"Time To Live is not supported for {STRONG_TABLES}."
 UNCONFIRMED = "Unconfirmed"  # one of `replicas/marks.py`: the other Regions have yet to be asked
+PARTED_ALONE = "Alone"  # one of `Table.parted`: it has, or has outlived, other replicas
 PARTED_BY_LEAVING = "Left"  # one of `Table.parted`: the other replicas have gone on without it
 
 

@@ -30,6 +30,7 @@ from stator_core.model.replicas.marks import (
 from stator_core.model.tables.description import DAY_SECONDS, next_stream_label
 from stator_core.model.tables.replication import (
     NO_MORE,
+    PARTED_ALONE,
     PARTED_BY_LEAVING,
     Peer,
     Replication,
@@ -38,7 +39,7 @@ from stator_core.model.tables.replication import (
 from stator_core.model.tables.table import StreamSpecification, Table
 
 # These are the values of `Table.parted`, which says why a table is no longer a replica.
-ALONE, LEFT, GIVEN_UP, TOO_OLD = "Alone", PARTED_BY_LEAVING, "GivenUp", "TooOld"
+ALONE, LEFT, GIVEN_UP, TOO_OLD = PARTED_ALONE, PARTED_BY_LEAVING, "GivenUp", "TooOld"
 REGIONS_MAX = 16
 
 

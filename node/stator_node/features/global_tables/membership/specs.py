@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from stator_core.errors import DynamoDBError
 from stator_core.features.global_tables.membership.membership import ALONE
 from stator_core.model.replicas.agreement import Agreement
+from stator_core.model.replicas.marks import may_be_outdated
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.membership import advice, joining
 from stator_node.features.global_tables.membership.context import Problem, RegionsContext
@@ -112,7 +113,7 @@ class GlobalTableSpecs:
         if problem := _obstacle(spec, here, there, region):
             return problem
         silent = [name for name in spec.regions if spec.looks.get(name) is None]
-        if silent and not here.members and here.parted not in ("", ALONE):
+        if silent and not here.members and may_be_outdated(table):
             return advice.may_be_outdated(own, silent[0])
         # Only the first of all invites, lest two global tables arise.
         is_first = len(spec.looks) == len(spec.regions) and all(

@@ -4,6 +4,8 @@ import asyncio
 
 import pytest
 
+from stator_core.features.backups.requests.restore_all import with_settings
+from stator_core.model.replicas.marks import as_unconfirmed
 from support.global_tables.virtual_regions import in_regions, linked, together, until, want, wanting
 from support.storage.slow_disk import SlowDisk
 from support.table_bodies import attributes
@@ -143,3 +145,49 @@ async def test_a_failed_invitation_does_not_make_a_former_replica_the_survivor(w
     east.cut = {"south"}
     await east.steer("GIVE_UP", "south")
     assert (east.table.replication, await east.problems()) == (None, {"east": "GivenUp"})
+
+
+async def restored(region):
+    """Lose a Region, and give its empty successor the table as a pool's restore does."""
+    source = region.table
+    await region.crash(put_back=SlowDisk())
+    await region.create()
+    await region.put("a")
+    source = as_unconfirmed(source, region.name, region.now())
+    region.node.life.save(with_settings(region.table, source, region.now()))
+
+
+@pytest.mark.parametrize("before", ["a replica", "given up", "restored"])
+@in_regions
+async def test_a_restored_replica_does_not_fill_a_third_region(before, west, east, south):
+    await (parted if before == "given up" else linked)(west, east)
+    for _ in range(2 if before == "restored" else 1):
+        await restored(east)
+    if before != "given up":
+        await west.steer("GIVE_UP", "east")
+        await west.delete("a")
+        await west.put("b")
+    await until(lambda: not east.table.awaits_regions)
+    west.cut = {"south", "east"}
+    await south.create()
+    for each in (east, south, west):
+        want(each, west, east, south)
+    await asyncio.sleep(3)
+    assert (await south.held(), (await east.problems()).get("south")) == ("", "Diverged")
+    west.cut = set()
+    await together(west, south)
+    assert await south.held() == "b"
+
+
+@in_regions
+async def test_a_restored_replica_fills_new_regions_if_all_were_lost(west, east, south):
+    await linked(west, east)
+    await restored(east)
+    await west.crash(put_back=SlowDisk())
+    west.cut = {"south", "east"}
+    await wanting(east, south, GivenUp=["west"])
+    await together(east, south)
+    west.cut = set()
+    await wanting(west, east, south)
+    await together(west, east, south)
+    assert await west.held() == await south.held() == "a"
