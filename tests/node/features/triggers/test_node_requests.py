@@ -183,3 +183,33 @@ async def test_both_halves_of_a_split_send_their_existing_items(music):
 async def test_a_split_waits_until_the_existing_items_of_an_ended_stream_are_sent(music):
     assert not await split_amid_items(music, is_ended=True)
     await split(music, 1, HASH_SPACE // 2, 101)
+
+
+@in_a_cluster
+async def test_items_that_were_split_off_without_a_stream_come_with_the_next_one(music):
+    async def switch_stream(is_on):
+        view = {"StreamViewType": "NEW_AND_OLD_IMAGES"} if is_on else {}
+        wanted = {"StreamEnabled": is_on, **view}
+        await music.call("UpdateTable", TableName="Music", StreamSpecification=wanted)
+        await music.until(lambda: music.table.status == "ACTIVE")
+
+    async def hand_over():
+        await asyncio.sleep(8)
+        music.function.taken.clear()
+        old = music.service.triggers[music.trigger.uuid]
+        music.trigger = music.service.successor(old, lambda _, label: label)
+        await music.service.save(music.trigger, replacing=old.uuid)
+        await asyncio.sleep(5)
+        return [set(numbers) for numbers in by_item(music)]
+
+    await music.map(StartingPosition="EXISTING_ITEMS")
+    await switch_stream(False)
+    await switch_stream(True)
+    await write_all(music, 1)
+    await switch_stream(False)
+    await write_all(music, 2)
+    await split(music, 1, HASH_SPACE // 2, 101)
+
+    assert all(1 in numbers for numbers in await hand_over())
+    await switch_stream(True)
+    assert await hand_over() == [{2}] * len(KEYS)
