@@ -17,6 +17,7 @@ from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.features.backups.archive.cluster import ClusterPartitions
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 from stator_node.features.backups.archive.management.interval import KIND, Interval
+from stator_node.features.backups.archive.management.store_changes import UNNAMED
 from stator_node.features.backups.archive.probes import NodeProbes
 from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
@@ -55,7 +56,7 @@ def archive_and_service(
 
 def _stores(own: str, view: ClusterView) -> set[str]:
     """Return the fingerprints of the stores in use. Nodes of older versions report none."""
-    return {own, *(each.report.get(STORE, own) for each in view.fresh())}
+    return {own, *(each.report.get(STORE, UNNAMED) for each in view.fresh())}
 
 
 def _interval(role: ControlRole) -> Interval:

@@ -102,11 +102,16 @@ class RetainedPoints:
                 self._settle(point.name)
         return True
 
-    async def check_backups(self) -> None:
-        """Verify each whole backup again. Raises as `verify` does."""
-        for point in list(self._record.retained_points.values()):
-            if point.whole_at and not point_of_job(point):
-                await self.verify(point)
+    async def check_backups(self, *, only_newest: bool) -> None:
+        """Verify each whole backup again. Raises as `verify` does.
+
+        With `only_newest`, leave out those of a table that are older than one which is still whole.
+        """
+        points, done = self._record.retained_points.values(), set[str]()
+        for point in sorted(points, key=lambda each: each.moment.stamp, reverse=True):
+            is_due = point.whole_at and not point_of_job(point) and point.table.table_id not in done
+            if is_due and await self.verify(point) and only_newest:
+                done.add(point.table.table_id)
 
     async def sweep(self, now: int) -> bool:
         """Delete the copies of released points, and adopt those that another manager has left.

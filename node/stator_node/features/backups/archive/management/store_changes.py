@@ -5,6 +5,10 @@ the new store may lack segments and slices, although their writers have moved th
 them. Nothing else would notice that before a restore. Invariant: a store is recorded as the only
 one after each fed timeline and each backup has been found whole in it, or has been given up.
 Until then the record has several, so that a return to the old store is checked too.
+
+Releases up to 0.4.0 record no store, so it may have changed with the upgrade. Most pools keep
+theirs, and should not read all of it. So only the newest part is checked then, which is what a
+copy lacks if it was made too early.
 """
 
 from __future__ import annotations
@@ -30,6 +34,7 @@ from stator_node.pending import Tasks
 logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 0.25
+UNNAMED = ""  # in place of the fingerprint that a process of an earlier release does not report
 WORK = "changing the object store"
 DIFFER = (
     "the supervisor and the storage nodes name different archives, so recent times may not be "
@@ -49,32 +54,36 @@ class StoreChanges:
         self.tasks = Tasks()
         self._shared = shared
         self._works = works
-        self._followed: list[str] = []
+        self._followed: set[str] = set()
 
     def follow(self) -> None:
         """Begin a check once all processes name one new store. Raises StorageFailed."""
-        record, problems, stores = self._shared.record, self._shared.problems, sorted(self.in_use())
-        if stores == self._followed:
+        record, problems, in_use = self._shared.record, self._shared.problems, self.in_use()
+        if in_use == self._followed:
             return
-        if len(stores) > 1 or not record.stores:
+        stores = sorted(in_use - {UNNAMED})
+        is_new = not record.stores and not any(it.based for it in record.timelines.values())
+        if len(stores) > 1 or is_new:
             record.save_stores(stores)
         elif len(record.stores) == 1 and stores != record.stores:
             record.save_stores(sorted(record.stores + stores))
-        self._followed = stores
+        self._followed = in_use
         self.tasks.cancel()
         with problems.noted(WORK):
             # Different endpoints may well lead to one store, as when each zone has its own.
             if len({each.partition("-")[0] for each in stores}) > 1:
                 raise StoresDiffer(DIFFER)
-        if stores != record.stores:
+        if stores != record.stores and UNNAMED not in in_use:
             self.tasks.start(self._check_all(stores))
 
     async def _check_all(self, stores: list[str]) -> None:
-        shared = self._shared
-        logger.info("the archive is in another place than before, and is checked")
+        shared, only_newest = self._shared, not self._shared.record.stores
+        logger.info("the archive may be in another place than before, and is checked")
+        backups = partial(shared.retained_points.check_backups, only_newest=only_newest)
+        window = partial(self._check, only_newest=only_newest)
         await asyncio.gather(
-            self._until_done("backups", shared.retained_points.check_backups),
-            *(self._until_done(it.name, partial(self._check, it)) for it in self._works.values()),
+            self._until_done("backups", backups),
+            *(self._until_done(it.name, partial(window, it)) for it in self._works.values()),
         )
 
         async def save() -> None:
@@ -92,7 +101,7 @@ class StoreChanges:
         finally:
             problems.forget(work)
 
-    async def _check(self, work: TimelineMaintenance) -> None:
+    async def _check(self, work: TimelineMaintenance, *, only_newest: bool) -> None:
         """Mark a fed timeline as broken, unless the store can restore all of its window."""
         shared = self._shared
 
@@ -108,9 +117,9 @@ class StoreChanges:
             stamp, _ = await shared.partitions.checkpoint(table, work.kept.based)
             work.ask_for_segments(stamp)
             if await is_fed_until(lambda: work.watermark >= stamp):
-                await self._check_window(work.name, stamp)
+                await self._check_window(work.name, stamp, only_newest=only_newest)
 
-    async def _check_window(self, timeline: str, present: int) -> None:
+    async def _check_window(self, timeline: str, present: int, *, only_newest: bool) -> None:
         """Check both ends of the window, and the last moment that each older base serves."""
         shared, record = self._shared, self._shared.record
 
@@ -123,7 +132,8 @@ class StoreChanges:
         earliest = record.timelines[timeline].earliest
         bases = await numbers_under(shared.archive, objects.bases_of(timeline))
         stamps = sorted({present, earliest, *(ended - 1 for _, ended in bases)}, reverse=True)
-        for stamp in filter(counts, stamps):
+        # A base that was taken during the upgrade would hide a gap from a check of the present.
+        for stamp in filter(counts, stamps[:2] if only_newest else stamps):
             if (gap := await self._gap_at(Moment(timeline, stamp))) and counts(stamp):
                 logger.warning("the new store lacks a part of the archive: %s", gap)
                 record.change_timeline(timeline, is_broken=True)

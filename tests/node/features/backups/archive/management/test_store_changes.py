@@ -1,6 +1,7 @@
 """After `--archive` has changed, what is shown as restorable is in the new store."""
 
 import asyncio
+from contextlib import contextmanager
 
 import pytest
 
@@ -10,6 +11,7 @@ from simulation.quorum_recovery.test_reconciliation import KEYS, also, follow  #
 from stator_core.features.backups.archive.schedule import COMPACTION_SECONDS
 from stator_core.features.backups.archive.timelines import Moment
 from stator_node.engine.object_store.store import OpenStore
+from stator_node.features.backups.archive.management.record import ArchiveRecord
 from stator_node.features.backups.archive.reading.reader import Reader
 from support.backups.memory_store import MemoryStore
 
@@ -173,3 +175,37 @@ def test_a_pool_that_writes_to_both_stores_meanwhile_leaves_no_gap(follow, order
         assert meanwhile["Trouble"]["Reason"] == "StoresDiffer"
 
     follow(story, 3)
+
+
+@contextmanager
+def of_an_earlier_release(pool):
+    """Releases up to 0.4.0 record no store, and their storage nodes report none."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(ArchiveRecord, "save_stores", lambda it, new: setattr(it, "stores", new))
+        patch.setattr("stator_node.processes.storage.STORE", "unknown")
+        yield
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("nodes", [1, 3])
+@pytest.mark.parametrize("is_moved", [True, False])
+def test_a_store_that_changes_with_the_upgrade_is_checked(follow, nodes, is_moved):  # noqa: F811
+    async def story(pool):
+        await pool.create("Other")  # By then all processes have started.
+        region, store = pool.region, pool.region.outside.store
+        in_order = [*region.processes("supervisor"), *region.processes("node")]
+        processes = region.processes() if nodes == 1 else in_order
+        with of_an_earlier_release(pool):
+            await restart_with(store, *processes, url="s3://old")
+            await begin(pool)
+            earliest, _ = await window(pool)
+            store = copy_of_the_store(pool) if is_moved else store
+            await pool.ask("PutItem", "Music", Item=item_of("between"))
+            late = [(await pool.back_up())["BackupArn"] for _ in range(2)]
+        await restart_with(store, *processes, url="s3://new" if is_moved else "s3://old")
+
+        failed = await write_and_check(pool, store, len(KEYS) + 1)
+        assert sorted(failed) == (sorted(late) if is_moved else [])
+        assert ((await window(pool))[0] > earliest) == is_moved
+
+    follow(story, nodes)
