@@ -4,6 +4,8 @@ import asyncio
 
 import pytest
 
+from node.features.backups.archive.management.test_store_changes import window
+from simulation.product.client import Refused
 from simulation.product.plan import Plan
 from simulation.product.run import outcome_of, undisturbed
 from simulation.quorum_recovery.recovery_world import item_of
@@ -25,8 +27,9 @@ async def restored_keys(pool, name, **source):
     return (await pool.keys(name))[len(KEYS) :]
 
 
-async def story(pool):
-    region, found = pool.region, {}
+async def recover_beside_a_majority(pool):
+    """Return the survivors' gateway, and the processes that are cut off, a gateway first."""
+    region = pool.region
     await pool.create()
     wanted = {"PointInTimeRecoveryEnabled": True}
     await pool.ask("UpdateContinuousBackups", "Music", PointInTimeRecoverySpecification=wanted)
@@ -43,6 +46,21 @@ async def story(pool):
     await pool.recover()
     await pool.notes()
     await asyncio.sleep(6)
+    return near, cut_off
+
+
+def follow(story, folder):
+    with undisturbed():
+        pool = Pool(Plan(2, (3,), ("second gateway",)), folder, False)
+        pool.story = story
+        outcome = outcome_of(pool)
+
+    assert not outcome.failure, "\n".join([*outcome.journal[-12:], outcome.failure])
+
+
+async def story(pool):
+    near, cut_off = await recover_beside_a_majority(pool)
+    region, far, found = pool.region, cut_off[0], {}
     await put_through(pool, far, "of the excluded")
     await put_through(pool, near, "of the survivor")
     await put_through(pool, far, "of the excluded, later")
@@ -66,9 +84,26 @@ async def story(pool):
 
 
 def test_no_restore_takes_the_history_of_the_excluded_nodes(tmp_path):
-    with undisturbed():
-        pool = Pool(Plan(2, (3,), ("second gateway",)), tmp_path, False)
-        pool.story = story
-        outcome = outcome_of(pool)
+    follow(story, tmp_path)
 
-    assert not outcome.failure, "\n".join([*outcome.journal[-12:], outcome.failure])
+
+@pytest.mark.parametrize("end", ["deleted", "switched off"])
+def test_their_history_stays_out_when_the_new_window_is_gone(tmp_path, end):
+    async def story(pool):
+        near, (far, *_) = await recover_beside_a_majority(pool)
+        await put_through(pool, far, "of the excluded")
+        await put_through(pool, near, "of the survivor")
+        begins, ends = await window(pool)
+        if end == "deleted":
+            await pool.ask("DeleteTable", "Music")
+        else:
+            off = {"PointInTimeRecoveryEnabled": False}
+            await pool.ask("UpdateContinuousBackups", "Music", PointInTimeRecoverySpecification=off)
+        await put_through(pool, far, "of the excluded, later")
+        pool.allow_time()
+
+        with pytest.raises(Refused, match="InvalidRestoreTime"):
+            await restored_keys(pool, "After", RestoreDateTime=ends)
+        assert await restored_keys(pool, "Before", RestoreDateTime=begins - 10) == []
+
+    follow(story, tmp_path)

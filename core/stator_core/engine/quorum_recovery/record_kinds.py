@@ -41,6 +41,7 @@ RECORD_KINDS: Final[dict[str, Reconciled | Setting | Harmless]] = {
     "supervisor": Reconciled("supervisor"),
     "recoveries": Reconciled("supervisor"),
     "archive": Reconciled("archive"),
+    "archive-left": Reconciled("archive"),
     "archive-unsure": Reconciled("archive"),
     "job": Reconciled("jobs"),
     "job-part": Reconciled("jobs"),

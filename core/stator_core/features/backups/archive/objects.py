@@ -137,6 +137,8 @@ def encode_timeline(timeline: Timeline) -> bytes:
     }
     if timeline.unsure:  # Older versions ignore this member.
         head["unsure"] = [list(each) for each in timeline.unsure]
+    if timeline.left:  # They ignore this one too.
+        head["left"] = timeline.left
     return encode(TIMELINES + timeline.name, head)
 
 
@@ -144,7 +146,8 @@ def read_timeline(name: str, stored: bytes) -> Timeline:
     head, _ = read(name, stored)
     described = table.from_json(head["table"])
     unsure = tuple(Unsure(*each) for each in head.get("unsure", ()))
-    return Timeline(name[len(TIMELINES) :], described, head["earliest"], head["days"], unsure)
+    window = head["earliest"], head["days"], unsure, head.get("left", 0)
+    return Timeline(name[len(TIMELINES) :], described, *window)
 
 
 def encode_retained_point(point: RetainedPoint) -> bytes:

@@ -64,6 +64,8 @@ class Timeline:
     """A timeline as the store describes it. `table` is the table's latest descriptor.
 
     The window begins at `earliest`. If `days` is 0 there is no window, only retained points.
+    It ends at `left`, unless that is 0: the table left the timeline then in a quorum recovery, so
+    only excluded nodes can have written anything later.
     """
 
     name: str
@@ -71,8 +73,11 @@ class Timeline:
     earliest: int
     days: int
     unsure: Spans = ()
+    left: int = 0
 
     def window_until(self, latest: int) -> Window:
+        if self.left:
+            latest = min(latest, max(self.earliest, self.left))
         return Window(self.name, self.earliest, latest, self.days, self.unsure)
 
 

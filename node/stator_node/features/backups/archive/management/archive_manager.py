@@ -388,9 +388,13 @@ class ArchiveManager:
 
     def leave_timeline(self, table: Table) -> None:
         """Go on with a new timeline, because the table may lack writes that its present one has."""
-        if (timeline := table.archive_timeline) is not None and timeline in self._record.timelines:
+        if (timeline := table.archive_timeline) is None:
+            return
+        ahead = (each.until for each in self._record.unsure.get(timeline, ()))
+        self._record.save_left(timeline, max([self.shared.now(), *ahead]) + unsure_times.TOLERANCE)
+        if timeline in self._record.timelines:
             self._give_up(table, timeline)
-        elif timeline is not None:
+        else:
             self._open(table)
 
     def distrust_record(self) -> None:

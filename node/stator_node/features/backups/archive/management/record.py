@@ -5,6 +5,7 @@
     archive/lines/TIMELINE   a `TimelineRecord`
     archive/pins/NAME    a `RetainedPoint`, or the name of a released one's copy to delete
     archive-unsure/TIMELINE  a timeline's unsure spans, apart so that older versions ignore them
+    archive-left/TIMELINE    where a quorum recovery has ended its window, apart likewise
     archive-stores/used  the fingerprints of the object stores last in use, apart likewise
 
 Each is JSON in the item format. Invariant: what is in memory is on disk. Every change raises
@@ -31,6 +32,8 @@ PREFIX = b"archive/"
 END = b"archive0"
 UNSURE_PREFIX = b"archive-unsure/"
 UNSURE_END = b"archive-unsure0"
+LEFT_PREFIX = b"archive-left/"
+LEFT_END = b"archive-left0"
 STORES_PREFIX = b"archive-stores/"
 
 
@@ -65,12 +68,16 @@ class ArchiveRecord:
         self.retained_points: dict[str, RetainedPoint] = {}
         self.unpinned: dict[str, str] = {}  # released points, by the name of their copy to delete
         self.unsure: dict[str, Spans] = {}  # by timeline
+        self.left: dict[str, int] = {}  # by timeline: see `Timeline.left`
         self.stores: list[str] = []
         if (used := store.get_from("meta", STORES_PREFIX + b"used")) is not None:
             self.stores = _read(STORES_PREFIX + b"used", used)["stores"]
         for key, stored in store.cursor("meta", UNSURE_PREFIX, UNSURE_END):
             members = _read(key, stored)
             self.unsure[members["name"]] = tuple(Unsure(*each) for each in members["spans"])
+        for key, stored in store.cursor("meta", LEFT_PREFIX, LEFT_END):
+            members = _read(key, stored)
+            self.left[members["name"]] = members["left"]
         for key, stored in store.cursor("meta", PREFIX, END):
             members = _read(key, stored)
             if "owner" in members:
@@ -115,7 +122,14 @@ class ArchiveRecord:
             self._write(name, {"name": name, "spans": spans} if spans else None, UNSURE_PREFIX)
             self.unsure[name] = spans
 
+    def save_left(self, name: str, left: int) -> None:
+        if self.left.get(name, 0) != left:
+            self._write(name, {"name": name, "left": left} if left else None, LEFT_PREFIX)
+            self.left[name] = left
+
     def remove_timeline(self, name: str) -> None:
+        self.save_left(name, 0)
+        self.left.pop(name, None)
         self.save_unsure(name, ())
         self.unsure.pop(name, None)
         self._write(f"lines/{name}", None)

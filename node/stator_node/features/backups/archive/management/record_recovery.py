@@ -98,4 +98,5 @@ async def _find_timeline(record: ArchiveRecord, archive: Objects, name: str, now
         has_changed=True,
     )
     record.save_unsure(timeline.name, timeline.unsure)
+    record.save_left(timeline.name, timeline.left or record.left.get(timeline.name, 0))
     record.save_timeline(found)

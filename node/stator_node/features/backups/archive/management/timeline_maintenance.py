@@ -180,6 +180,7 @@ class TimelineMaintenance:
     def follow(self, table: Table) -> None:
         """Record the table's description, unless nothing has changed. Raises StorageFailed."""
         if self._followed != (table, self.kept):
+            self._record.save_left(self.name, 0)
             self._record.change_timeline(
                 self.name, table=table.unarchived(), days=table.recovery_days, ended=0
             )
@@ -350,8 +351,8 @@ class TimelineMaintenance:
 
     async def _copy(self) -> None:
         """Write the timeline's object to the store, if it has changed."""
-        kept = self.kept
-        timeline = Timeline(self.name, kept.table, kept.earliest, kept.days, self.unsure)
+        kept, left = self.kept, self._record.left.get(self.name, 0)
+        timeline = Timeline(self.name, kept.table, kept.earliest, kept.days, self.unsure, left)
         if kept.began and timeline != self._copied:
             shared, name = self._shared, objects.TIMELINES + self.name
             async with shared.tidying:
