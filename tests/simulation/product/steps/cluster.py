@@ -90,6 +90,7 @@ async def drain(scene):
     pool = scene.region(lambda it: 0 < len(it.processes("node")) < 7)
     node = scene.one_of((await scene.client.command(pool, "status"))["nodes"])
     pool.add("node", node["zone"])
+    pool.drains[node["zone"]] += 1
     await scene.client.command(pool, "drain", node=node["node_id"])
     await scene.a_while()
     if scene.maybe(0.3):

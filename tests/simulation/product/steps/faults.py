@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import itertools
+from collections import Counter
 from functools import partial
 
 from simulation.machines.disk import FULL
@@ -287,7 +288,8 @@ async def lose_node(scene):
     victim = await _spare_copy(scene)
     node_id = victim.engine.host.node_id
     victim.lose()
-    if len({each.zone for each in victim.region.processes("node")}) < 2:
+    staying = Counter(each.zone for each in victim.region.processes("node")) - victim.region.drains
+    if len(staying) < 2:
         victim.region.add("node", victim.zone)  # A pool with one zone creates no table.
     elif scene.maybe(0.4):
         scene.run.start(_remove(scene, victim, node_id))
