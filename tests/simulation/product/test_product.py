@@ -108,6 +108,16 @@ def test_a_deleted_tables_stream_has_a_transaction_whose_locks_outlasted_its_gat
 
 
 @pytest.mark.long
+def test_a_transaction_outlasts_the_deletion_of_its_primary_while_that_has_no_leader():
+    outcome = simulate(
+        Plan(1, (3,), (), {"kept_seconds": 0}, (Step("delete_primary_amid_locks", 6),))
+    )
+
+    assert outcome.failure == ""
+    assert outcome.counts["request transact_in_two_tables"] and outcome.counts["step delete_table"]
+
+
+@pytest.mark.long
 def test_an_import_keeps_to_its_listing_through_a_restart():
     outcome = simulate(Plan(1, (1,), (), {}, (Step("import_through_a_restart", 1),)))
 

@@ -21,7 +21,7 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
-from stator_node.engine.cluster_client.reports import cover_all_hashes
+from stator_node.engine.cluster_client.reports import ReportedReplica, cover_all_hashes
 from stator_node.engine.cluster_client.view import TRANSACTIONS, ClusterView
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions import fan_out
@@ -29,8 +29,8 @@ from stator_node.engine.transactions import fan_out
 logger = logging.getLogger(__name__)
 
 FOR_NODES = (
-    "absent nodes may hold the outcome of a transaction that also wrote to another table. "
-    "Bring them back, or run `stator recover`"
+    "a partition without a leader may hold the outcome of a transaction that also wrote to another "
+    "table. Bring its nodes or disks back, or run `stator recover`"
 )
 ANSWER_SECONDS = 1.0
 LOOK_SECONDS = 0.05
@@ -65,12 +65,22 @@ async def until_settled(
 
 
 def _may_return_for_a_lock(view: ClusterView, catalog: Catalog, table: Table) -> bool:
-    """Return whether a silent node may hold a decision that another table's lock needs.
+    """Return whether a silent partition may return with a decision that a lock needs.
 
-    Only a partition's leader reports such a lock. A kept table keeps its decisions.
+    A kept table keeps its decisions. Another's are given up only if its nodes say that its key or a
+    majority of its copies is gone. Nodes that answer may just have hanging disks or cut links.
     """
-    if table.is_kept or len(view.fresh()) == len(view.nodes):
+    if table.is_kept or not _may_be_awaited(view, catalog, table):
         return False
+    if len(view.fresh()) < len(view.nodes):
+        return True
+    whole = [it for it in view.replicas_of(table.identifier) if not it.said.get("rebuilding")]
+    is_keyless = catalog.missing_keys.is_locked(table)
+    return not is_keyless and _have_majorities(view, table.identifier, whole)
+
+
+def _may_be_awaited(view: ClusterView, catalog: Catalog, table: Table) -> bool:
+    """Return whether another table may have a lock that waits. Only a leader reports one."""
     others = (each for each in catalog.tables.values() if each.is_served)
     return _is_missed(view, table) or not all(
         cover_all_hashes(leader.descriptor.range for leader in view.leaders_of(each.identifier))
@@ -90,13 +100,18 @@ def is_locked_and_unneeded(view: ClusterView, catalog: Catalog, table: Table) ->
 
 def _is_lost(view: ClusterView, identifier: int) -> bool:
     """Return whether every node answers, and yet some partition has no majority left on them."""
-    copies = Counter(each.descriptor.partition_id for each in view.replicas_of(identifier))
+    is_held = _have_majorities(view, identifier, view.replicas_of(identifier))
+    return not is_held and len(view.fresh()) == len(view.nodes)
+
+
+def _have_majorities(view: ClusterView, identifier: int, replicas: list[ReportedReplica]) -> bool:
+    copies = Counter(each.descriptor.partition_id for each in replicas)
     held = sum(
         each.range.end - each.range.start
         for each in view.partitions_of(identifier, 0, HASH_SPACE)
         if 2 * copies[each.partition_id] > len(each.voters)
     )
-    return held < HASH_SPACE and len(view.fresh()) == len(view.nodes)
+    return held >= HASH_SPACE
 
 
 async def is_settled(partition_calls: PartitionCalls, identifier: int) -> bool | None:

@@ -16,6 +16,7 @@ from stator_core.model.formats.transaction_format import DECISION, LOCK
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import TRANSACTIONS
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions import deleted_tables, recovery
 from stator_node.engine.transactions.deleted_tables import (
@@ -47,6 +48,31 @@ async def test_primary_stays_until_its_commit_has_reached_every_item(cluster, mo
         await cluster.begin_supervisor_anew()
         await asyncio.sleep(3)
         assert cluster.records(DECISION)
+
+    await cluster.until(lambda: HOME not in cluster.catalog.tables)
+    assert await cluster.count(AWAY) == 1
+
+
+@pytest.mark.parametrize("stalled", [{1}, {1, 2}])
+@pytest.mark.parametrize("seconds", [2, 20])
+@on_two_tables
+async def test_a_primary_without_a_leader_keeps_its_commit_though_its_nodes_answer(
+    cluster, monkeypatch, stalled, seconds
+):
+    """So it is while two of its disks hang. The lock's own partition may be on those disks too."""
+    monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 5)
+    step = HostedReplica.step
+    with monkeypatch.context() as stall:
+        with monkeypatch.context() as late:
+            late.setattr(Recovery, "_look", lambda *_: None)
+            await cluster.stop_before(OperationCode.FINISH, call := cluster.write(*BOTH))
+            await call
+            stall.setattr(
+                HostedReplica, "step", lambda it, sent: it.partition_id in stalled or step(it, sent)
+            )
+            await cluster.until(lambda: not cluster.has_leader(1))
+        await cluster.execute("DeleteTable", TableName=HOME)
+        await asyncio.sleep(seconds)
 
     await cluster.until(lambda: HOME not in cluster.catalog.tables)
     assert await cluster.count(AWAY) == 1
@@ -149,7 +175,7 @@ def calls_to(partitions, answer, copies=3, heard=3):
         it for it in partitions if start < it.range.end
     ]
     calls.view.replicas_of = lambda _: (
-        [SimpleNamespace(descriptor=it) for it in partitions] * copies
+        [SimpleNamespace(descriptor=it, said={}) for it in partitions] * copies
     )
     calls.view.nodes = [SimpleNamespace(report={}) for _ in range(3)]
     calls.view.fresh = lambda: calls.view.nodes[:heard]
@@ -233,4 +259,26 @@ async def test_no_time_gives_up_a_decision_that_a_lock_may_need(monkeypatch, cap
     assert not waiting.done() and caplog.text.count("stator recover") == 1
 
     calls.view.nodes[0].report, led = {}, [LOWER, UPPER]
+    await asyncio.wait_for(waiting, 3)
+
+
+@pytest.mark.parametrize("gone", ["key", "copies"])
+@in_virtual_time
+async def test_an_awaited_decision_is_given_up_if_its_nodes_cannot_read_it(monkeypatch, gone):
+    monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 1)
+    calls, catalog = calls_to([LOWER, UPPER], no_leader), Catalog(MemoryItemStore())
+    calls.view.nodes[0].report = {TRANSACTIONS: {"missed": [1]}}
+    replicas = calls.view.replicas_of(1)
+    calls.view.replicas_of = lambda _: replicas
+    waiting = asyncio.create_task(
+        until_settled(calls, music(1), lambda _: asyncio.sleep(0, True), catalog)
+    )
+    await asyncio.sleep(20)
+    assert not waiting.done()
+
+    if gone == "key":
+        catalog.missing_keys = SimpleNamespace(is_locked=lambda _: True)
+    else:
+        replicas[0].said["rebuilding"] = True  # The copies of one partition share this object.
+
     await asyncio.wait_for(waiting, 3)

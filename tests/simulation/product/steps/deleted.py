@@ -4,6 +4,8 @@ import asyncio
 import contextlib
 from math import inf
 
+import pytest
+
 from simulation.product.client import Failed, Refused
 from simulation.product.judge import active_indexes, rewound
 from simulation.product.ledger import Copy, Kept, Period
@@ -12,10 +14,12 @@ from simulation.product.steps.kinds import fault, operation
 from simulation.product.steps.regions import updates
 from simulation.product.workload import Request
 from simulation.promise import PromiseBroken
+from stator_node.engine.transactions import deleted_tables
 
 WRAPPING_SECONDS = 2.5  # until a new table's data keys depend on its own key
 CLOSING_SECONDS = 12  # for a table to be closed once its key is gone
 STALL_SECONDS = 10  # longer than a restart and the end of a stream take
+AWAY_SECONDS = 3  # instead of the five minutes for which a deletion waits for a leader
 
 
 async def delete(copy):
@@ -95,9 +99,9 @@ async def delete_table(scene):
     await tables.create_table(scene)
 
 
-@fault("pool", causes=tables.CHANGE, weight=0.7)
-async def end_stream_amid_locks(scene):
-    """A transaction is answered, but its locks still stand when their table's stream is to end.
+@contextlib.asynccontextmanager
+async def _locks_left_standing(scene):
+    """Answer a transaction on two tables, keep its locks from ending, and yield both tables.
 
     The older table decides the transaction. Its partitions stall, and all that could end the locks
     at once is killed.
@@ -119,9 +123,30 @@ async def end_stream_amid_locks(scene):
             stack.callback(pool.stalled.remove, number)
         for each in pool.processes("gateway", "node"):
             each.crash()
-        run.focus = newer
+        yield older, newer
+
+
+@fault("pool", causes=tables.CHANGE, weight=0.7)
+async def end_stream_amid_locks(scene):
+    """A transaction is answered, but its locks still stand when their table's stream is to end."""
+    run = scene.run
+    async with _locks_left_standing(scene) as (_, run.focus):
         run.begin_step(scene.one_of(("switch_stream", "delete_table")), scene.chance.randrange(999))
         await asyncio.sleep(STALL_SECONDS)
+
+
+@fault("pool", causes=tables.CHANGE, weight=0.7)
+async def delete_primary_amid_locks(scene):
+    """The table that has decided a transaction has no leader for longer than its deletion waits."""
+    run = scene.run
+    if run.plan.limits.get("kept_seconds") != 0:
+        raise Refused("a kept table does not wait, and its purge may give the transaction up")
+    async with _locks_left_standing(scene) as (run.focus, _):
+        with pytest.MonkeyPatch.context() as constants:
+            if deleted_tables.AWAY_SECONDS_MAX > AWAY_SECONDS:  # Or another such step restores it.
+                constants.setattr(deleted_tables, "AWAY_SECONDS_MAX", AWAY_SECONDS)
+            run.begin_step("delete_table", scene.chance.randrange(999))
+            await asyncio.sleep(STALL_SECONDS + 2 * AWAY_SECONDS)
 
 
 async def _create_under(scene, region, key):

@@ -39,6 +39,7 @@ OF_RECORDS = (
     "destroy_key",
     "delete_table",
     "end_stream_amid_locks",
+    "delete_primary_amid_locks",
     "undelete_table",
     "purge_table",
     "race_on_one_name",
