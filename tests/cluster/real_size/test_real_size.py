@@ -137,6 +137,7 @@ def upgrade(pool):
         start_as(None, pod)
         pod.wait_until_ready()
         pool.wait_until_whole(seconds=SECONDS)
+    until(lambda: not ask(pool, "StatorDescribeUpgrade")["Obstacles"], "every node answers")
     ask(pool, "StatorFinalizeUpgrade")
 
 
