@@ -1,6 +1,7 @@
 """The kinds of steps. Each is one decorated coroutine function, which is given a `Scene`."""
 
 import asyncio
+import contextlib
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -88,6 +89,15 @@ class Scene:
 
     async def a_while(self):
         await asyncio.sleep(self.chance.choice((0.3, 2, 4, 11)) * self.chance.uniform(0.7, 1.3))
+
+    @contextlib.asynccontextmanager
+    async def within(self, seconds):
+        """Give the step up if this part of it takes longer."""
+        try:
+            async with asyncio.timeout(seconds):
+                yield
+        except TimeoutError:
+            raise Refused(f"its moment has not come within {seconds} s") from None
 
     async def until(self, is_so, seconds=10):
         """Wait for a better moment, but go on without it."""

@@ -76,6 +76,7 @@ async def lose_leader_after_move(scene):
     """Only the leader has heard that a move is committed, and it goes down a second later."""
     began, (pool, partition_id, drained) = scene.run.now, _begin(scene)
     node_id = drained.engine.host.node_id
+    pool.drains[drained.zone] += 1
     await scene.client.command(pool, "drain", node=node_id)
     until = scene.run.now + MOVE_SECONDS
     while not (leader := _leader_without(pool, partition_id, node_id)):
@@ -95,7 +96,8 @@ async def return_amid_repair(scene):
     node_id = absent.engine.host.node_id
     with contextlib.ExitStack() as until_the_end:
         with absent.down():
-            split = await scene.client.command(pool, "split", subject=str(parent_id))
+            async with scene.within(SERVING_SECONDS):  # Another fault may make it need that node.
+                split = await scene.client.command(pool, "split", subject=str(parent_id))
             with _stalled(pool, child_id := split["child_id"]):
                 seconds = PLACEMENT["dead_node_seconds"] + 2 * MOVE_SECONDS
                 await scene.until(lambda: _leader_without(pool, parent_id, node_id), seconds)
