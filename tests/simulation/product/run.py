@@ -198,6 +198,9 @@ class Run(logging.Handler):
         for _, period in self.harms:
             if any(each.region is lost for each in period.victims):
                 period.ended = min(period.ended, self.now)
+        for name, period in self.faults:  # The new pool has the same store, KMS and targets.
+            if name.endswith("_outage") and any(each.region is lost for each in period.victims):
+                period.victims += region.processes() if period.ended > self.now else []
         self._separate_regions()
         return region
 
