@@ -294,12 +294,16 @@ class Disasters:
         table.copies = members
         return members
 
+    def _has_hit_one_for_good(self):
+        """Whether one Region has lost disks, and none was given up while it lived."""
+        return len(self._regions) == 1 and not self.unreachable
+
     def _may_part(self, table, regions, found):
         """Two Regions that were told to give each other up have nothing to report.
 
         Nor has a table that was given up, once a person has added a replica to it.
         """
-        if len(self._regions) == 1 and not self.unreachable:
+        if self._has_hit_one_for_good():
             return re.search(WHY_APART, str(found[regions[-1]]))
         return (
             re.search(f"{WHY_APART}|{AFTER_GIVING_UP}", str([found[each] for each in regions]))
@@ -314,7 +318,7 @@ class Disasters:
             is_taken = any(it.region is write.region and it.asked_at < write.began for it in sound)
             is_copied = any(it.source is write.region and write.ended < it.asked_at for it in sound)
             is_old = write.ended < self._since.get((write.region, table.name), -inf)
-            is_old &= write.region in regions or len(self._regions) == 1
+            is_old &= write.region in regions or self._has_hit_one_for_good()
             # A deletion in a plain table leaves no tombstone, so its item may come back.
             write.may_be_lost |= not (is_taken or is_old or (is_copied and write.value))
         for each in members:
