@@ -357,6 +357,9 @@ async def _take_back(scene, old, *, is_only_full_copy):
         await scene.client.wait(f"a replica does not become PLAIN: {returned}: {shown}")
     if old.is_leaving and await is_deleted(returned):  # It had delivered everything before.
         return None
+    others = [Copy(table, each) for each in run.regions if each is not old.region]
+    if all([await is_deleted(each) for each in others]):
+        reasons.append(None)  # It had heard that they were leaving, and they are gone.
     if shown.get("Trouble", {}).get("Reason") not in reasons:
         raise PromiseBroken(f"a returned table does not report {reasons}: {shown}")
     found = await returned.scan(ConsistentRead=True)
