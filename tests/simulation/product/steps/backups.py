@@ -45,6 +45,8 @@ async def window_of(copy):
 
 async def until_restorable(copy):
     while not (window := await window_of(copy)):
+        if not copy.serves:  # A quorum recovery may bring a deleted table back as it once was.
+            raise Refused(f"{copy} has no clients any more")
         await copy.region.run.client.wait(f"{copy} has no restorable time")
     return window
 

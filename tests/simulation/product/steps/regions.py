@@ -159,7 +159,7 @@ async def _hold_fills(scene, source, early, late):
         await steer("PAUSE", region)
     await asyncio.sleep(together)
     with cut_off(run, early, late):
-        await steer("RESUME", early)
+        run.start(steer("RESUME", early))  # The cut must end, even if the source is down.
         await asyncio.sleep(apart)
         for each in source.region.processes()[:1]:
             run.moments.announce("fill", each)
@@ -267,7 +267,8 @@ async def switch_time_to_live_apart(scene):
     await asyncio.sleep(1)
     with cut_off(run, scene.one_of(each.region for each in table.copies)):
         for _ in range(scene.one_of((2, 3))):
-            await tables.toggle_time_to_live(scene, copy)
+            async with scene.within(ALONE_SECONDS):  # A disaster's procedure may need these links.
+                await tables.toggle_time_to_live(scene, copy)
             await asyncio.sleep(scene.one_of(APART_SECONDS))
             copy = tables.any_replica(scene, table) if is_contested else copy
 
