@@ -274,6 +274,11 @@ class NodeView:
         return bool(known and book and book[0] == known[0] and book[1] >= known[1])
 
     @property
+    def process(self) -> str | None:
+        """A name that changes at each start of the node, unless its release is too old."""
+        return self.book[0] if self.book else None
+
+    @property
     def has_hanging_disk(self) -> bool:
         return any(each.cause is Cause.DISK_HANGING for each in self.problems)
 

@@ -45,8 +45,8 @@ class ClusterActions:
 
     def __init__(self, view: ClusterView) -> None:
         self._view = view
-        # By node: the members that it has acknowledged.
-        self._joined: dict[str, dict[str, Any]] = {}
+        # By node: the process that has acknowledged a list of members, and that list.
+        self._joined: dict[str, tuple[str | None, dict[str, Any]]] = {}
         # Set with encryption: see `encryption/first_secrets.py`.
         self.first_secret: Callable[[Table, int], str] = lambda *_: ""
 
@@ -170,14 +170,19 @@ class ClusterActions:
         )
 
     async def introduce(self, members: dict[str, dict[str, Any]], epoch: int = 0) -> None:
-        """Send the list of members to each member that lacks it or has not seen this epoch."""
+        """Send the list of members to each member that lacks it or has not seen this epoch.
+
+        A node acknowledges a list before it is on disk, so one that has restarted gets it again.
+        """
         for node in self._view.fresh():
             if node.node_id not in members:
                 continue
             is_behind = node.report.get(SUPERVISORS, {}).get("epoch", epoch) < epoch
-            if is_behind or self._joined.get(node.node_id, node.members) != members:
+            joined = self._joined.setdefault(node.node_id, (node.process, node.members))
+            wanted = node.process, members
+            if is_behind or joined != wanted:
                 if await self.ask(node.node_id, 0, OperationCode.JOIN, orjson.dumps(members)):
-                    self._joined[node.node_id] = members
+                    self._joined[node.node_id] = wanted
 
     async def tell_addresses(self) -> None:
         """Send the nodes that answer each other's addresses. This needs no epoch."""
