@@ -241,7 +241,8 @@ async def deny_from_elsewhere(scene):
     copy = scene.copy()
     region, name = copy.region, copy.table.name
     other = scene.one_of(it for it in scene.run.regions if it is not region and not it.is_lost)
-    _, _, key = await _new_user(scene, region, f"arn:aws:dynamodb:{region.name}:*:table/{name}")
+    # A Deny of this one name would rightly keep the table from being undeleted under another.
+    _, _, key = await _new_user(scene, region, f"arn:aws:dynamodb:{region.name}:*:table/table*")
     await asyncio.sleep(2)  # until most gateways know the key
     body = {"TableName": name, "Action": "MERGE", "RegionName": region.name}
     try:
