@@ -152,7 +152,8 @@ class Run(logging.Handler):
         return f"{self.tables.index(table)}/{key}"
 
     def is_calm_since(self, since, but=()):
-        return all(period.ended < since for name, period in self.faults if name not in but)
+        cuts = [each for each in self.harms if each[0] == "cut_regions"]  # Operations have some.
+        return all(period.ended < since for name, period in self.faults + cuts if name not in but)
 
     def begin_harm(self, name, victims=(), table=""):
         """Note a cause of unserved requests, by its name in `judge/availability.py`."""
