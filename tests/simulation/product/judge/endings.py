@@ -4,6 +4,7 @@ No API shows a leftover, so some of them look at the disks.
 """
 
 import asyncio
+import contextlib
 from collections import defaultdict
 
 from simulation.cluster_observer import owned_content
@@ -30,6 +31,16 @@ def _replicas(region):
         for each in process.replicas:
             found[each.partition_id].append((process, each))
     return found
+
+
+async def resume_forgotten_triggers(run, region):
+    """A recovery ends the steps of triggers. One that stays paused would hold its fill back."""
+    streams = [it for copy in run.copies() for it in copy.streams.values()]
+    judged = {each.uuid for stream in streams for each in stream.triggers}
+    for each in (await run.client.call(region, "lambda:GET"))["EventSourceMappings"]:
+        if each["State"] == "Disabled" and each["UUID"] not in judged:
+            with contextlib.suppress(Refused):  # Its stream may have ended.
+                await run.client.call(region, f"lambda:PUT {each['UUID']}", Enabled=True)
 
 
 async def tables_are_active(run, region):
