@@ -20,6 +20,7 @@ from simulation.product.steps.kinds import fault
 from simulation.product.steps.missed import MISSED
 from simulation.promise import PromiseBroken
 from stator_core.engine.system_partition.records import SYSTEM_NAME, SYSTEM_PARTITION
+from stator_node.engine.cluster_client.view import SUPERVISORS
 
 REQUEST_SECONDS = 10.0  # until requests from before the recovery have ended
 BEHIND_SECONDS = (0, 0.5, 3, 6, 12, 25)
@@ -115,11 +116,10 @@ async def _plan(scene, pool):
     while True:
         nodes = pool.processes("node")
         held = [it for each in nodes for it in each.replicas if it.state and not it.rebuilding]
-        if all(it.engine for it in nodes) and all(
-            it.partition_id != SYSTEM_PARTITION for it in held
-        ):
-            return None
         if all(each.engine for each in nodes):
+            epochs = [each.engine.requests.reported[SUPERVISORS]()["epoch"] for each in nodes]
+            if not any(epochs) or all(it.partition_id != SYSTEM_PARTITION for it in held):
+                return None  # No survivor has the control store, or has ever heard a supervisor.
             alive = {each.engine.host.node_id for each in nodes}
             plan = await scene.client.call(pool, "StatorDescribeQuorumLoss", AcceptEmpty=True)
             stopped = [
