@@ -25,6 +25,7 @@ class LinkFixture:
     def __init__(self, tls):
         self.taken = []
         self.handle = self.echo
+        self.refusal = None  # of messages to the controller
         self.calls = RegionCalls("eu", LoopClock(), lambda: 0.5, tls=tls)
         self.port = RegionServer("us", self._take, self._hear, self._take)
         self.number = 0
@@ -53,6 +54,8 @@ class LinkFixture:
         return await self.handle(sender, body)
 
     async def _hear(self, sender, members):
+        if self.refusal:
+            raise self.refusal
         return {sender: members}
 
 

@@ -76,8 +76,16 @@ class RegionCalls:
         )
 
     async def ask(self, region: str, endpoint: str, members: Members) -> Members:
-        """Send a message to that Region's controller, and return its answer."""
-        answer = await self.call(region, endpoint, Call.MESSAGE, orjson.dumps(members))
+        """Send a message to that Region's controller, and return its answer.
+
+        Its 503 may reach a client, who must not take it for one of the own Region.
+        """
+        try:
+            answer = await self.call(region, endpoint, Call.MESSAGE, orjson.dumps(members))
+        except RegionUnreachable:
+            raise
+        except ServiceUnavailable as error:
+            raise ServiceUnavailable(f"Region {region} answers: {error.message}") from None
         return dict(orjson.loads(answer))
 
     async def call(

@@ -40,6 +40,16 @@ def test_answers_and_errors_arrive_as_they_were_given():
     run(story())
 
 
+def test_a_controller_that_is_unavailable_is_named_by_its_region():
+    async def story():
+        async with open_link() as link:
+            link.refusal = ServiceUnavailable("It is away.")
+            with pytest.raises(ServiceUnavailable, match=r"^Region us answers: It is away\.$"):
+                await link.calls.ask("us", link.endpoint, {})
+
+    run(story())
+
+
 def test_a_slow_answer_is_given_up_and_not_asked_for_again():
     async def story():
         async with open_link() as link:
