@@ -24,7 +24,14 @@ def must_be_kept(kept):
     )
     is_in_period = region.run.now < began + region.kept_seconds - CLOCK_SECONDS
     is_excused = was_short or kept.purge or may_be_forgotten(region, kept.deletion)
+    is_excused = is_excused or _has_lost_all_replicas(kept)
     return region.keeps_since < began and is_in_period and not is_excused
+
+
+def _has_lost_all_replicas(kept):
+    """A recovery purges such a table, after its plan has listed the loss."""
+    own = (each for each in kept.copy.region.run.journal if kept.copy.table_id in each)
+    return has_lost_a_range(kept) and any(each.endswith("(NoReplicaLeft)") for each in own)
 
 
 async def the_list_is_right(run, region):
