@@ -140,7 +140,9 @@ class Simulator:
         for node in self.nodes.values():
             node.loop.die()
         with warnings.catch_warnings():
-            # A `finally` block may begin new work, for which there is no loop.
+            # A `finally` block may begin new work, for which there must be no loop. A real one
+            # would keep this world in memory, and every later collection would search it.
+            asyncio.set_event_loop(None)
             warnings.filterwarnings("ignore", "coroutine .* was never awaited")
             while self.killed_tasks:
                 close_killed(self.killed_tasks.pop())

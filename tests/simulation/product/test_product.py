@@ -1,16 +1,19 @@
 """Seeds of the whole product keep every promise, repeat exactly, and find the known faults."""
 
+import asyncio
+import contextlib
 import itertools
 import os
 import subprocess
 import sys
+import weakref
 from dataclasses import replace
 
 import pytest
 
 from simulation.product import removed_fixes
 from simulation.product.plan import Plan, Step, draw, plans_having
-from simulation.product.run import simulate
+from simulation.product.run import Run, simulate
 from simulation.product.shrinking import shrink
 from simulation.product.steps.kinds import KINDS
 
@@ -192,6 +195,22 @@ def test_a_seed_repeats_exactly_in_other_processes(seed):
         added = {"PYTHONHASHSEED": hash_seed, "PYTHONPATH": str(removed_fixes.ROOT / "tests")}
         journal = subprocess.check_output([*command, "--journal=log"], env=os.environ | added)
         assert fingerprint in journal.decode()
+
+
+def test_a_run_leaves_memory_when_the_next_has_ended():
+    """Otherwise a long search spends most of its time on collecting garbage."""
+    runs = weakref.WeakSet()
+
+    def noted(*arguments):
+        runs.add(run := Run(*arguments))
+        return run
+
+    with contextlib.closing(asyncio.new_event_loop()) as loop:
+        asyncio.set_event_loop(loop)
+        for seed in (1, 2):
+            assert simulate(Plan(seed, (1,)), kind=noted).failure == ""
+
+        assert [each.plan.seed for each in runs] in ([], [2])
 
 
 @pytest.mark.long
