@@ -228,7 +228,8 @@ async def _until_left(scene, leaving, asked):
     """Clients get the replica back if the request has failed, or if it is kept as the last copy."""
     while not await is_deleted(leaving):
         shown = await replication_of(leaving)
-        may_be_asked = asked.is_lost and asked.region.name in str(shown["Regions"])
+        is_back = any(each.region.name == asked.region.name for each in leaving.table.copies)
+        may_be_asked = asked.is_lost and asked.region.name in str(shown["Regions"]) and not is_back
         if shown["State"] == "LEAVING" or may_be_asked or await is_deleted(leaving):
             await scene.client.wait(f"a replica does not leave: {leaving}: {shown}")
         elif "NotDeleted" in str(shown) and any(it.serves for it in leaving.table.copies):

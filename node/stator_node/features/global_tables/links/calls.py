@@ -13,7 +13,7 @@ from pathlib import Path
 
 import orjson
 
-from stator_core.errors import ServiceUnavailable, ValidationException
+from stator_core.errors import InternalServerError, ServiceUnavailable, ValidationException
 from stator_core.features.global_tables import copy_messages
 from stator_core.json_types import Members
 from stator_core.model.tables.replication import Peer
@@ -78,14 +78,14 @@ class RegionCalls:
     async def ask(self, region: str, endpoint: str, members: Members) -> Members:
         """Send a message to that Region's controller, and return its answer.
 
-        Its 503 may reach a client, who must not take it for one of the own Region.
+        Its 500 or 503 may reach a client, who must not take it for one of the own Region.
         """
         try:
             answer = await self.call(region, endpoint, Call.MESSAGE, orjson.dumps(members))
         except RegionUnreachable:
             raise
-        except ServiceUnavailable as error:
-            raise ServiceUnavailable(f"Region {region} answers: {error.message}") from None
+        except (InternalServerError, ServiceUnavailable) as error:
+            raise type(error)(f"Region {region} answers: {error.message}") from None
         return dict(orjson.loads(answer))
 
     async def call(

@@ -7,6 +7,7 @@ import zstandard
 
 from stator_core.errors import (
     ConditionalCheckFailedException,
+    InternalServerError,
     ServiceUnavailable,
     ValidationException,
 )
@@ -40,11 +41,12 @@ def test_answers_and_errors_arrive_as_they_were_given():
     run(story())
 
 
-def test_a_controller_that_is_unavailable_is_named_by_its_region():
+@pytest.mark.parametrize("kind", [InternalServerError, ServiceUnavailable])
+def test_a_controller_that_fails_is_named_by_its_region(kind):
     async def story():
         async with open_link() as link:
-            link.refusal = ServiceUnavailable("It is away.")
-            with pytest.raises(ServiceUnavailable, match=r"^Region us answers: It is away\.$"):
+            link.refusal = kind("It is away.")
+            with pytest.raises(kind, match=r"^Region us answers: It is away\.$"):
                 await link.calls.ask("us", link.endpoint, {})
 
     run(story())
