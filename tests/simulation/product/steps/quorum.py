@@ -202,9 +202,16 @@ async def _take_stock(scene, recovery):
             table, _, index = name.partition("/")
             if table == copy.table.name and index and since == -inf:
                 await active_indexes.watch_new_index(run, copy, index, recovery.began)
-    while "CurrentCheck" in str(shown := await scene.client.call(pool, "StatorDescribeChecks")):
+    while shown := await _checks_under_way(scene, pool):
         await scene.client.wait(f"the checks after a recovery go on: {shown}")
     recovery.ended = run.now
+
+
+async def _checks_under_way(scene, pool):
+    """A table that has come back without its key cannot be checked. The judge deletes it."""
+    shown = (await scene.client.call(pool, "StatorDescribeChecks"))["Tables"]
+    keyless = [each.table.name for each in pool.keyless]
+    return [each for each in shown if "CurrentCheck" in each and each["TableName"] not in keyless]
 
 
 async def _go_on_with(scene, recovery, old):
