@@ -36,6 +36,7 @@ from simulation.product.steps.kinds import KINDS, Scene
 from simulation.promise import PromiseBroken
 from stator_node import machine
 from stator_node.interfaces import StorageFailed
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 CLIENTS = 3
 REFLEX_TIMES = 5
@@ -189,6 +190,8 @@ class Run(logging.Handler):
     def restarted(self, process):
         self.note(f"{process} starts")
         self.moments.announce("restart", process)
+        if process.command == "local":  # It is its own supervisor.
+            self.begin_harm("new leader", [process]).ended = self.now
         if self.has_clients:
             self.start(ask_after_restart(self, process.region))
 
@@ -358,7 +361,8 @@ class Run(logging.Handler):
 def undisturbed():
     """Take the product's output, and stop the garbage collector, whose moments would vary.
 
-    It runs at the end, where the cleanups of killed processes fail for lack of an event loop.
+    It runs at the end, where the cleanups of killed processes fail for lack of an event loop. A run
+    that a test still holds then is never collected, or those failures would hit a later test.
     """
     before = LOGGER.handlers, LOGGER.propagate, sys.unraisablehook, LOGGER.level
     LOGGER.propagate, sys.unraisablehook = False, lambda _: None
@@ -368,7 +372,9 @@ def undisturbed():
         with contextlib.redirect_stdout(io.StringIO()), warnings.catch_warnings(action="ignore"):
             yield
             LOGGER.handlers = [logging.NullHandler()]
+            SLOW_REQUESTS.configure(0)  # It refers to the process that has started last.
             gc.collect()
+            gc.freeze()
     finally:
         gc.enable()
         LOGGER.handlers, LOGGER.propagate, sys.unraisablehook, level = before

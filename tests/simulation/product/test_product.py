@@ -197,7 +197,7 @@ def test_a_seed_repeats_exactly_in_other_processes(seed):
         assert fingerprint in journal.decode()
 
 
-def test_a_run_leaves_memory_when_the_next_has_ended():
+def test_a_run_leaves_memory_at_its_end():
     """Otherwise a long search spends most of its time on collecting garbage."""
     runs = weakref.WeakSet()
 
@@ -207,10 +207,9 @@ def test_a_run_leaves_memory_when_the_next_has_ended():
 
     with contextlib.closing(asyncio.new_event_loop()) as loop:
         asyncio.set_event_loop(loop)
-        for seed in (1, 2):
-            assert simulate(Plan(seed, (1,)), kind=noted).failure == ""
 
-        assert [each.plan.seed for each in runs] in ([], [2])
+        assert simulate(Plan(1, (1,)), kind=noted).failure == ""
+        assert not runs
 
 
 @pytest.mark.long
