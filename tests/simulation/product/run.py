@@ -203,8 +203,9 @@ class Run(logging.Handler):
             if any(each.region is lost for each in period.victims):
                 period.ended = min(period.ended, self.now)
         for name, period in self.faults:  # The new pool has the same store, KMS and targets.
-            if name.endswith("_outage") and any(each.region is lost for each in period.victims):
-                period.victims += region.processes() if period.ended > self.now else []
+            goes_on = name.endswith("_outage") and period.ended > self.now
+            if goes_on and any(each.region is lost for each in period.victims):
+                period.victims += region.processes()
         self._separate_regions()
         return region
 

@@ -78,7 +78,7 @@ def _worker(directory):
     """Start a pool of one process, which looks for the product in this directory first."""
     pool, usual = ProcessPoolExecutor(1, multiprocessing.get_context("spawn")), sys.path
     sys.path = [directory, *usual] if directory else usual  # A new process takes it over.
-    pool.submit(gc.freeze)  # Each run ends with a collection, which need not search the modules.
+    pool.submit(gc.freeze)  # This starts it, and spares its first collection the modules.
     sys.path = usual
     return pool
 

@@ -303,8 +303,8 @@ async def start_without_regions(scene):
         await tables.toggle_time_to_live(scene, copy)
     process, alone = scene.one_of(copy.region.processes()), _CopyAlone(copy.table, copy.region)
     harm = scene.run.harm("crash_everything", [process])
-    with harm, process.without_regions(), contextlib.suppress(Refused, TimeoutError):
-        async with asyncio.timeout(ALONE_SECONDS):
+    with harm, process.without_regions(), contextlib.suppress(Refused):
+        async with scene.within(ALONE_SECONDS):
             await tables.toggle_time_to_live(scene, alone)
             if (await alone.describe()).get("Replicas"):
                 await alone.call("DeleteTable")
