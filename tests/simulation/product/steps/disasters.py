@@ -191,10 +191,11 @@ class Disasters:
     async def _end_strong_table(self, scene, table):
         run, (pool, *others) = self._run, self._regions
         if not others:
-            if self.strong[table] and (pool, table.name) in self._since:
+            if self.strong[table] and (pool, table.name) in self._since and not pool.is_lost:
                 await _until_log_is_lost(Copy(table, pool))
             await strong_tables.keep_one_replica(scene, table, pool, is_at_rest=False)
-            await strong_tables.until_freed(Copy(table, pool), is_at_rest=False)
+            if not pool.is_lost:  # Its replacement has been freed with the other Regions.
+                await strong_tables.until_freed(Copy(table, pool), is_at_rest=False)
             return
         served = [each for each in table.copies if each.serves]
         for each in served:
