@@ -94,6 +94,13 @@ class Disasters:
         """Return the names of the Regions in which the operator is about to add it again."""
         return [each.name for each in self._shared.get(table, ())]
 
+    def note_end_of_fill(self, copy, shown):
+        """A replica that a disaster has parted from its source serves what it has, and says so."""
+        trouble = shown.get("Trouble", {})
+        if self._regions and copy.source and trouble.get("Reason") == "Incomplete":
+            if copy.source.name in trouble["Message"]:
+                copy.source = None
+
     def note_loss(self, copy):
         if len(copy.table.copies) > 1 and not copy.table.is_strong:
             self._shared[copy.table].append(copy.region)

@@ -55,6 +55,7 @@ async def until_joined(scene, copy, meanwhile=None):
         if shown["State"] in ("ACTIVE", "PLAIN"):
             if "feed_batch_entries" in scene.run.plan.limits:
                 scene.run.allow_time()  # Such a fill takes half a minute, and others wait for it.
+            scene.run.disasters.note_end_of_fill(copy, shown)
             await tables.open_to_clients(copy)
             return
         if shown["State"] == "ABSENT":

@@ -2,8 +2,11 @@
 
 import pytest
 
+from simulation.product.ledger import Copy
 from simulation.product.plan import Plan, Step
 from simulation.product.run import simulate
+from simulation.product.steps.kinds import KINDS, Kind
+from simulation.product.steps.regions import cut_off, replicate, until_state
 
 
 @pytest.mark.long
@@ -14,3 +17,28 @@ def test_a_strong_table_is_ended_although_its_pool_was_replaced_amid_a_recovery(
     assert outcome.failure == ""
     assert "the Regions (eu,) are lost" in str(outcome.journal)
     assert outcome.counts["overlapping disasters"] and outcome.counts["step lose_region"]
+
+
+async def give_up_a_new_replica(scene):
+    """Its own Region accepts no loss, and only hears afterwards that it was given up."""
+    run, source = scene.run, scene.copy()
+    (region,) = (each for each in run.regions if each is not source.region)
+    filled = run.start(replicate(scene, source, region))
+    await until_state(Copy(source.table, region), "JOINING")
+    async with run.disasters.hitting(scene, region) as disasters:
+        disasters.unreachable.append(region)
+        disasters.follows_statuses = True
+        with cut_off(run, region):
+            await disasters.give_up(region)
+        await filled
+        await scene.a_while()
+
+
+@pytest.mark.long
+def test_a_replica_that_is_given_up_amid_its_fill_need_not_have_its_sources_items(monkeypatch):
+    monkeypatch.setitem(KINDS, "give_up", Kind(give_up_a_new_replica, True, (), (), 0))
+    limits = {"feed_batch_entries": 3, "region_seconds": 0.2}
+    outcome = simulate(Plan(1, (1, 1), ("index",), limits, (Step("give_up", 1),)))
+
+    assert outcome.failure == ""
+    assert "is incomplete" in str(outcome.journal) and outcome.counts["step give_up"]
