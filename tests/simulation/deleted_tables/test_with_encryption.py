@@ -71,6 +71,41 @@ def test_a_purge_removes_the_data_keys_without_the_key(tmp_path, nodes):
     follow(story, tmp_path, nodes, features=("encryption",))
 
 
+CHANGES = {
+    "new index": {
+        "AttributeDefinitions": INDEXED["AttributeDefinitions"],
+        "GlobalSecondaryIndexUpdates": [{"Create": INDEX | {"IndexName": "second"}}],
+    },
+    "index deletion": {
+        "GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": INDEX["IndexName"]}}]
+    },
+    "stream": {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}},
+}
+
+
+@in_both
+@pytest.mark.parametrize("change", CHANGES.values(), ids=CHANGES)
+def test_a_table_that_loses_its_key_amid_a_change_can_be_deleted(tmp_path, nodes, change):
+    async def story(pool):
+        await pool.create(**OWN, **INDEXED)
+        await pool.ask("UpdateTable", "Music", **change)
+        await asyncio.sleep(0.3)
+        key = key_file(pool).read_bytes()
+        key_file(pool).unlink()
+        await pool.cut_power()
+
+        await pool.ask("DeleteTable", "Music", retry_if="still in use")
+        await pool.until_kept()
+
+        key_file(pool).write_bytes(key)
+        await pool.undelete(retry_if="stator purge")
+        assert await pool.keys() == KEYS
+        for each in (await pool.active("Music")).get("GlobalSecondaryIndexes", ()):
+            assert await pool.keys(IndexName=each["IndexName"]) == KEYS
+
+    follow(story, tmp_path, nodes, features=("encryption",), feed_batch_entries=2)
+
+
 @pytest.mark.parametrize("nodes, store_seconds", [(1, 0), (1, 0.5), (3, 0.5)])
 def test_a_deletion_just_after_a_start_without_the_key_leaves_all_that_was_archived(
     tmp_path, nodes, store_seconds

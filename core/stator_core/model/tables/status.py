@@ -32,6 +32,8 @@ TABLE_TRANSITIONS: dict[tuple[str, Event], str] = {
     ("ACTIVE", "change begun"): "UPDATING",
     ("UPDATING", "change begun"): "UPDATING",
     ("ACTIVE", "deletion begun"): "DELETING",
+    ("CREATING", "deletion begun"): "DELETING",  # only without its key, as is the next
+    ("UPDATING", "deletion begun"): "DELETING",
 }
 INDEX_TRANSITIONS: dict[tuple[str, Event], str] = {
     ("CREATING", "settled"): "ACTIVE",
@@ -301,8 +303,14 @@ def check_unprotected(table: Table) -> None:
         )
 
 
-def check_deletable(table: Table) -> None:
-    """Check a DeleteTable: the state, the protection, then the indexes (order UNCONFIRMED)."""
+def check_deletable(table: Table, *, lacks_key: bool = False) -> None:
+    """Check a DeleteTable: the state, the protection, then the indexes (order UNCONFIRMED).
+
+    Without its key a table's change may never end, so none is waited for. A job fails by itself.
+    """
+    if lacks_key and not table.is_being_filled and table.shown_status != "DELETING":
+        check_unprotected(table)
+        return
     check_changeable(table)
     check_unprotected(table)
     if any(index.status != "ACTIVE" for index in table.global_indexes):

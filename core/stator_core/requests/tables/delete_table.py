@@ -31,13 +31,13 @@ LEFT_OUT = (
 class DeleteTable:
     table_name: str
 
-    def apply(self, table: Table) -> Table:
+    def apply(self, table: Table, *, lacks_key: bool = False) -> Table:
         """Return the table in DELETING.
 
         Raises ResourceInUseException by the state of the table or an index, ValidationException for
         a protected table.
         """
-        check_deletable(table)
+        check_deletable(table, lacks_key=lacks_key)
         return table_deleting(table)
 
     def answer(

@@ -278,7 +278,11 @@ class TableLifecycle:
             seconds = 0 if self.is_half_created(present) else self.kept_seconds(evidence.cause)
             dropped = dropped.changed(deletion=deletion_of(present, evidence, now, seconds))
         self.deletions.of_table("TableDropped", table, evidence)
+        outdated = self._tasks.get(table.name)
         self._store(dropped)
+        if outdated is not None:  # The deletion waits for no other change.
+            self._tasks.pop(table.name).cancel()
+            self._work_on(table.name)
 
     def drop_indexes(self, table: Table, evidence: IndexDeletionRequested) -> None:
         """Save a change that begins to delete indexes. Raises StorageFailed."""
@@ -405,7 +409,7 @@ class TableLifecycle:
         request = delete_table.parse(body)
         table = self._reading.table(request.table_name)
         self._check_operations()
-        deleting = request.apply(table)
+        deleting = request.apply(table, lacks_key=self._catalog.lacks_key(table))
         answer = orjson.dumps(request.answer(deleting, self.shown(table)))
         return Change(table, deleting, answer, deletion_requested(table, self._requester(caller)))
 
@@ -507,7 +511,8 @@ class TableLifecycle:
                     await asyncio.sleep(periodic.RETRY_SECONDS_MAX)
         finally:
             # No await since the last check of the state, so new work is sure to get a new task.
-            del self._tasks[name], self._due[name]
+            if self._tasks[name] is asyncio.current_task():
+                del self._tasks[name], self._due[name]
 
     def _step(self, table: Table) -> Coroutine[Any, Any, None]:
         """Return the next piece of work of a table."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import pytest
@@ -312,3 +313,13 @@ def test_a_table_that_is_busy_is_not_deleted(table: Table, detail: str) -> None:
 
     assert isinstance(error, ResourceInUseException)
     assert error.message == IN_USE + detail
+
+
+@pytest.mark.parametrize("table", [created(create_body()), busy("STREAM")])
+def test_without_its_key_a_busy_table_is_deleted_once_unless_it_is_protected(table):
+    check = partial(check_deletable, lacks_key=True)
+
+    check(table)
+
+    assert isinstance(refusal(check, table_deleting(table)), ResourceInUseException)
+    assert isinstance(refusal(check, table.changed(deletion_protection=True)), ValidationException)
