@@ -34,7 +34,7 @@ def _replicas(region):
 
 
 async def resume_forgotten_triggers(run, region):
-    """A recovery ends the steps of triggers. One that stays paused would hold its fill back."""
+    """A refused or interrupted step may leave its trigger paused, which holds its fill back."""
     streams = [it for copy in run.copies() for it in copy.streams.values()]
     judged = {each.uuid for stream in streams for each in stream.triggers}
     for each in (await run.client.call(region, "lambda:GET"))["EventSourceMappings"]:

@@ -38,8 +38,7 @@ async def pass_judgement(scene):
     history.sightings_are_current(run)
     await deleted.delete_revived(run)
     for region in run.regions:
-        if run.recoveries:
-            await endings.resume_forgotten_triggers(run, region)
+        await endings.resume_forgotten_triggers(run, region)
         await _eventually(run, endings.tables_are_active, region)
         await kept.the_list_is_right(run, region)
     await bring_back_the_rest(scene)

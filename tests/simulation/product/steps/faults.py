@@ -192,7 +192,10 @@ async def failing_sync(scene):
     copy = scene.copy()
     scene.victims.append(victim := scene.one_of(copy.region.processes("local")))
     disk, key, logged = victim.node.disk, scene.one_of(copy.table.cold[:10]), []
-    write = disk.write
+    with contextlib.suppress(Failed):
+        await _item(scene, copy, key, is_cached=True)
+    if (write := disk.write).__name__ != "write":
+        raise Refused("its syncs fail already")
 
     def write_or_refuse(operations, *, sync):
         if sync and not logged and any(family == "items" for family, _, _ in operations):
@@ -203,8 +206,6 @@ async def failing_sync(scene):
         if logged:
             disk.write = write
 
-    with contextlib.suppress(Failed):
-        await _item(scene, copy, key, is_cached=True)
     disk.write = write_or_refuse
     try:
         await Request(scene.run, copy, scene.chance, port=HTTP_PORT).attempt("put", key)
