@@ -11,7 +11,6 @@ import logging
 from collections.abc import Mapping
 from functools import partial
 
-from stator_core.clock import stamp_at
 from stator_core.engine.partitions import changes as partition_changes
 from stator_core.engine.partitions import feed_retention
 from stator_core.engine.partitions.state import EXPIRIES, PartitionState
@@ -19,7 +18,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import Refusal
 from stator_node import maintenance, periodic
-from stator_node.engine.feeds.feed_reading import first_stamp
+from stator_node.engine.feeds.feed_reading import first_stamp, last_stamp
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
 from stator_node.scheduler import running_scheduler
@@ -31,7 +30,6 @@ ALL_SECONDS = 15.0  # between two looks at a partition whose state stays the sam
 # A trim costs every replica more than a write does. So on a pod with many replicas, a feed that has
 # no stream and has hardly grown is trimmed only this often.
 MANY_REPLICAS, SMALL_FEED_BYTES, SMALL_FEED_SECONDS = 32, 32 << 10, 600.0
-ARCHIVE_LATE_MILLISECONDS = 6_000  # a second more than the longest interval between bundles
 
 
 class FeedMaintenance:
@@ -124,17 +122,12 @@ def oldest_change(hosted: HostedReplica) -> int | None:
 
 def has_delivered(store: ItemStore, state: PartitionState) -> bool:
     """Return whether all changes of a partition have reached all of its feed consumers."""
-    followed = [each for each in state.cursors if each.name != EXPIRIES]
+    return last_undelivered(store, state) is None
+
+
+def last_undelivered(store: ItemStore, state: PartitionState, until: int = 2**64) -> int | None:
+    """Return the last timestamp before `until` that some consumer's cursor has not reached."""
+    followed = [each.delivered for each in state.cursors if each.name != EXPIRIES]
     if not followed:
-        return True
-    delivered = min(each.delivered for each in followed)
-    return first_stamp(store, state.descriptor.partition_id, delivered) is None
-
-
-def is_archive_late(hosted: HostedReplica, now_milliseconds: int) -> bool:
-    """Return whether a change has waited unusually long for the archive."""
-    until = stamp_at(now_milliseconds - ARCHIVE_LATE_MILLISECONDS)
-    if hosted.state is None or hosted.state.archived is None:
-        return False
-    after = max(hosted.state.archived, hosted.bundled)
-    return first_stamp(hosted.commit.store, hosted.partition_id, after, until) is not None
+        return None
+    return last_stamp(store, state.descriptor.partition_id, min(followed), until)

@@ -107,7 +107,7 @@ class IndexFeeder:
         table, running = source.table(), self._global.of(source.partition_id)
         if table.fill is not None:
             self._local.wake(source, LOCAL_INDEXES, partial(LocalIndexFilling, source))
-        facts = table, source.range_epoch(), source.is_frozen()
+        facts = table, source.range_epoch(), source.awaited_stamp()
         informed = [each for each in running if each.woken_for == facts]
         if informed and len(informed) == len(table.global_indexes) and informed[0].source.is_led():
             return
@@ -296,8 +296,10 @@ class IndexConsumer(BatchConsumer):
         otherwise outlive the tombstone of its removal, which is in the other half's feed.
         """
         source = self.source
-        is_settled = self._rested_in == source.range_epoch()
-        return not is_settled or source.is_frozen() or source.table().is_being_filled
+        if (awaited := source.awaited_stamp()) and (stored := source.cursor(self.name)):
+            if stored.delivered < awaited:
+                return True
+        return self._rested_in != source.range_epoch() or source.table().is_being_filled
 
     async def rest(self, seconds: float = math.inf, until: asyncio.Event | None = None) -> None:
         now = self._feeder.maintenance_now()  # A test clock's skipped time counts too.

@@ -26,6 +26,8 @@ if TYPE_CHECKING:
     from stator_node.engine.replicas.hosted_replica import HostedReplica
     from stator_node.engine.replicas.replica_host import ReplicaHost
 
+LAST_STAMP = 2**64 - 2
+
 
 class Source(Protocol):
     """A partition under one leadership. Unless `is_led`, its methods may raise NotLeading."""
@@ -48,6 +50,9 @@ class Source(Protocol):
     def is_frozen(self) -> bool:
         """Return whether the partition waits to be merged, and takes no writes."""
 
+    def awaited_stamp(self) -> int:
+        """Return the timestamp up to which a merge waits for the stored cursors, or 0."""
+
     def owed_spans(self) -> Spans:
         """Return which hashes the feed's changes cover, from the archive's cursor on."""
 
@@ -58,9 +63,6 @@ class Source(Protocol):
 
     def save_cursor(self, cursor: FeedCursor) -> None:
         """Begin to store a consumer's cursor, without waiting until it is durable."""
-
-    def note_bundled(self, stamp: int) -> None:
-        """Note that the archive has all changes up to `stamp`, though its cursor is behind."""
 
     def repair(self, damage: Exception) -> bool:
         """Begin to rebuild a damaged partition. Return False if there is no other copy."""
@@ -177,6 +179,9 @@ class HostedSource:
     def is_frozen(self) -> bool:
         return self._state().frozen_for is not None
 
+    def awaited_stamp(self) -> int:
+        return LAST_STAMP if self.is_frozen() else self._hosted.awaited_stamp
+
     def owed_spans(self) -> Spans:
         return self._state().owed_spans
 
@@ -204,9 +209,6 @@ class HostedSource:
             self._hosted.propose_change(EntryKind.FOLLOW, follow_body(cursor))
         except Refusal:
             raise NotLeading from None
-
-    def note_bundled(self, stamp: int) -> None:
-        self._hosted.bundled = stamp
 
     def repair(self, damage: Exception) -> bool:
         self._host.repair(self._hosted, damage)

@@ -398,6 +398,9 @@ class LocalSource:
     def is_frozen(self) -> bool:
         return False
 
+    def awaited_stamp(self) -> int:
+        return 0
+
     def owed_spans(self) -> Spans:
         return (Span(0, HASH_SPACE),)
 
@@ -409,9 +412,6 @@ class LocalSource:
 
     def save_cursor(self, cursor: FeedCursor) -> None:
         self._streams.save_cursor(self.partition_id, cursor)
-
-    def note_bundled(self, stamp: int) -> None:
-        """Do nothing, since only merges need this timestamp."""
 
     def repair(self, damage: Exception) -> bool:
         return False

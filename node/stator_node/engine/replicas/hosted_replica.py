@@ -96,7 +96,7 @@ class HostedReplica(ReplicaParts):
         self.scrubbed: Scrubbed | None = None  # the newest digest of what is held here
         self.stopped = False
         self.lacks_room = False  # paused, with its state intact, until its disk has room again
-        self.bundled = 0  # The archive has the changes up to this timestamp, ahead of its cursor.
+        self.awaited_stamp = 0  # of the last change whose delivery a freeze has waited for
         self.on_stored: dict[str, Callable[[list[Operation]], None]] = {}  # by feature
         self.ingestions = 0  # of table files, under way. An entry that names one waits for it.
         self.tickets = Tickets(self.partition_id, 0)  # for such files, of its last term as leader

@@ -377,7 +377,10 @@ class SupervisorRequests:
             return self._supervisor.merges.is_frozen(right_id) or self._is_absorbed(right_id)
 
         if not await self._done_in_time(action, is_begun):
-            raise NotPossible(f"partition {right.partition_id} has no leader that can freeze it")
+            raise NotPossible(
+                f"partition {right.partition_id} has no leader that can freeze it, "
+                "or its archive, an index or another Region is behind"
+            )
         return {
             "partition_id": left.partition_id,
             "right_id": right.partition_id,

@@ -17,6 +17,7 @@ from stator_core.model.formats import item_format
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds import index_feeder, index_writes, portions, tombstone_sweep
 from stator_node.engine.feeds.feed_maintenance import has_delivered
 from stator_node.engine.feeds.index_feeder import (
@@ -25,6 +26,7 @@ from stator_node.engine.feeds.index_feeder import (
     IndexFeeder,
 )
 from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.transport.frame_format import Status
 from stator_node.movable_clock import MovableClock
 from stator_node.pending import Pending
 from support import virtual_hosts
@@ -503,6 +505,27 @@ def test_a_partition_that_is_frozen_for_a_merge_delivers_its_last_changes() -> N
 
             await follows(cluster, {"song-1": "genre-0"})
             assert base.state.frozen_for is not None
+
+    virtual_hosts.run(run())
+
+
+def test_a_partition_is_frozen_only_once_its_index_takes_its_changes() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table(**BY_GENRE)
+            (base,) = leading(cluster, cluster.catalog.tables["Music"].identifier)
+            leader = cluster.leader(base.partition_id)
+            freeze = leader.node_id, base.partition_id, OperationCode.FREEZE, {"left": [9, 1]}
+            await put(cluster, song(1))
+            await asyncio.sleep(5)
+            leader.node.feeder.deliver = lambda *_: asyncio.sleep(0.05, False)
+            await put(cluster, song(2))
+
+            assert (await cluster.ask(*freeze)).status is Status.UNAVAILABLE
+
+            del leader.node.feeder.deliver
+            await put(cluster, song(3))
+            assert (await cluster.ask(*freeze)).status is Status.RESULT
 
     virtual_hosts.run(run())
 

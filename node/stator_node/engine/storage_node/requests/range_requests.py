@@ -6,6 +6,7 @@ Each becomes one log entry. The core's `partitions/merge_steps.py` orders a merg
 
 from __future__ import annotations
 
+import asyncio
 from functools import partial
 
 import orjson
@@ -17,8 +18,10 @@ from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.descriptor import KEY_CUTS_FORMAT_LEVEL
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.tables import table
+from stator_core.raft.refusals import Refusal
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.feeds.feed_maintenance import has_delivered, is_archive_late
+from stator_node.engine.feeds.feed_maintenance import has_delivered, last_undelivered
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.requests.control_requests import (
     OK,
@@ -29,6 +32,11 @@ from stator_node.engine.storage_node.requests.control_requests import (
 from stator_node.engine.transactions.stream_ends import StreamEnds
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
+from stator_node.interfaces import StorageFailed
+from stator_node.pending import Tasks
+
+DELIVERY_SECONDS = 2.0  # The supervisor waits three seconds for an answer.
+LOOK_SECONDS = 0.02
 
 
 def handlers(host: ReplicaHost) -> dict[int, Handler]:
@@ -36,7 +44,7 @@ def handlers(host: ReplicaHost) -> dict[int, Handler]:
     return {
         OperationCode.SPLIT: partial(_split, host),
         OperationCode.DESCRIBE: partial(_describe, host, StreamEnds(host)),
-        OperationCode.FREEZE: partial(_freeze, host),
+        OperationCode.FREEZE: partial(_freeze, host, Tasks()),
         OperationCode.TAKE_OVER: partial(_take_over, host),
         OperationCode.REFUSE_MERGE: partial(_refuse_merge, host),
         OperationCode.THAW: partial(_thaw, host),
@@ -84,18 +92,63 @@ def _describe(host: ReplicaHost, stream_ends: StreamEnds, request: Request) -> N
     request.answer(Status.RESULT, OK)
 
 
-def _freeze(host: ReplicaHost, request: Request) -> None:
-    """Freeze the partition, so that its left neighbour can take it over."""
+def _freeze(host: ReplicaHost, tasks: Tasks, request: Request) -> None:
+    """Freeze the partition, so that its left neighbour can take it over.
+
+    Clients then wait until its feed consumers have all changes. So those must first show that they
+    can deliver, while the partition still serves.
+    """
+    hosted, body = _to_freeze(host, request)
+    if _is_drained(hosted):
+        hosted.propose_change(EntryKind.FREEZE, body)
+        request.answer(Status.RESULT, OK)
+    else:
+        tasks.start(_freeze_after_delivery(host, request))
+
+
+def _to_freeze(host: ReplicaHost, request: Request) -> tuple[HostedReplica, bytes]:
+    """Return the partition and the body of its FREEZE. Raises what a `Handler` may."""
     members = orjson.loads(request.body)
     left = partition_state.generation_of(members["left"])
     hosted = open_to_change(host, request, members)
     assert hosted.state is not None
     epoch = hosted.state.descriptor.range_epoch
     partition_merge.frozen(hosted.state, left, epoch)
-    if is_archive_late(hosted, host.now_milliseconds()):
-        raise ValueError("its archive is late, and clients would wait for it")
-    hosted.propose_change(EntryKind.FREEZE, partition_merge.freeze_body(left, epoch))
-    request.answer(Status.RESULT, OK)
+    return hosted, partition_merge.freeze_body(left, epoch)
+
+
+def _is_drained(hosted: HostedReplica) -> bool:
+    """Return whether no change waits for a consumer, and none is on its way through the log."""
+    assert hosted.state is not None
+    if all(each.name == partition_state.EXPIRIES for each in hosted.state.cursors):
+        return True
+    is_applied = hosted.log.applied == hosted.raft.last_index
+    return is_applied and has_delivered(hosted.commit.store, hosted.state)
+
+
+async def _freeze_after_delivery(host: ReplicaHost, request: Request) -> None:
+    """Hurry the consumers to the feed's present end, and freeze once their cursors are there.
+
+    An earlier request's end must be reached first. Otherwise each repeat would cost the archive a
+    segment, for as long as another consumer is stuck.
+    """
+    reason, is_hurried = "its archive, an index or another Region is behind", False
+    try:
+        for _ in range(round(DELIVERY_SECONDS / LOOK_SECONDS)):
+            hosted, body = _to_freeze(host, request)
+            assert hosted.state is not None
+            if not last_undelivered(host.store, hosted.state, hosted.awaited_stamp + 1):
+                if is_hurried or _is_drained(hosted):
+                    hosted.propose_change(EntryKind.FREEZE, body)
+                    request.answer(Status.RESULT, OK)
+                    return
+                if last := last_undelivered(host.store, hosted.state):
+                    hosted.awaited_stamp, is_hurried = last, True
+                    host.on_feed_changed(hosted)
+            await asyncio.sleep(LOOK_SECONDS)
+    except (Refusal, ValueError, KeyError, StorageFailed) as error:
+        reason = str(error)
+    request.answer(Status.UNAVAILABLE, orjson.dumps({"reason": reason}))
 
 
 def _take_over(host: ReplicaHost, request: Request) -> None:

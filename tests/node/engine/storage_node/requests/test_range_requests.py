@@ -87,11 +87,16 @@ async def test_a_merge_is_given_up_only_for_the_epoch_that_it_was_planned_for(po
 
 
 @on_lone_pod
-async def test_a_partition_whose_archive_is_late_is_not_frozen(pod, monkeypatch):
+async def test_a_partition_whose_consumer_is_behind_is_not_frozen(pod, monkeypatch):
     await pod.split()
-    monkeypatch.setattr(range_requests, "is_archive_late", lambda *_: True)
+    monkeypatch.setattr(range_requests, "_is_drained", lambda _: False)
+    monkeypatch.setattr(range_requests, "last_undelivered", lambda *_: 1)
 
-    assert is_refused(pod, OperationCode.FREEZE, left_of(pod), 2)
+    answer = pod.ask(OperationCode.FREEZE, left_of(pod), 2)
+    await asyncio.sleep(range_requests.DELIVERY_SECONDS + 0.1)
+
+    assert status(answer) is Status.UNAVAILABLE
+    assert pod.partitions[2].may_write
 
 
 @on_lone_pod
@@ -115,7 +120,6 @@ async def test_a_description_of_another_table_or_for_another_epoch_is_refused(po
 async def test_an_archived_neighbour_is_taken_over_only_with_its_last_cursor(
     pod, monkeypatch, line, is_delivered, refused
 ):
-    monkeypatch.setattr(range_requests, "has_delivered", lambda *_: is_delivered)
     pod.hosted.propose_change(
         EntryKind.DESCRIBE, describe_body(TABLE.changed(archive_timeline=line), 0)
     )
@@ -123,6 +127,7 @@ async def test_an_archived_neighbour_is_taken_over_only_with_its_last_cursor(
     await asyncio.sleep(0.05)
     assert not is_refused(pod, OperationCode.FREEZE, left_of(pod), 2)
     await settled()
+    monkeypatch.setattr(range_requests, "has_delivered", lambda *_: is_delivered)
     assert is_refused(pod, OperationCode.TAKE_OVER, {"right_id": 2}) is refused
 
 

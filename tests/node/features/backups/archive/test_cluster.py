@@ -88,14 +88,37 @@ async def test_while_the_store_is_away_writes_go_on_and_nothing_is_frozen(cluste
     await it.put(KEYS, "split")
     await asyncio.sleep(11)
     await it.put(KEYS, "late")
-    assert not await freeze(cluster)
     assert it.archive_manager.status()["tables"]["Music"]["lag_seconds"] > 10
     metrics = page(cluster.leader().role.families())
     assert "stator_archive_lag_seconds 11." in metrics
+    assert not await freeze(cluster)
     it.store_is_away(False)
     await it.check_history()
     await it.put("a", "its sibling is idle")
     await it.check_history()
+
+
+@pytest.mark.parametrize("seconds_to_bundle", [0, 8])
+def test_changes_that_no_segment_has_put_a_freeze_off_until_the_store_is_back(seconds_to_bundle):
+    @on_a_cluster
+    async def story(cluster, it):
+        await it.archive_manager.set_recovery(it.table, 35)
+        await split(cluster)
+        await asyncio.sleep(8)
+        await it.put(KEYS, "split")
+        await asyncio.sleep(seconds_to_bundle)
+        it.store_is_away()
+
+        assert not await freeze(cluster)
+
+        await it.put(KEYS, "served")
+        it.store_is_away(False)
+        await asyncio.sleep(3)
+        assert await freeze(cluster)
+        await cluster.until(lambda: all(9 not in pod.partitions for pod in cluster.pods))
+        await it.check_history()
+
+    story()
 
 
 @on_a_cluster

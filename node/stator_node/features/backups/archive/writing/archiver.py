@@ -168,10 +168,11 @@ class Archiver:
             await asyncio.sleep(LOOK_SECONDS)
         return True
 
-    def write_all(self) -> None:
-        """Ask for segments with all changes so far, without waiting for them."""
-        with suppress(StorageFailed):  # `take_turn` meets the failure too, and reports it.
-            self._owe(self._last_change(2**64 - 2))
+    def write_until(self, stamp: int) -> None:
+        """Ask for segments with all changes up to this timestamp, without waiting for them."""
+        if max(self.feed.cursor(), self._owed) < stamp:
+            with suppress(StorageFailed):  # `take_turn` meets the failure too, and reports it.
+                self._owe(self._last_change(stamp))
 
     def lag_seconds(self) -> float:
         """Return the age of the oldest change that the store lacks. Raises StorageFailed."""
@@ -261,7 +262,6 @@ class Archiver:
                 self._bundled = stamp_of(records[-1][0])
                 self._bundled_bytes += size + sum(len(key) for key, _ in records)
                 self._latest = max(self._latest, checkpoint.watermark)
-                feed.source.note_bundled(self._bundled)
         finally:
             memory.hold(0)
             feed.reader.memory = None

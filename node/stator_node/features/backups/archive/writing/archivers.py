@@ -92,8 +92,8 @@ class Archivers:
         """Have a led partition archived, if its table has a timeline."""
         running = self._running.get(source.partition_id)
         if running is not None and running.feed.is_led():
-            if source.is_frozen():  # A merge holds up clients until segments have all.
-                running.write_all()
+            if awaited := source.awaited_stamp():
+                running.write_until(awaited)
         elif (timeline := source.table().archive_timeline) is not None:
             if (feed := TimelineFeed(source, timeline, self._clock)).is_led():
                 self._start(feed)

@@ -14,6 +14,7 @@ from stator_core.features.backups.archive.schedule import (
     requests_per_day,
 )
 from stator_core.model.formats.change_format import PARTITION_BYTES, stamp_of
+from stator_node.engine.feeds.sources import LAST_STAMP
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest, Progress
 from stator_node.features.backups.archive.problems import Problems
@@ -43,7 +44,6 @@ class Feed:
         self.source = SimpleNamespace(
             commit=SimpleNamespace(open=self),
             owed_spans=lambda: (Span(0, 10),),
-            note_bundled=lambda _: None,
         )
         self.archive = archive or MemoryBucket()
         parts = LoopClock(), Problems(), SegmentMemory(), lambda: None
@@ -238,11 +238,11 @@ async def test_an_archiver_has_work_and_hurries_only_for_what_segments_lack():
     assert feed.archiver.has_work()
     await feed.turn()
     feed.progress(at_once=100)
-    feed.archiver.write_all()
+    feed.archiver.write_until(LAST_STAMP)
     await feed.turn(110, time=200)
     assert not feed.archiver.has_work() and not hurried
 
-    feed.archiver.write_all()
+    feed.archiver.write_until(LAST_STAMP)
     assert feed.archiver.has_work() and len(hurried) == 1
     await feed.turn()
     for feed.archiver.is_busy in (False, True):
@@ -258,13 +258,12 @@ async def test_an_archiver_has_work_and_hurries_only_for_what_segments_lack():
 async def test_changes_go_into_a_segment_if_they_are_many_or_would_fill_one(monkeypatch):
     monkeypatch.setattr(archiver, "PART_BYTES", 1_000)
     monkeypatch.setattr(archiver, "SEGMENT_BYTES", 3_500)
-    feed, bundled = Feed(value=bytes(1_000)), []
-    feed.source.note_bundled = bundled.append
+    feed = Feed(value=bytes(1_000))
     await feed.turn()
     for stamps in ([101, 102], [103], [104], [105], [106]):
         await feed.turn(*stamps, time=stamps[-1])
     assert [each[-1] for each in feed.segments()] == [[], [101, 102], [103], [104, 105]]
-    assert bundled == [104, 105, 106]
+    assert [each.cover.until for each in feed.parts] == [104, 105, 106]
 
 
 @pytest.mark.parametrize("changes", [2, 3, 6, 20, 40, 44, 100, 140])
@@ -411,7 +410,7 @@ async def test_a_read_that_stopped_short_is_not_bundled_as_if_it_were_whole(monk
 @in_virtual_time
 async def test_a_turn_that_leaves_an_owed_change_asks_for_the_next_at_once():
     feed, hurried = Feed(2**63), []
-    feed.archiver.write_all()
+    feed.archiver.write_until(LAST_STAMP)
     feed.archiver._hurry = lambda: hurried.append(True)
     await feed.turn()
     assert hurried

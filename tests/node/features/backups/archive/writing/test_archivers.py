@@ -215,7 +215,7 @@ class Led:
         self.timeline = self.archive_timeline = timeline
         self.leads, self.frozen, self.is_busy, self.writes_all = True, False, False, False
         self.parts, self.waiting_bytes, self.seconds, self.cover = [], 0, 0, cover(0, 5)
-        self.is_led, self.is_frozen = lambda: self.leads, lambda: self.frozen
+        self.is_led, self.awaited_stamp = lambda: self.leads, lambda: int(self.frozen)
         self.table, self.has_work = lambda: self, lambda: bool(self.parts)
 
     async def take_turn(self, join):
@@ -229,7 +229,7 @@ class Led:
     async def idle_cover(self, _above=0):
         return await asyncio.sleep(self.seconds, self.cover)
 
-    def write_all(self):
+    def write_until(self, _stamp):
         self.writes_all = True
 
     def progress(self, request, *, is_too_large):
