@@ -40,6 +40,25 @@ def test_a_restore_begins_again(follow):
     follow(story, 6)
 
 
+def test_the_plan_names_a_deleted_table_whose_stream_is_lost(follow):
+    async def story(pool):
+        await pool.create(**STREAM)
+        holders = pool.holders("Music")
+        await delete(pool)
+        await pool.ask("StatorPurgeTable", "Music")
+        await asyncio.sleep(3)
+        lose(pool, holders)
+
+        plan = await pool.client.call(pool.region, "StatorDescribeQuorumLoss")
+
+        assert [(it["Name"], it["Outcome"]) for it in plan["Partitions"]] == [
+            ("Music (deleted)", "NO_SURVIVOR")
+        ]
+        assert "The streams of Music (deleted) have no surviving replica" in str(plan["Warnings"])
+
+    follow(story, 6)
+
+
 @pytest.mark.parametrize("members", [{}, also(STREAM)])
 def test_a_deletion_says_why_it_waits_and_leaves_the_archived_items(follow, members):
     async def story(pool):

@@ -28,7 +28,7 @@ def obstacles(plan: Plan, surveys: Sequence[Survey]) -> Iterator[str]:
         yield "All nodes are in one zone. Stop the one with the oldest volume, to exclude it."
     elif not plan.losses and not plan.stalled:
         yield "Every partition can still reach a majority of its replicas, so none needs recovery."
-    elif plan.stalled and all(each.keyspace.is_kept for each in plan.losses):
+    elif plan.stalled and all(it.keyspace.is_kept or it.keyspace.is_stream for it in plan.losses):
         return  # A deleted table does not hold up a new one.
     elif not any(each.serves_again for each in plan.losses):
         yield "No partition that has lost its majority has a replica that could serve."
@@ -136,6 +136,11 @@ def _consequences(loss: Loss, *, has_old_catalog: bool) -> Iterator[str]:
             if loss.outcome is Outcome.RECOVERED
             else "Part of the kept {} has no surviving replica, so it cannot be undeleted. Bring a "
             "lost node back before you confirm, or give it up with `stator purge`."
+        )
+    elif keyspace.is_stream:
+        yield (
+            "The streams of {} have no surviving replica. If a reader or a trigger still needs "
+            "their records, bring a lost node back before you confirm."
         )
     elif keyspace.name.endswith(OF_DELETED):
         yield "These do not affect the present tables and indexes of their names: {}."

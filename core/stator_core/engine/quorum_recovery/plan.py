@@ -167,6 +167,7 @@ class _Planner:
     def plan(self) -> Plan:
         for keyspace, node_id in sorted(self._keyspaces(), key=lambda each: each[0].name):
             self._plan_keyspace(keyspace, node_id)
+        self._losses += self._lost_streams()
         # A log's tail may hold splits, merges and changes of members, so all else waits for it.
         tails = [each for each in self._steps if each.action is Action.APPLY_LOG]
         # The system partition comes last, because a supervisor may act as soon as that serves.
@@ -207,12 +208,22 @@ class _Planner:
         sides = (voters,) if joint is None else (joint.incoming, joint.outgoing)
         return all(2 * sum(it.replica_id in side for it in able) > len(side) for side in sides)
 
+    def _with_newest_catalog(self) -> Survey | None:
+        system = self._by_keyspace.get(SYSTEM_IDENTIFIER, [])
+        whole = [each for each in system if each.condition is Condition.WHOLE]
+        return self._surveys[max(whole, key=lambda each: each.log_end).node_id] if whole else None
+
+    def _lost_streams(self) -> Iterator[Loss]:
+        """Name the deleted tables' streams that no node has. The supervisor removes the records."""
+        survey = self._with_newest_catalog()
+        for each in survey.streams if survey and self._are_two_lost else ():
+            if not self._by_keyspace.get(each.identifier):
+                yield from (Loss(each, gap, Outcome.NO_SURVIVOR) for gap in gaps_between(()))
+
     def _keyspaces(self) -> Collection[tuple[Keyspace, str]]:
         """Return all tables and indexes, each with a node that has its table's description."""
         found = {key: (it[0].keyspace, it[0].node_id) for key, it in self._by_keyspace.items()}
-        system = self._by_keyspace.get(SYSTEM_IDENTIFIER, [])
-        if whole := [each for each in system if each.condition is Condition.WHOLE]:
-            survey = self._surveys[max(whole, key=lambda each: each.log_end).node_id]
+        if survey := self._with_newest_catalog():
             found |= {each.identifier: (each, survey.node_id) for each in survey.catalog}
         elif self._epoch:
             found[SYSTEM_IDENTIFIER] = SYSTEM, ""

@@ -23,6 +23,7 @@ class Keyspace:
     - `is_disposable`: an empty partition in a gap loses no item that a client could read.
     - `strong_group` names the log that a strong table shares with other Regions.
     - `is_kept`: its table is deleted and kept. `name_order` is that of an undeleted table.
+    - `is_stream`: its table is deleted and not kept, so only its streams can be read.
     """
 
     identifier: int
@@ -34,6 +35,7 @@ class Keyspace:
     strong_group: str = ""
     is_kept: bool = False
     name_order: int = 0
+    is_stream: bool = False
 
     @property
     def is_index(self) -> bool:
@@ -45,7 +47,7 @@ class Keyspace:
 
     def to_json(self) -> dict[str, Any]:
         """Return the JSON, without unset members of format level 3, which version 0.4.0 refuses."""
-        later = "is_kept", "name_order"
+        later = "is_kept", "name_order", "is_stream"
         return {name: each for name, each in vars(self).items() if each or name not in later}
 
 
@@ -70,6 +72,11 @@ def keyspace_of(table: Table, identifier: int) -> Keyspace:
     if table.undeletion is not None:
         found = replace(found, name_order=name_order(table))
     return replace(found.marked_deleted(), is_kept=True) if stage_of(table) is Stage.KEPT else found
+
+
+def streams_of(deleted: Table) -> Keyspace:
+    """Describe what is left of a table that is not kept."""
+    return Keyspace(deleted.identifier, deleted.name, deleted.name, is_stream=True).marked_deleted()
 
 
 def _keyspace_of(table: Table, identifier: int) -> Keyspace:
@@ -154,6 +161,7 @@ class Survey:
     - `members`: its list of the cluster's nodes. `running`: those that it, or a gateway, reaches.
     - `older`: the connected gateways and supervisors whose version is too old for a recovery.
     - `rewound_to`: the time of the copy from which its volume was put back, if it was.
+    - `streams`: the deleted tables in its catalog of which only streams are left.
     """
 
     node_id: str
@@ -169,11 +177,13 @@ class Survey:
     creating: tuple[int, ...] = ()
     zone: str = ""
     rewound_to: float | None = None
+    streams: tuple[Keyspace, ...] = ()
 
     def to_json(self) -> dict[str, Any]:
         return vars(self) | {
             "survivors": [each.to_json() for each in self.survivors],
             "catalog": [each.to_json() for each in self.catalog],
+            "streams": [each.to_json() for each in self.streams],
             "blanks": list(self.blanks.items()),
             "tombstones": list(self.tombstones.items()),
             "recoveries": [each.to_json() for each in self.recoveries],
@@ -195,4 +205,5 @@ class Survey:
             tuple(members["creating"]),
             members["zone"],
             members["rewound_to"],
+            tuple(Keyspace(**each) for each in members.get("streams", ())),
         )

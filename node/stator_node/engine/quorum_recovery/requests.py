@@ -97,6 +97,7 @@ class RecoveryRequests:
 
     async def _survey(self, _: None) -> object:
         host, recorded = self._host, await surveying.recorded_tables(self._host)
+        streams = await surveying.recorded_streams(host)
         tombstones = dict(host.lifecycle.tombstones)
         clients = (
             each for each in self._server.hellos() if each.role != "node" and each.receiver_id
@@ -115,6 +116,7 @@ class RecoveryRequests:
             tuple(key for key, table in recorded.items() if is_being_created(table, key)),
             host.links.hello.zone,
             self.rewound_to(),
+            tuple(streams),
         ).to_json()
 
     def _running(self) -> set[str]:

@@ -11,13 +11,20 @@ import orjson
 from stator_core.clock import milliseconds_of
 from stator_core.engine.partitions.state import PartitionState, table_of
 from stator_core.engine.quorum_recovery.record import DOUBTFUL_ITEMS_MAX
-from stator_core.engine.quorum_recovery.survey import Condition, Survivor, keyspace_of
+from stator_core.engine.quorum_recovery.survey import (
+    Condition,
+    Keyspace,
+    Survivor,
+    keyspace_of,
+    streams_of,
+)
 from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.system_partition import records
 from stator_core.model.formats import item_format, transaction_format
 from stator_core.model.formats.transaction_format import DECISION, DIGEST_BYTES, LOCK
 from stator_core.model.keys.key_format import identifier_of
 from stator_core.model.keys.keys import stored_key_attributes
+from stator_core.model.tables.deletion_order import Stage, stage_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.disk_reads import background
 from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -67,19 +74,33 @@ def condition_of(hosted: HostedReplica) -> Condition:
 async def recorded_tables(host: ReplicaHost) -> dict[int, Table]:
     """Return the catalog in this node's system replica, by identifier of table and of index."""
     tables: dict[int, Table] = {}
+    async for table, is_deleted in _catalog(host):
+        if table.is_kept or not is_deleted:
+            tables[table.identifier] = table
+            tables |= {index.identifier: table for index in table.global_indexes}
+    return tables
+
+
+async def recorded_streams(host: ReplicaHost) -> list[Keyspace]:
+    """Return the deleted tables in that catalog of which only streams are left."""
+    return [
+        streams_of(table)
+        async for table, _ in _catalog(host)
+        if stage_of(table) is Stage.PURGED and table.latest_stream_label is not None
+    ]
+
+
+async def _catalog(host: ReplicaHost) -> AsyncIterator[tuple[Table, bool]]:
+    """Yield each recorded table, and whether it is among the deleted ones."""
     system = host.partitions.get(records.SYSTEM_PARTITION)
     if system is None or condition_of(system) is not Condition.WHOLE:
-        return tables
+        return
     async for key, stored in _entries(
         host.store, "items", *records.bounds(records.Section.RECORDS)
     ):
         if (name := records.name_of(key)).startswith((TABLE_PREFIX, DELETED_PREFIX)):
             record = item_format.payload_of(name, item_format.payload_of(key, stored))
-            table = table_of(orjson.loads(record))
-            if name.startswith(TABLE_PREFIX) or table.is_kept:
-                tables[table.identifier] = table
-                tables |= {index.identifier: table for index in table.global_indexes}
-    return tables
+            yield table_of(orjson.loads(record)), name.startswith(DELETED_PREFIX)
 
 
 async def open_transactions(host: ReplicaHost, identifiers: set[int]) -> dict[str, Any]:

@@ -19,6 +19,7 @@ from simulation.product.steps.disasters import until_superseded
 from simulation.product.steps.kinds import fault
 from simulation.product.steps.missed import MISSED
 from simulation.promise import PromiseBroken
+from stator_core.engine.quorum_recovery.record import OF_DELETED
 from stator_core.engine.system_partition.records import SYSTEM_NAME, SYSTEM_PARTITION
 from stator_node.engine.cluster_client.view import SUPERVISORS
 
@@ -144,6 +145,9 @@ async def _recover(scene, recovery):
             if _accept(run, recovery, plan["Partitions"]):
                 await asyncio.sleep(REQUEST_SECONDS)
                 continue
+            is_refused = "has a replica that could serve" in str(plan["Obstacles"])
+            if is_refused and all(it["Name"].endswith(OF_DELETED) for it in plan["Partitions"]):
+                break  # Only deleted tables are lost, and wholly.
             absent = pool.processes("supervisor") if scene.maybe(0.4) else ()
             for each in absent:
                 unsupervised.enter_context(each.down())
