@@ -297,8 +297,6 @@ class Disasters:
         for each in dropped:
             each.serves, each.is_lost = False, True
             table.doubt_switches_of(each.region)
-            if table.home is each.region:
-                table.home = None  # Its hot keys' history cannot go on without the lost writes.
         table.copies = members
         return members
 
@@ -331,6 +329,8 @@ class Disasters:
             write.may_be_lost |= not (is_taken or is_old or (is_copied and write.value))
         for each in members:
             each.source = None
+        if all(each.region is not table.home for each in sound):
+            table.home = None  # Its hot keys' history cannot go on without the lost writes.
 
     async def _add_replicas_again(self, scene):
         for table, hit in list(self._shared.items()):
