@@ -34,10 +34,12 @@ OF_ONE_REGION += ("end_stream_amid_locks", "lose_leader_after_move", "return_ami
 OF_ONE_REGION += ("delete_primary_amid_locks",)
 OF_THE_STORE = ("store_outage", "store_cut")
 OF_ALL_LINKS = ("lost packets", "broken connections")
-COSTING_A_COPY = ("lose_node", "lose_disk", "damage_item")  # which may be missing for good
+LOSING_A_NODE = ("lose_node", "lose_disk")
+COSTING_A_COPY = (*LOSING_A_NODE, "damage_item")  # which may be missing for good
 OF_ITEMS = re.compile(r"(Batch|Transact)?(Get|Put|Update|Delete|Write)Items?$|Query|Scan|.*Execute")
 READS = ("GetItem", "BatchGetItem", "Query", "Scan")
 NAMES_A_REGION = re.compile(r"Region \w+-\w+-\d|until the other Regions have been asked")
+UNHEARD = "not been heard yet"
 KEY_FAILS = "The KMS of the table's key fails"
 # The texts of a 503 that needs no fault, each with the page that documents it, and the seconds
 # for which the server must have tried.
@@ -63,7 +65,7 @@ def requests_are_served(run):
 
 def is_excused(request, faults, strong, *, has_witnesses=False):
     """`strong` has the names of the strong tables, each with when clients began to use it."""
-    if _is_documented(request, strong):
+    if _is_documented(request, strong) or _may_not_know_every_table(request, faults):
         return True
     needs_regions = bool(request.tables & strong.keys() or NAMES_A_REGION.search(request.text))
     present, lost = [], []
@@ -97,12 +99,19 @@ def _is_documented(request, strong):
     )
 
 
+def _may_not_know_every_table(request, faults):
+    """A lost node stays a silent member. With two such zones, no unknown table is denied."""
+    lost = [it for name, it in faults if name in LOSING_A_NODE and it.began <= request.ended]
+    zones = {it.zone for each in lost for it in each.victims if _is_needed(it, request)}
+    return request.status == 503 and UNHEARD in request.text and len(zones) > 1
+
+
 def _explains(name, fault, request, victims, needs_regions):
     """Judge a fault that is not within one zone. `victims` are those that the request needs."""
     status, text, seconds_after = request.status, request.text, RETURN_SECONDS
     match name:
         case "start" if request.gateway in victims:
-            fits, seconds_after = "does not listen" in text or "not been heard yet" in text, 0.0
+            fits, seconds_after = "does not listen" in text or UNHEARD in text, 0.0
         case "start":
             fits, seconds_after = victims and "cannot be reached" in text, RECONNECT_SECONDS
         case "new leader":

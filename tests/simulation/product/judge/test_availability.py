@@ -57,6 +57,11 @@ CASES = {
         request(0.9, 503, text="have not been heard yet"),
         request(1.1, 503, text="have not been heard yet"),
     ),
+    "nodes of two zones are lost": (
+        [fault("lose_disk", B, ended=20), fault("lose_node", C, began=60, ended=60)],
+        request(90, 503, text="have not been heard yet"),
+        request(50, 503, text="have not been heard yet"),
+    ),
     "another Region's start": (
         [fault("start", THERE.gateway, began=0, ended=0.5)],
         request(2, 503, text=UNREACHED),
