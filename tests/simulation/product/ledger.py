@@ -98,6 +98,7 @@ class Recovery:
     since: dict[str, float] = field(default_factory=dict)
     copies: list[Any] = field(default_factory=list)
     unreadable: set[tuple[str, str]] = field(default_factory=set)  # by TableId and item's name
+    still_led: set[tuple[Any, str]] = field(default_factory=set)  # by copy and item's name
     judged: int = 0  # of `copies`
     losses: int = 1  # each of which may need a run of the command
     limit: Any = None  # by which a further loss ends the operator's present work

@@ -21,6 +21,7 @@ from simulation.product.steps.missed import MISSED
 from simulation.promise import PromiseBroken
 from stator_core.engine.quorum_recovery.record import OF_DELETED
 from stator_core.engine.system_partition.records import SYSTEM_NAME, SYSTEM_PARTITION
+from stator_core.model.keys.keys import hash_place
 from stator_node.engine.cluster_client.view import SUPERVISORS
 
 REQUEST_SECONDS = 10.0  # until requests from before the recovery have ended
@@ -186,6 +187,7 @@ def _accept(run, recovery, losses):
         # No plan can name a table of which no survivor has heard.
         if copy.table.name in since or (SYSTEM_NAME in since and copy.table_id not in held):
             recovery.copies += [copy] * copy.serves
+            recovery.still_led |= {(copy, key) for key in _keys_with_a_leader(copy)}
             copy.serves, copy.has_recovery, copy.is_lost = False, False, True
             copy.table.copies.remove(copy)
     rewound.accept(run, recovery)
@@ -193,6 +195,15 @@ def _accept(run, recovery, losses):
         run.free_names.clear()
         run.interrupt(OF_RECORDS)
     return has_lost_replica or len(recovery.copies) > before
+
+
+def _keys_with_a_leader(copy):
+    replicas = [it for each in copy.region.processes("node") for it in each.replicas]
+    for state in (each.state for each in replicas if each.may_write):
+        if state.table.table_id == copy.table_id and not state.is_of_index:
+            for key in copy.table.keys:
+                if hash_place(state.table, copy.table.schema.key(key)) in state.descriptor.range:
+                    yield key
 
 
 async def _take_stock(scene, recovery):
@@ -238,10 +249,11 @@ async def _go_on_with(scene, recovery, old):
     since = min(run.now, recovery.since.get(table.name, -inf) - DOUBTFUL_SECONDS)
     copy, found = await backups.when_active(scene, table, pool, table.name)
     values = table.saw_all("a recovered table", old, found, since, run.now)
-    # Other faults may keep a new time to live from a partition, but this one is no excuse.
+    # Faults may keep a new time to live from a partition. This one excuses no recovered partition.
     others = [each for each in run.faults if each[0] != "lose_two_copies"]
     for key, value in values.items():
-        if not history.could_show(table.sightings[-1], value, table.writes[key], others):
+        excuses = run.faults if (old, key) in recovery.still_led else others
+        if not history.could_show(table.sightings[-1], value, table.writes[key], excuses):
             raise PromiseBroken(f"a recovered table has a wrong item: {key} of {old} is {value!r}")
     was_on = any(each.ended == inf for each in table.expiring)
     if await copy.expires_by() and not was_on:
