@@ -204,6 +204,7 @@ class Kept:
     indexes: set[str]
     streams: list[str]
     is_taken: bool = False  # by a step
+    may_lack_partitions: bool = False  # Its job ended while pods were silent.
     purge: Period | None = None
     undeletion: Period | None = None
     target: str = ""  # the name under which it is undeleted

@@ -42,6 +42,9 @@ async def _cancel_import(scene):
         await scene.client.wait(f"an import is not cancelled: {shown}")
     if shown.get("TableId") in await table.home.kept_tables():
         copy.table_id = shown["TableId"]
+        kept.may_lack_partitions = not run.is_calm_since(
+            kept.deletion.began - availability.RETURN_SECONDS
+        )
         kept.note_gone()
         run.counts["unfinished table kept"] += 1
 
@@ -139,9 +142,8 @@ async def _until_back(scene, kept, new):
     kept.undeletion = kept.undeletion or Period(scene.run.now)
     try:
         _announce(scene, "undeletion", new.region)
-        await _ask(
-            kept, "StatorUndeleteTable", TargetTableName=kept.target, retry_if="only in part"
-        )
+        patience = {} if kept.may_lack_partitions else {"retry_if": "only in part"}
+        await _ask(kept, "StatorUndeleteTable", TargetTableName=kept.target, **patience)
         is_accepted, kept.undeletion.ended = True, scene.run.now
         _announce(scene, "return", new.region)
         await tables.until_active(new)
@@ -152,6 +154,7 @@ async def _until_back(scene, kept, new):
         doubted = Period(kept.undeletion.began) if "InUse" in str(error) else attempt
         is_owed = is_accepted or clauses.must_be_kept(kept)
         is_owed &= not ("lost all replicas" in str(error) and clauses.has_lost_a_range(kept))
+        is_owed &= "only in part" not in str(error)
         if is_owed and not may_be_forgotten(new.region, doubted):
             raise PromiseBroken(f"a kept table does not come back: {kept.copy}: {error}") from None
         raise
