@@ -87,16 +87,19 @@ def _deletions_in(report: dict[str, Any]) -> Iterator[tuple[int, Table]]:
 
 
 def _without_key(host: ReplicaHost, reports: list[dict[str, Any]]) -> Iterator[int]:
-    """Yield the partitions whose key is gone here and at so many peers that nobody can lead.
+    """Yield the partitions whose key is gone at so many voters that nobody can lead.
 
     Such a partition cannot even hear of its table's deletion.
     """
     locked = {it.get("node_id"): (it.get("encryption") or {}).get("locked", ()) for it in reports}
     for hosted in host.partitions.values():
-        if hosted.stopped and hosted.state is not None:
+        if hosted.state is not None:
             identifier = hosted.state.descriptor.table_identifier
-            peers = {it.node_id for it in hosted.state.descriptor.voters} - {host.node_id}
-            if 2 * sum(identifier in locked.get(it, ()) for it in peers) >= len(peers):
+            voters = {it.node_id for it in hosted.state.descriptor.voters}
+            lacking = {it for it in voters if identifier in locked.get(it, ())}
+            if hosted.stopped:
+                lacking.add(host.node_id)
+            if 2 * len(lacking & voters) >= len(voters):
                 yield hosted.partition_id
 
 

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from types import SimpleNamespace
 
 import pytest
 
 from stator_core.engine.partitions import catch_up
-from stator_node.engine.storage_node.catching_up import leaders_of, until_caught_up
+from stator_node.engine.storage_node.catching_up import _without_key, leaders_of, until_caught_up
 from support import virtual_hosts
 from support.small_cluster import Pod, SmallCluster
 
@@ -99,3 +100,17 @@ def test_a_pod_whose_peers_are_away_waits_a_while_and_no_longer(
 def test_a_report_of_another_version_tells_nothing_and_harms_nobody() -> None:
     assert list(leaders_of({})) == []
     assert list(leaders_of({"node_id": "n1", "partitions": [{"leads": True}]})) == []
+
+
+@pytest.mark.parametrize(
+    "here, locked, is_keyless",
+    [("a", "a", False), ("a", "b", False), ("a", "ab", True), ("a", "bc", True), ("d", "bc", True)],
+)
+def test_a_partition_whose_majority_lacks_the_key_is_not_waited_for(here, locked, is_keyless):
+    voters = [SimpleNamespace(node_id=each) for each in "abc"]
+    state = SimpleNamespace(descriptor=SimpleNamespace(table_identifier=7, voters=voters))
+    hosted = SimpleNamespace(partition_id=1, state=state, stopped=here in locked)
+    host = SimpleNamespace(node_id=here, partitions={1: hosted})
+    reports = [{"node_id": it, "encryption": {"locked": [7]}} for it in locked if it != here]
+
+    assert list(_without_key(host, reports)) == [1] * is_keyless
