@@ -41,6 +41,7 @@ class Descriptions:
         self._actions = actions
         self._ready = ready
         self._first_own_identifier = catalog.next_identifier
+        self._unrecorded: set[int] = set()  # tables whose activation the control store has refused
         self._coming: dict[int, Table] = {}  # by identifier: descriptions on their way
         # By table identifier and node: the description that is being sent there.
         self._sending: dict[tuple[int, str], Table] = {}
@@ -81,14 +82,20 @@ class Descriptions:
     def saved(self, table: Table) -> None:
         """Let `round` send the table's recorded description again."""
         self._coming.pop(table.identifier, None)
+        recorded = self._catalog.tables.get(table.name)
+        if recorded is not None and (recorded.status, table.status) == ("CREATING", "ACTIVE"):
+            self._unrecorded.add(table.identifier)
+        else:
+            self._unrecorded.discard(table.identifier)
 
     def is_active_only_at_pods(self, name: str) -> bool:
-        """Return whether pods report a table as ACTIVE that a predecessor has left CREATING."""
+        """Return whether pods report a table as ACTIVE that an outage has left CREATING."""
         recorded, reported = self._catalog.tables.get(name), self._view.tables.get(name)
         if recorded is None or reported is None or recorded.identifier != reported.identifier:
             return False
-        is_inherited = recorded.identifier < self._first_own_identifier
-        return is_inherited and (recorded.status, reported.status) == ("CREATING", "ACTIVE")
+        identifier = recorded.identifier
+        is_late = identifier < self._first_own_identifier or identifier in self._unrecorded
+        return is_late and (recorded.status, reported.status) == ("CREATING", "ACTIVE")
 
     def has_filled(self, table: Table, index: Index) -> bool:
         """Return whether every partition has sent its existing items to a new index."""

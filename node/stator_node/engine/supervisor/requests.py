@@ -43,7 +43,6 @@ from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.leadership import Unconfirmed
-from stator_node.engine.tables.describing import READS
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import TABLE_APPEARED, ApiOperation, Caller, Clock, StorageFailed
@@ -121,8 +120,7 @@ class SupervisorRequests:
             logger.error("a table operation that cannot be read: %r", error)
             request.answer(Status.UNAVAILABLE, b"")
             return
-        if members["operation"] not in READS:
-            await self._wait_for_activation(body)
+        await self._wait_for_activation(body)
         try:
             if any(self._supervisor.has_table(it) for it in members.get("absent_tables", ())):
                 raise ServiceUnavailable(TABLE_APPEARED)
@@ -141,7 +139,7 @@ class SupervisorRequests:
         """Wait until the request's table is recorded as ACTIVE, if the pods already say so.
 
         Without a supervisor, gateways describe tables as the pods do. A client that has seen
-        ACTIVE there must not be told by the next supervisor that the table is being created.
+        ACTIVE there must not be told by a supervisor that the table is being created.
         """
         for text in map(body.get, TABLE_MEMBERS):
             if isinstance(text, str):
