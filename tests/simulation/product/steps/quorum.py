@@ -256,8 +256,8 @@ async def _go_on_with(scene, recovery, old):
         if not history.could_show(table.sightings[-1], value, table.writes[key], excuses):
             raise PromiseBroken(f"a recovered table has a wrong item: {key} of {old} is {value!r}")
     was_on = any(each.ended == inf for each in table.expiring)
-    if await copy.expires_by() and not was_on:
-        raise PromiseBroken(f"a recovery has switched time to live on: {old}")
+    while await copy.expires_by() and not was_on:  # Without a supervisor, pods describe it.
+        await scene.client.wait(f"a recovery has switched time to live on: {old}")
     copy.table.known_since = run.now
     await backups.adopt(run, copy, found)
     rewound.carry_over(old, copy)
