@@ -23,6 +23,27 @@ def test_the_version_names_the_build(compiled, interpreted):
     assert version(interpreted).stdout.endswith(" (interpreted)\n")
 
 
+REPEATED_ATTRIBUTES = """
+import importlib, sys
+for module in map(importlib.import_module, sys.argv[1:]):
+    for each in vars(module).values():
+        names = getattr(each, "__mypyc_attrs__", ()) if isinstance(each, type) else ()
+        print(*(f"{each.__name__}.{it}" for it in names if names.count(it) > 1))
+"""
+
+
+def test_no_class_declares_an_attribute_of_its_base(compiled):
+    build = Path(compiled["PYTHONPATH"])
+    files = [each.relative_to(build) for each in build.glob("stator_*/**/*.so")]
+    modules = [".".join(each.parts).partition(".cpython")[0] for each in files]
+    command = [sys.executable, "-c", REPEATED_ATTRIBUTES, *modules]
+
+    printed = subprocess.check_output(command, env=os.environ | compiled, text=True)
+
+    assert modules
+    assert set(printed.split()) == set()
+
+
 @pytest.mark.parametrize("name", ["stator_core/raft/messages.py", "stator_core/limits.py"])
 def test_an_edit_that_would_have_no_effect_stops_the_start(compiled, tmp_path, name):
     build = shutil.copytree(compiled["PYTHONPATH"], tmp_path / "build")

@@ -71,7 +71,7 @@ class HostedReplica(ReplicaParts):
         self.log = log
         self.partition_id = log.partition_id
         self.replica_id = record.replica_id
-        self.state: PartitionState | None = record.state
+        self.state = record.state
         self._nodes: dict[int, str] = {}  # by replica, as the state `_nodes_in` has them
         self._nodes_in: PartitionState | None = None
         self.configuration = record.configuration
@@ -97,11 +97,11 @@ class HostedReplica(ReplicaParts):
         self.stopped = False
         self.lacks_room = False  # paused, with its state intact, until its disk has room again
         self.awaited_stamp = 0  # of the last change whose delivery a freeze has waited for
-        self.on_stored: dict[str, Callable[[list[Operation]], None]] = {}  # by feature
+        self.on_stored = {}  # by feature
         self.ingestions = 0  # of table files, under way. An entry that names one waits for it.
         self.tickets = Tickets(self.partition_id, 0)  # for such files, of its last term as leader
         self.writing = 0  # how many writes of Readies are not durable yet
-        self.range_since: int | None = None  # when its range last changed, if since the start
+        self.range_since = None  # when its range last changed, if since the start
         # A whole snapshot that waits for `_take_over_if_still`: state, index and newest timestamp.
         self._arrived: tuple[PartitionState, SnapshotMetadata, int] | None = None
         self.next_chunk: tuple[str, int] | None = None  # of a snapshot: transfer and sequence

@@ -101,13 +101,13 @@ class ReplicaHost(Host):
         self.problems = Problems()
         self.meters = Meters(clock)
         self.node_id = links.hello.sender_id
-        self.partitions: dict[int, HostedReplica] = {}
+        self.partitions = {}
         self.keys = None
-        self.on_changed: Callable[[HostedReplica], None] = lambda _: None
-        self.on_diverged: Callable[[str], None] = lambda _: None
-        self.on_feed_changed: Callable[[HostedReplica], None] = lambda _: None
-        self.on_open: Callable[[HostedReplica], None] = lambda _: None
-        self.on_log_grown: Callable[[int], None] = lambda _: None
+        self.on_changed = lambda _: None
+        self.on_diverged = lambda _: None
+        self.on_feed_changed = lambda _: None
+        self.on_open = lambda _: None
+        self.on_log_grown = lambda _: None
         self.on_damage: Callable[[Exception], None] = lambda _: None
         # Called when the disk refuses a replica's write. Memory is then ahead of the disk, so the
         # pod must end, and restart from what is stored.
@@ -139,7 +139,7 @@ class ReplicaHost(Host):
         self._damaged: DamagedReplicas = DamagedReplicas(self.snapshot_resources)
         self.snapshot_resources.has_damaged_item = self._damaged.has_damaged_item
         self.snapshot_resources.declines = self._damaged.declines_snapshot
-        self.appliers: dict[EntryKind, Applier[HostedReplica]] = {}
+        self.appliers = {}
 
     def register(self, kind: EntryKind, applier: Applier[HostedReplica]) -> None:
         """Set the applier for a kind of entry, before `start`. Raises ValueError if it has one."""
