@@ -96,6 +96,11 @@ CASES = {
         request(30, 503, text=KEY_FAILS),
         request(30, 503),
     ),
+    "a write of 56 MB": (
+        [fault("longest as JSON", B)],
+        request(30, 503, text="Too many writes of this partition wait for a disk"),
+        request(30, 503),
+    ),
     "the audit": (
         [fault("audit_outage")],
         request(30, 503, text="cannot be put on record"),

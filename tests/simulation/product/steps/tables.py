@@ -410,10 +410,11 @@ async def large_item(scene):
         payload = "half of the largest"  # Its entry counts towards the item's size.
     run, request = scene.run, scene.one_of((("put", key), ("transact_write", [key])))
     run.note(f"{request} with the payload {payload!r}")
-    while copy.serves and (
-        error := await Request(run, copy, scene.chance, payload).attempt(*request)
-    ):
-        await scene.client.wait(f"a large item is not written: {error}")
-        await asyncio.sleep(LARGE_RETRY_SECONDS)
-    await Request(run, copy, scene.chance).attempt("update", key)
-    await insist(scene.run, copy, scene.chance, "put", key)
+    with run.harm(payload, copy.region.processes("node")):
+        while copy.serves and (
+            error := await Request(run, copy, scene.chance, payload).attempt(*request)
+        ):
+            await scene.client.wait(f"a large item is not written: {error}")
+            await asyncio.sleep(LARGE_RETRY_SECONDS)
+        await Request(run, copy, scene.chance).attempt("update", key)
+        await insist(scene.run, copy, scene.chance, "put", key)
