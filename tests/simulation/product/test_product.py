@@ -73,6 +73,15 @@ def test_a_table_that_is_deleted_after_its_key_leaves_a_system_backup():
 
 
 @pytest.mark.long
+def test_a_table_that_loses_its_key_before_a_restorable_time_leaves_the_archive_with_its_window():
+    steps = Step("store_outage", 711), Step("destroy_key", 7299)
+    outcome = simulate(Plan(1, (1,), ("encryption", "recovery", "teardown"), {}, steps))
+
+    assert outcome.failure == ""
+    assert outcome.counts["window without a backup ended"] == 1
+
+
+@pytest.mark.long
 def test_a_table_whose_key_is_destroyed_gets_no_replica_and_no_recovery():
     outcome = simulate(Plan(1, (1, 1), ("encryption",), {}, (Step("destroy_key", 7299),)))
 

@@ -76,6 +76,7 @@ async def pass_judgement(scene):
         await _eventually(run, teardown.everything_is_deleted, run.regions)
         for clause, region in itertools.product(teardown.CLAUSES, run.regions):
             await _eventually(run, clause, region)
+        await teardown.windows_without_backups_end(run, _eventually)
     else:
         await windows.the_oldest_second_is_exact(scene)
     availability.requests_are_served(run)

@@ -1,12 +1,16 @@
 """Deletes and purges everything at the end of a run. The data must leave disks and archive."""
 
+import asyncio
 import contextlib
 from functools import partial
 
 from simulation.product.client import Refused
 from simulation.product.judge import endings
 from simulation.product.judge.copies import NotYet
+from simulation.product.judge.windows import STEP_SECONDS
 from simulation.product.steps.cluster import HOUR, skip_time
+
+PAST_WINDOW_SECONDS = 36 * 24 * HOUR
 
 
 async def _backups(run, region, kind):
@@ -42,11 +46,46 @@ async def _delete_all(run, region):
 
 async def the_archive_is_emptied(run, region):
     """Each SYSTEM backup keeps a timeline. A lost pool's stay too, as do those of a lost quorum."""
-    if region.generation or any(each.pool is region for each in run.recoveries):
+    if _is_searched(run, region):
+        backups = await _backups(run, region, "SYSTEM")
+        await _only_so_many_stay(run, (region, len(backups), _bare_windows(run, region, backups)))
+
+
+async def windows_without_backups_end(run, eventually):
+    """This moves all clocks past the longest window, so it is last."""
+    waiting = []
+    for region in [each for each in run.regions if each.keyless and _is_searched(run, each)]:
+        backups = await _backups(run, region, "SYSTEM")
+        if _bare_windows(run, region, backups):
+            waiting.append((region, len(backups), 0))
+    if not waiting:
         return
-    kept = len(await _backups(run, region, "SYSTEM"))
+    run.allow_time()
+    for node in run.world.nodes.values():
+        node.clock.jump(PAST_WINDOW_SECONDS)
+    await asyncio.sleep(STEP_SECONDS)  # A pool's time follows its clocks a little later.
+    for allowed in waiting:
+        run.allow_time()
+        skip_time(allowed[0], PAST_WINDOW_SECONDS)
+        await eventually(run, _only_so_many_stay, allowed)
+        run.counts["window without a backup ended"] += 1
+
+
+def _is_searched(run, region):
+    return not region.generation and all(each.pool is not region for each in run.recoveries)
+
+
+def _bare_windows(run, region, backups):
+    """Count the tables that lost their keys before they had a restorable time."""
+    keyless = {each.table_id for each in region.keyless if "recovery" in run.plan.features}
+    return len(keyless - {each["TableId"] for each in backups})
+
+
+async def _only_so_many_stay(_, allowed):
+    region, backups, windows = allowed
     names = [name.split("/") for name in sorted(region.outside.store.archive.objects)]
-    for kinds, most in ((("data", "lines"), kept), (("pins",), kept), (("bundles",), 0)):
+    limits = {("data", "lines"): backups + windows, ("pins",): backups, ("bundles",): 0}
+    for kinds, most in limits.items():
         left = [name for name in names if name[0] in kinds]
         if len({name[2] for name in left}) > most:
             skip_time(region, HOUR)
