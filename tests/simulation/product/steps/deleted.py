@@ -19,7 +19,7 @@ from stator_node.engine.transactions import deleted_tables
 WRAPPING_SECONDS = 2.5  # until a new table's data keys depend on its own key
 CLOSING_SECONDS = 12  # for a table to be closed once its key is gone
 STALL_SECONDS = 10  # longer than a restart and the end of a stream take
-AWAY_SECONDS = 3  # instead of the five minutes for which a deletion waits for a leader
+AWAY_SECONDS = 3  # for which a deletion waits for a leader
 
 
 async def delete(copy):
@@ -212,8 +212,7 @@ async def destroy_key(scene):
         region.outside.destroy_key(key)
         region.keyless.append(copy)
         scene.run.begin_harm("destroyed key", table=copy.table.name)
-    # With one copy lost and one locked, the deletion would wait five minutes for the lost one.
-    for each in holders if scene.maybe(0.6) or region.has_lost_a_copy else [scene.one_of(holders)]:
+    for each in holders if scene.maybe(0.6) else [scene.one_of(holders)]:
         with scene.run.harm("crash", [each]):
             each.crash()
     if not is_table_first:
