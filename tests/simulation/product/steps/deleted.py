@@ -212,7 +212,8 @@ async def destroy_key(scene):
         region.outside.destroy_key(key)
         region.keyless.append(copy)
         scene.run.begin_harm("destroyed key", table=copy.table.name)
-    for each in holders if scene.maybe(0.6) else [scene.one_of(holders)]:
+    # With one copy lost and one locked, only the lost node could close the stream.
+    for each in holders if scene.maybe(0.6) or region.has_lost_a_copy else [scene.one_of(holders)]:
         with scene.run.harm("crash", [each]):
             each.crash()
     if not is_table_first:
