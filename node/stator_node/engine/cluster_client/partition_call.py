@@ -377,7 +377,7 @@ class PartitionCall(Pending[bytes]):
             return
         if self._ages:
             self._ages = {**self._ages, node_id: None}
-        view.hints.forget(self._partition.partition_id, node_id)  # It is not believed to lead.
+        view.doubt_leader(self._partition.partition_id, node_id)
         if status is Status.REDIRECT:
             view.learn(body)
             self._again(at_once=self._tries <= 2)

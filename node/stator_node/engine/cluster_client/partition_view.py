@@ -104,6 +104,15 @@ class PartitionView:
         hint = self.hints.by_partition.get(partition.partition_id)
         return None if hint is None else hint.node_id
 
+    def doubt_leader(self, partition_id: int, node_id: str) -> None:
+        """Stop believing that a node leads a partition, until its next report.
+
+        That report omits an unchanged replica, so nothing else would name an idle leader again.
+        """
+        self.hints.forget(partition_id, node_id)
+        if (node := self.nodes.get(node_id)) is not None:
+            node.doubted.add(partition_id)
+
     def leaders_of(self, identifier: int) -> list[ReportedReplica]:
         """Return the replicas of a table that are believed to lead, in order of their ranges."""
         led = filter(self.leads, self.replicas_of(identifier))
@@ -204,6 +213,9 @@ class PartitionView:
         if "held" in report or report.get("is_whole", True):
             for partition_id in node.replicas.keys() - here:
                 self._drop(node, partition_id)
+        while node.doubted:
+            if (doubted := node.replicas.get(node.doubted.pop())) is not None:
+                self._note_lead(doubted)
 
     def _like(self, node: NodeView, said: dict[str, Any]) -> list[ReportedReplica]:
         """Return known replicas whose descriptor or table `said` may share, to save parsing."""
@@ -225,10 +237,14 @@ class PartitionView:
         identifier = replica.descriptor.table_identifier
         of_table = self._by_table.setdefault(identifier, {})
         of_table[node.node_id, partition_id] = replica
-        if replica.said["leads"]:  # At once: the poll may still wait for the silent old leader.
-            self.hints.note(LeaderHint(partition_id, node.node_id, replica.said["term"]))
+        self._note_lead(replica)  # At once: the poll may still wait for the silent old leader.
         if is_news:
             self._changed.add(identifier)
+
+    def _note_lead(self, replica: ReportedReplica) -> None:
+        if replica.said["leads"]:
+            partition_id = replica.descriptor.partition_id
+            self.hints.note(LeaderHint(partition_id, replica.node_id, replica.said["term"]))
 
     def _drop(self, node: NodeView, partition_id: int) -> None:
         identifier = node.replicas.pop(partition_id).descriptor.table_identifier

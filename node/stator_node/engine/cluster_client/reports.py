@@ -267,6 +267,7 @@ class NodeView:
     members: dict[str, dict[str, Any]] = field(default_factory=dict)
     has_missed_poll: bool = False  # the latest request for its report has got none
     holds_report: bool = False  # a long poll is under way, which it answers when it has news
+    doubted: set[int] = field(default_factory=set)  # partitions: see `PartitionView.doubt_leader`
 
     def is_continued_by(self, report: Members) -> bool:
         """Return whether a report is of the series that has been read, and is no older."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -257,6 +258,27 @@ def test_a_write_with_an_unknown_outcome_is_never_sent_again() -> None:
         gateway.say(OK)
         await gateway.put()
         assert gateway.asked[1] != "n2" or gateway.view.leader(partition(TABLE)) is None
+
+    at_gateway(main)
+
+
+@pytest.mark.parametrize("miss", [UNAVAILABLE, UNKNOWN])
+@pytest.mark.parametrize("leads, believed", [(True, "n2"), (False, None)])
+def test_an_idle_leader_that_did_not_serve_is_believed_again_by_its_next_report(
+    miss: Answer, leads: bool, believed: str | None
+) -> None:
+    """The supervisor sends its actions to no other node, so the partition would never get one."""
+
+    async def main(gateway: Gateway) -> None:
+        gateway.say(miss, OK)
+        with suppress(InternalServerError):
+            await gateway.put()
+        assert gateway.view.leader(partition(TABLE)) is None
+
+        said = replica(TABLE, partition(TABLE), leads=leads, term=5)
+        gateway.links.answer = reports({"n1": [], "n2": [said], "n3": []})
+        await gateway.view.poll()
+        assert gateway.view.leader(partition(TABLE)) == believed
 
     at_gateway(main)
 
