@@ -9,6 +9,7 @@ from simulation.operated.manifests import EU, HOME
 from simulation.product.deployment import REGIONS, Process, Region
 from simulation.promise import PromiseBroken
 from stator_node.cli import commands
+from stator_node.features.operator_api.access import get_access
 from stator_operator import naming
 from stator_operator.objects.supervisor import OPERATOR_PORT
 
@@ -41,7 +42,12 @@ class PodProcess(Process):
         return commands.parse([each.replace("=/", f"={self.directory}/") for each in words])
 
     def _stand_ins(self):
-        return super()._stand_ins() | {socket.gethostname: lambda: name_of(self.pod)}
+        has_tls = any(each.startswith("--tls-") for each in self.container["args"])
+        return super()._stand_ins() | {
+            socket.gethostname: lambda: name_of(self.pod),
+            # A supervisor gives lost keys back if its pod has TLS, which its process lacks here.
+            get_access: lambda book, request, **_: get_access(book, request, has_tls=has_tls),
+        }
 
     def mount(self, secrets):
         for mount in self.container["volumeMounts"]:

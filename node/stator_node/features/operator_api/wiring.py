@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from stator_core.features.triggers import dead_letters
+from stator_node import machine
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.supervisor.requests import WITH_AUDIT
 from stator_node.engine.transport.tls_files import for_listening
@@ -71,8 +72,8 @@ def serve(
     role.archived["objects"] = objects.archived()
     quotas = _quotas(role, data, teams, tables)
     handlers["PUT", "quotas", 1] = quotas.put
-    account = feature.find(Access).account
-    handlers["GET", "access", 1] = partial(get_access, account, has_tls=settings.tls is not None)
+    account, has_tls = feature.find(Access).account, settings.tls is not None
+    handlers["GET", "access", 1] = partial(machine.part(get_access), account, has_tls=has_tls)
     requests = OperatorRequests(
         *(data.cluster_id, data.view, data.supervisor, role.clock, tables, data.connected),
         *(backups, regions.want if regions else None, account),
