@@ -53,12 +53,12 @@ class EachPool:
             self._have(set())
 
     def _have(self, pools: set[PoolName]) -> None:
-        """Keep tasks running for exactly these pools."""
-        for gone in set(self._tasks) - pools:
+        """Keep tasks running for exactly these pools, in an order that a simulation can repeat."""
+        for gone in sorted(self._tasks.keys() - pools):
             for task in self._tasks.pop(gone):
                 task.cancel()
         loop = asyncio.get_running_loop()
-        for new in pools - set(self._tasks):
+        for new in sorted(pools - self._tasks.keys()):
             self._tasks[new] = [loop.create_task(self._go_on(doing, *new)) for doing in self.doings]
 
     async def _pools(self) -> set[PoolName]:

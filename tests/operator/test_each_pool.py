@@ -65,6 +65,23 @@ def test_each_pool_is_cared_for_though_another_fails() -> None:
     play(scene)
 
 
+def test_pools_are_begun_in_the_order_of_their_names() -> None:
+    """Otherwise a simulation with two pools would not repeat in another process."""
+
+    async def scene(server: FakeApi, api: KubernetesApi) -> None:
+        names = [f"pool-{each}" for each in range(10)]
+        for name in names:
+            server.put(pool(name))
+        counted = Counted()
+        running = asyncio.ensure_future(EachPool(api, None, (counted,)).run())
+        await counted.until(lambda: len(counted.times) == len(names))
+        running.cancel()
+        await asyncio.wait({running})
+        assert list(counted.times) == names
+
+    play(scene)
+
+
 def test_new_pools_are_seen_and_gone_ones_left_alone() -> None:
     async def scene(server: FakeApi, api: KubernetesApi) -> None:
         server.put(pool("first"))
