@@ -455,8 +455,22 @@ async def _sync(run, saved):
             people.delete_object(wish)
 
 
+def _hold_back_own_table(bodies):
+    """A Table with `storage` makes a new pool, with new claims and keys where it finds none.
+
+    So it follows its StoragePool, whose inventory awaits those, or else the claims and Secrets.
+    """
+    for table in [it for it in bodies if it["kind"] == "Table" and "storage" in it["spec"]]:
+        names = [(it["kind"], it["metadata"]["name"].split("-")) for it in bodies]
+        last = {kind: at for at, (kind, words) in enumerate(names) if "own" in words}
+        if "StoragePool" in last:
+            earliest = min(last["StoragePool"], max(last[CLAIM], last["Secret"]))
+            place = bodies.index(table)
+            bodies.insert(max(place, earliest), bodies.pop(place))
+
+
 async def _bring_back(run, chance, bodies, create):
-    """In any order, except that Velero creates claims before the StatefulSets that would."""
+    """In any order, except that Velero creates claims and Secrets before what would."""
     bodies = [each for each in bodies if each["kind"] not in ("Pod", "Event", "Lease")]
     chance.shuffle(bodies)
     places = [at for at, it in enumerate(bodies) if it["kind"] in (CLAIM, "StatefulSet")]
@@ -465,6 +479,7 @@ async def _bring_back(run, chance, bodies, create):
         bodies[at] = body
     if chance.random() < 0.6:  # The pool then serves while the other objects are still missing.
         bodies.sort(key=lambda it: it["apiVersion"] == API_VERSION and it["kind"] != "StoragePool")
+    _hold_back_own_table(bodies)
     late = chance.choice([it for it in bodies if it["kind"] in ("Table", *OF_A_TABLE)] or bodies)
     for body in bodies:
         if body is late:
