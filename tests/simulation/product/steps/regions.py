@@ -307,6 +307,8 @@ async def start_without_regions(scene):
     with harm, process.without_regions(), contextlib.suppress(Refused):
         async with scene.within(ALONE_SECONDS):
             await tables.toggle_time_to_live(scene, alone)
+            if copy.is_lost:  # It was given up meanwhile.
+                copy.table.doubt_switches_of(copy.region)
             if (await alone.describe()).get("Replicas"):
                 await alone.call("DeleteTable")
                 raise PromiseBroken(f"a replica is deleted with its unsent writes: {copy}")
