@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import json
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -453,6 +454,16 @@ async def _sync(run, saved):
     for wish in people.past:
         if wish.key not in people.wishes:
             people.delete_object(wish)
+    for body in filter(_makes_and_retains_table, saved.objects):
+        people.deleted_tables.discard(body["spec"]["tableName"])
+
+
+def _makes_and_retains_table(body):
+    """A Table that has not noted its table yet counts as a manifest that is applied again."""
+    if body["kind"] != "Table" or body["spec"].get("deletionPolicy") != "Retain":
+        return False
+    seen = body["metadata"].get("annotations", {}).get("stator.dev/last-seen", "{}")
+    return not json.loads(seen).get("table_id")
 
 
 def _hold_back_own_table(bodies):
