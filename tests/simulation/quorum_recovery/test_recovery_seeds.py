@@ -104,7 +104,7 @@ class Run:
             pool.run(6)
         again = pool.plan(AcceptEmpty=True)
         plan_id = (plan if again["Obstacles"] else again)["PlanId"]
-        pool.ask("StatorRecoverQuorum", PlanId=plan_id, AcceptEmpty=True)
+        return pool.ask("StatorRecoverQuorum", PlanId=plan_id, AcceptEmpty=True)
 
     def promised_keys(self, plan):
         """Those acknowledged before the times shown. A transaction ends some seconds later."""
@@ -138,13 +138,13 @@ def test_a_recovery_loses_no_more_than_it_has_shown_and_ends_with_three_copies(s
             assert "restore the pool from the archive" in str(plan["Warnings"])
             return
         if not plan["Obstacles"]:
-            run.recover_with_faults(plan)
+            done = run.recover_with_faults(plan)
             pool.run(2)
             pool.put("after")
             pool.stop("c1")
             pool.start(*run.lost, "c1")
             # A drained node that held nothing was forgotten before, and may come back.
-            pool.until_excluded(*(each["NodeId"].partition(".")[0] for each in plan["LostNodes"]))
+            pool.until_excluded(*(each["NodeId"].partition(".")[0] for each in done["LostNodes"]))
             pool.run(4)
             pool.put("after their return")
             assert {"after", "after their return"} <= set(pool.scan())
