@@ -259,6 +259,8 @@ def _is_spare(victim):
     region, held = victim.region, [it for it in victim.replicas if it.state]
     if not victim.engine or any(len(it.configuration.voters) < 3 for it in held):
         return False
+    if not any(each.replicas for each in region.processes("node")):
+        return False  # A new pool would wait a minute for it, in case it has data.
     if not region.has_lost_a_copy:
         return True
     replicas = [it for each in region.processes("node") for it in each.replicas if it.state]
