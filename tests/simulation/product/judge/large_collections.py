@@ -22,20 +22,25 @@ class LargeCollections:
         self._seen_at = {}  # by the name of the table or index, and the partition's id
 
     def watch(self):
-        if (limit := self._run.plan.limits.get("split_bytes")) is None:
-            return
+        if "split_bytes" in self._run.plan.limits:
+            self._look()
+            asyncio.get_running_loop().call_later(LOOK_SECONDS, self.watch)
+
+    def _look(self):
+        limit = self._run.plan.limits.get("split_bytes", inf)
         for process in (it for each in self._run.regions for it in each.processes("node")):
             for state in (it.state for it in process.replicas if it.state and it.raft.leads):
                 with contextlib.suppress(StorageFailed):
                     if _largest(process.store.cursor(*state.owned_ranges()[0])) >= limit:
                         partition = state.descriptor.table_name, str(state.descriptor.partition_id)
                         self._seen_at[partition] = self._run.now
-        asyncio.get_running_loop().call_later(LOOK_SECONDS, self.watch)
 
     def fault_of(self, text):
         """Say what is wrong with the reports in a line of a log, or in a status."""
         for partition in REPORT.findall(text):
             self._run.counts["large collection reported"] += 1
+            if partition not in self._seen_at:
+                self._look()  # An undeletion may just have renamed its table.
             if self._seen_at.get(partition, -inf) < self._run.now - REPORTED_SECONDS:
                 return f"a collection is wrongly reported as too large: {text}"
         return ""
