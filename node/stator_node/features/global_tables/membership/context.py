@@ -109,6 +109,7 @@ class RegionsContext:
         self.region = region
         self.endpoints = dict(endpoints)
         self.tables = catalog.tables
+        self.deleted = catalog.deleted
         self.lacks_key = catalog.lacks_key
         self.check_key = catalog.check_key
         self.life = lifecycle

@@ -155,7 +155,7 @@ class Exchange:
         }
         if not link.knows(message["digest"]) or member.state is State.GONE:
             message["facts"] = agreement.facts
-        if member.state is State.INVITED and member.source == agreement.own:
+        if joining.is_invited_from_here(agreement, member, self._context.clock.now()):
             message["invites"] = settings.likeness_of(table)
         return message
 

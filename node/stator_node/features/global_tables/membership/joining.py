@@ -1,7 +1,9 @@
 """Adds a replica in a Region: a member inspects the table there, and invites that Region.
 
 The invitation is a fact of the inviter's agreement, so it is repeated until it is answered. The
-invited Region makes the table, or joins with the one that it has.
+invited Region makes the table, or joins with the one that it has. It makes a table only once, even
+if its answer is lost and the table is deleted. A Region remembers a deleted table as long as its
+stream, so an invitation to make a table is repeated no longer than that.
 
 An item's version is the time at which it was stored, so the items of a restored, imported or copied
 table would beat the newer ones of other Regions. Therefore a table joins only if it is empty, or a
@@ -23,6 +25,7 @@ from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.features.global_tables.membership import copying, membership, strong
 from stator_core.features.operator_api.specs import replica_steps
 from stator_core.json_types import Members
+from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.replicas.marks import (
@@ -197,6 +200,19 @@ def invite(
     return member
 
 
+def is_invited_from_here(agreement: Agreement, member: Member, now: float) -> bool:
+    """Return whether a message to this member carries an invitation."""
+    is_old = now - member.added / 1000 >= STREAM_RETENTION_SECONDS
+    has_lapsed = is_old and member.is_made and not agreement.is_strong
+    return member.state is State.INVITED and member.source == agreement.own and not has_lapsed
+
+
+def _was_made(context: RegionsContext, table_id: str) -> bool:
+    """Return whether this Region has made that table, which may be deleted or undeleted by now."""
+    known = (*context.tables.values(), *context.deleted.values())
+    return any(each.first_table_id == table_id for each in known)
+
+
 def propose_copy(
     context: RegionsContext, table: Table, agreement: Agreement, member: Member
 ) -> None:
@@ -255,6 +271,8 @@ def accept(
             return None  # It was accepted before and has parted since, which the answer will say.
         if table is not None:
             raise exists_already(name)
+        if _was_made(context, me.table_id):
+            return None  # The answer will say that it is absent.
         is_witness = strong.is_witness(agreement)
         if not is_witness:
             _inherit_key(context, name, agreement)

@@ -4,8 +4,10 @@ import asyncio
 
 import pytest
 
+from stator_core.model.tables.deleted import table_undeleted
 from stator_node.features.global_tables.links.calls import RegionUnreachable
 from support.global_tables.virtual_regions import (
+    DAY,
     in_regions,
     linked,
     merge,
@@ -177,8 +179,7 @@ async def test_a_strong_table_that_goes_on_alone_is_incomplete(west, east, south
     assert await west.problems() == {"west": "Incomplete"}
 
 
-@in_regions
-async def test_a_source_that_never_heard_of_its_replica_learns_that_it_is_the_full_copy(west, east):
+async def give_up_before_the_source_hears(west, east):
     async def losing_the_answer(*message):
         answer = await east.tables.receive(*message)
         if east.table:
@@ -191,8 +192,40 @@ async def test_a_source_that_never_heard_of_its_replica_learns_that_it_is_the_fu
     await west.change("Create", "east")
     await until(lambda: east.table)
     await give_up(east, west)
+    east.answers = None
 
-    east.answers, west.cut = None, set()
+
+@in_regions
+async def test_a_source_that_never_heard_of_its_replica_learns_that_it_is_the_full_copy(west, east):
+    await give_up_before_the_source_hears(west, east)
+
+    west.cut = set()
     await together(west)
 
     assert await west.problems() == {"west": "OnlyFullCopy"}
+
+
+@pytest.mark.parametrize("since", ["deleted", "undeleted", "forgotten"])
+@in_regions
+async def test_such_a_source_does_not_make_a_deleted_replica_again(west, east, since):
+    await give_up_before_the_source_hears(west, east)
+    await together(east)
+    east.node.life.kept_seconds = lambda _: DAY if since == "undeleted" else 0
+    await east.call("DeleteTable")
+    await until(lambda: not east.table)
+    if since == "undeleted":
+        (kept,) = east.node.catalog.kept()
+        east.node.life.save(table_undeleted(kept, "Other", "another id", east.now()))
+    elif since == "forgotten":
+        west.skew = east.skew = DAY + 60
+        east.node.streams.keep()
+        assert not east.node.catalog.deleted
+
+    west.cut = set()
+    await asyncio.sleep(3)
+
+    assert (east.table, await west.problems()) == (None, {"east": "ReplicaMissing"})
+    await west.steer("GIVE_UP", "east")
+    await west.change("Create", "east")
+    await together(west, east)
+    assert await east.held() == "a"
