@@ -6,7 +6,7 @@ import pytest
 
 from simulation.quorum_recovery import test_reconciliation
 from simulation.quorum_recovery.recovery_world import INDEX
-from simulation.quorum_recovery.test_reconciliation import INDEXED, KEYS, SYSTEM
+from simulation.quorum_recovery.test_reconciliation import DEFINED, INDEXED, KEYS, SYSTEM
 
 pytestmark = pytest.mark.long
 follow = test_reconciliation.follow
@@ -44,6 +44,39 @@ def test_a_table_whose_undeletion_was_lost_is_kept_anew_and_its_index_is_filled_
         await asyncio.sleep(3)
         await undelete(pool)
         await check_items(pool)
+
+    follow(story, 3)
+
+
+def test_an_item_that_is_given_up_leaves_the_local_index_after_an_undeletion(follow):
+    def schema(sort_key):
+        kinds = {"pk": "HASH", sort_key: "RANGE"}
+        return [{"AttributeName": name, "KeyType": kind} for name, kind in kinds.items()]
+
+    async def story(pool):
+        local = {"IndexName": "local", "KeySchema": schema("g"), "Projection": INDEX["Projection"]}
+        await pool.create(
+            attributes={"sk": {"S": "only"}},
+            KeySchema=schema("sk"),
+            AttributeDefinitions=[*DEFINED, {"AttributeName": "sk", "AttributeType": "S"}],
+            LocalSecondaryIndexes=[local],
+        )
+        await delete(pool)
+        survivor = pool.holders(SYSTEM)[-1]
+        (own,) = (it.state for it in survivor.replicas if it.partition_id == 1)
+        key, stored = next(iter(survivor.store.cursor("items", *own.item_bounds())))
+        survivor.store.write([("items", key, stored + b" ")], sync=True)
+        with pool.missed_by_the_survivor_of(SYSTEM):
+            pass
+        await pool.recover()
+        await asyncio.sleep(5)
+
+        await undelete(pool)
+
+        left = await pool.keys("Back")
+        assert len(left) == len(KEYS) - 1
+        while await pool.keys("Back", IndexName="local") != left:
+            await pool.client.wait("the index has an entry without an item")
 
     follow(story, 3)
 

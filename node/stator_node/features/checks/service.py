@@ -103,6 +103,11 @@ class CheckService:
             if table.indexes and rewind.concerns(table.name):
                 current = self._record(table).current
                 self._request(table, [*current.regions] if current else [])
+        # A damaged item that is given up leaves its local entries. Global indexes are filled again.
+        for kept in (each for each in self._role.catalog.kept() if each.local_indexes):
+            asked = kept, self._clock.now(), self._lanes(), ()  # It runs after an undeletion.
+            self._save(kept, self._record(kept).begun(*asked, is_requested=True))
+            self._role.store.sync()
 
     def before_undeletion(self, kept: Table, _new: Table) -> list[str]:
         """Have a check that the deletion has interrupted go on, under the table's new name."""
