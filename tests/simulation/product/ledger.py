@@ -99,6 +99,7 @@ class Recovery:
     copies: list[Any] = field(default_factory=list)
     unreadable: set[tuple[str, str]] = field(default_factory=set)  # by TableId and item's name
     still_led: set[tuple[Any, str]] = field(default_factory=set)  # by copy and item's name
+    is_confirmed: bool = False  # A listed partition may regain its majority before that.
     judged: int = 0  # of `copies`
     losses: int = 1  # each of which may need a run of the command
     limit: Any = None  # by which a further loss ends the operator's present work
@@ -110,7 +111,7 @@ class Recovery:
 
     async def notes(self):
         client = self.pool.run.client
-        count = sum(bool(it.since) for it in self.pool.run.recoveries if it.pool is self.pool)
+        count = sum(it.is_confirmed for it in self.pool.run.recoveries if it.pool is self.pool)
         while len(shown := (await client.command(self.pool, "status"))["recoveries"]) < min(
             count, RECOVERIES_KEPT
         ):

@@ -158,7 +158,7 @@ async def _recover(scene, recovery):
             except Refused as error:
                 await scene.client.wait(f"a recovery is refused: {error}")
                 continue
-            at = EPOCH_SECONDS + recovery.began
+            recovery.is_confirmed, at = True, EPOCH_SECONDS + recovery.began
             doubted = [
                 {"Name": it["TableName"], "MissingSince": at} for it in result["DoubtfulItems"]
             ]
