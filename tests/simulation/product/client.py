@@ -103,7 +103,7 @@ class Client:
         """Send it until it is answered. Raises Refused.
 
         After an unknown outcome, a refusal that matches `done_if` means that it is done: None.
-        One that contains `retry_if` is waited out.
+        One that matches `retry_if` is waited out.
         `check` is called after each attempt, and may raise Refused to end the call.
         """
         may_be_done = False
@@ -111,7 +111,7 @@ class Client:
             try:
                 return await self.once(region, operation, body)
             except Refused as error:
-                if retry_if is not None and retry_if in str(error):
+                if retry_if is not None and re.search(retry_if, str(error)):
                     await self.wait(error)
                 elif may_be_done and done_if is not None and re.search(done_if, str(error)):
                     return None

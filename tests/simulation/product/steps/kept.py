@@ -142,8 +142,8 @@ async def _until_back(scene, kept, new):
     kept.undeletion = kept.undeletion or Period(scene.run.now)
     try:
         _announce(scene, "undeletion", new.region)
-        patience = {} if kept.may_lack_partitions else {"retry_if": "only in part"}
-        await _ask(kept, "StatorUndeleteTable", TargetTableName=kept.target, **patience)
+        passing = "Bring that key back" + ("" if kept.may_lack_partitions else "|only in part")
+        await _ask(kept, "StatorUndeleteTable", TargetTableName=kept.target, retry_if=passing)
         is_accepted, kept.undeletion.ended = True, scene.run.now
         _announce(scene, "return", new.region)
         await tables.until_active(new)
