@@ -172,7 +172,7 @@ async def _recover(scene, recovery):
 
 def _accept(run, recovery, losses):
     """Take from the ledger what these losses excuse. Return whether clients have lost a table."""
-    pool, since, before = recovery.pool, recovery.since, len(recovery.copies)
+    pool, since = recovery.pool, recovery.since
     for each in losses:
         at = (each["MissingSince"] or -inf) - EPOCH_SECONDS
         since[each["Name"]] = min(at, since.get(each["Name"], inf))
@@ -181,7 +181,7 @@ def _accept(run, recovery, losses):
     states = [it.state for each in pool.processes("node") for it in each.replicas if it.state]
     held = {each.table.table_id for each in states}
     doubtful = {name: at - DOUBTFUL_SECONDS for name, at in since.items()}
-    has_lost_replica = run.disasters.rewind(pool, doubtful, with_records=SYSTEM_NAME in since)
+    is_any_lost = run.disasters.rewind(pool, doubtful, with_records=SYSTEM_NAME in since)
     copies = [it for table in run.tables for it in table.copies if it.region is pool]
     for copy in [each for each in copies if not each.is_lost]:
         # No plan can name a table of which no survivor has heard.
@@ -190,11 +190,12 @@ def _accept(run, recovery, losses):
             recovery.still_led |= {(copy, key) for key in _keys_with_a_leader(copy)}
             copy.serves, copy.has_recovery, copy.is_lost = False, False, True
             copy.table.copies.remove(copy)
+            is_any_lost = True  # Requests may be under way even if a step is deleting it.
     rewound.accept(run, recovery)
     if SYSTEM_NAME in since:
         run.free_names.clear()
         run.interrupt(OF_RECORDS)
-    return has_lost_replica or len(recovery.copies) > before
+    return is_any_lost
 
 
 def _keys_with_a_leader(copy):
