@@ -72,6 +72,7 @@ UNKNOWN_OUTCOME: Final = (
     "The request may or may not have taken effect: its partition did not answer."
 )
 NO_LEADER: Final = "The partition that holds this key has no leader at this moment."
+GONE: Final = "No storage pod has this table or index any more: try again."
 UNDELETED: Final = "The table has been deleted and undeleted meanwhile: try again."
 _OF_A_CURRENT_REPLICA: Final = EVENTUAL | CURRENT
 # Bound once, because an enumeration's members cost a lookup each time.
@@ -423,6 +424,8 @@ class PartitionCall(Pending[bytes]):
         present = self._calls.view.undeletion_flags.get(self._identifier, self._undeletions)
         if present != self._undeletions and self._operation in NAMELESS:
             self.fail(ServiceUnavailable(UNDELETED))
+        elif self._tries and not self._calls.view.map_of(self._identifier).partitions:
+            self.fail(ServiceUnavailable(GONE))  # A new request learns of the deletion.
         else:
             self.attempt(self._calls.clock.monotonic())
 

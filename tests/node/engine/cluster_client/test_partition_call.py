@@ -295,6 +295,21 @@ def test_a_write_that_nobody_answers_ends_as_unknown_in_bounded_time() -> None:
     at_gateway(main)
 
 
+def test_a_call_ends_soon_after_the_last_replica_of_its_table_has_gone():
+    async def main(gateway):
+        gateway.say(UNAVAILABLE)
+        call = gateway.get()
+        nothing = reports({each: [] for each in NODES})
+        gateway.links.answer = lambda it: nothing(it) if it.partition_id == 0 else UNAVAILABLE
+        await gateway.view.poll()
+
+        with pytest.raises(ServiceUnavailable, match="any more"):
+            async with asyncio.timeout(1):
+                await call
+
+    at_gateway(main)
+
+
 def test_a_read_with_an_unknown_outcome_is_asked_elsewhere() -> None:
     async def main(gateway: Gateway) -> None:
         gateway.say(UNKNOWN, OK)

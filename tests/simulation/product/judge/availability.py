@@ -46,6 +46,7 @@ KEY_FAILS = "The KMS of the table's key fails"
 DOCUMENTED = {
     "is being loaded into memory": ("vectors/search.md", 0.0),
     "strongly consistent table are being deleted": ("reference/errors.md", 0.0),
+    "has this table or index any more": ("reference/errors.md", 0.0),
     "archive is still being read": ("reference/failures.md", 4.0),
 }
 UNCONFIRMED = "since the server or supervisor started"
