@@ -14,7 +14,7 @@ from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.routing.leaderless_tables import NEWER_ACCESS, newer_access
 from stator_node.engine.supervisor import recoveries
-from stator_node.engine.supervisor.deleted_tables import is_half_created
+from stator_node.engine.supervisor.deleted_tables import awaits_partitions, is_half_created
 from stator_node.engine.supervisor.pool_problems import of_ended_nodes
 from stator_node.engine.supervisor.requests import AWAIT_QUESTION, SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
@@ -82,6 +82,7 @@ def cluster_control(
     work = ClusterTableWork(catalog, view, supervisor, other_gateways=is_pod)
     life = table_lifecycle(settings, catalog, work, clock)
     life.is_half_created = partial(is_half_created, view)
+    life.awaits_partitions = partial(awaits_partitions, catalog, view)
     role = ControlRole(
         settings, store, catalog, life, clock, view, leadership, view.problems, supervisor.level
     )

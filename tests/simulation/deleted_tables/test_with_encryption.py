@@ -8,7 +8,8 @@ from simulation.deleted_tables.keeping_pool import follow, in_both
 from simulation.product.client import Refused
 from simulation.product.outside import TABLE_KEY
 from simulation.quorum_recovery.recovery_world import INDEX, item_of
-from simulation.quorum_recovery.test_reconciliation import INDEXED, KEYS
+from simulation.quorum_recovery.test_reconciliation import DEFINITION, INDEXED, KEYS
+from stator_core.engine.placement.ledger import Ledger
 
 pytestmark = pytest.mark.long
 
@@ -104,6 +105,25 @@ def test_a_table_that_loses_its_key_amid_a_change_can_be_deleted(tmp_path, nodes
             assert await pool.keys(IndexName=each["IndexName"]) == KEYS
 
     follow(story, tmp_path, nodes, features=("encryption",), feed_batch_entries=2)
+
+
+def test_a_table_without_its_key_gets_its_partitions_before_it_is_deleted(tmp_path, monkeypatch):
+    async def story(pool):
+        await pool.create("Other", **OWN)
+        monkeypatch.setattr(Ledger, "has_space_for", lambda *_: False)
+        await pool.ask("CreateTable", "Music", **DEFINITION | OWN | CHANGES["stream"])
+        key_file(pool).unlink()
+        await pool.until("INACCESSIBLE", "DescribeTable", "Other")
+        assert not pool.holders("Music")
+
+        deletion = pool.start(pool.ask("DeleteTable", "Music", retry_if="still in use"))
+        await asyncio.sleep(3)
+        monkeypatch.undo()
+
+        await deletion
+        await pool.until_kept()
+
+    follow(story, tmp_path, 3, features=("encryption",))
 
 
 @pytest.mark.parametrize("nodes, store_seconds", [(1, 0), (1, 0.5), (3, 0.5)])

@@ -91,11 +91,22 @@ def is_half_created(view: ClusterView, table: Table) -> bool:
     """
     if not table.is_being_filled or not view.hears_enough_pods():
         return False
-    parts = [view.replicas_of(identifier) for identifier in identifiers_of(table)]
-    gaps = (
-        gap for some in parts for gap in gaps_between(sorted(it.descriptor.range for it in some))
-    )
-    return any(gaps) and all(each.table.is_being_filled for some in parts for each in some)
+    replicas = (each for it in identifiers_of(table) for each in view.replicas_of(it))
+    return _lacks_partitions(view, table) and all(each.table.is_being_filled for each in replicas)
+
+
+def awaits_partitions(catalog: Catalog, view: ClusterView, table: Table) -> bool:
+    """Return whether a new table waits for a partition, and not for its key.
+
+    Its deletion would end the creation of partitions, and then wait for them to close its stream.
+    """
+    is_new = table.status == "CREATING" and not table.undeletions
+    return is_new and _lacks_partitions(view, table) and not catalog.missing_keys.is_locked(table)
+
+
+def _lacks_partitions(view: ClusterView, table: Table) -> bool:
+    parts = (view.replicas_of(identifier) for identifier in identifiers_of(table))
+    return any(any(gaps_between(sorted(it.descriptor.range for it in some))) for some in parts)
 
 
 def check_whole(kept: Table, view: ClusterView) -> None:

@@ -191,6 +191,7 @@ class TableLifecycle:
         self.format_level: Callable[[], int] = lambda: NEWEST
         self.kept_seconds: Callable[[Cause], int] = lambda _: 0
         self.is_half_created: Callable[[Table], bool] = lambda _: False  # and so is not kept
+        self.awaits_partitions: Callable[[Table], bool] = lambda _: False  # as a new table may
         self.statistics = work.statistics
         self.storage_failed = work.storage_failed
 
@@ -409,7 +410,8 @@ class TableLifecycle:
         request = delete_table.parse(body)
         table = self._reading.table(request.table_name)
         self._check_operations()
-        deleting = request.apply(table, lacks_key=self._catalog.lacks_key(table))
+        lacks_key = self._catalog.lacks_key(table) and not self.awaits_partitions(table)
+        deleting = request.apply(table, lacks_key=lacks_key)
         answer = orjson.dumps(request.answer(deleting, self.shown(table)))
         return Change(table, deleting, answer, deletion_requested(table, self._requester(caller)))
 
