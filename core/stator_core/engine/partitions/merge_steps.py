@@ -14,6 +14,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
 from stator_core.engine.partitions.descriptor import Generation, PartitionDescriptor
+from stator_core.model.tables.table import Table
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,6 +31,7 @@ class ReplicaSeen:
     frozen_for: Generation | None = None
     is_ready: bool = False
     absorbed: frozenset[int] = frozenset()
+    table: Table | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +77,7 @@ def next_steps(seen: Iterable[ReplicaSeen], too_long: Collection[int]) -> list[S
         for left in sorted({each.frozen_for for each in replicas if each.frozen_for is not None}):
             if any(_rules_out(each, left) for each in known):
                 steps.append(Thaw(right_id, left))
-            elif right_id in too_long:
+            elif right_id in too_long or _are_described_differently(known, right_id, left):
                 steps.append(Refuse(left))
             elif _is_ready(replicas, left):
                 steps.append(TakeOver(left, right_id))
@@ -93,6 +95,13 @@ def _rules_out(seen: ReplicaSeen, left: Generation) -> bool:
         descriptor.range_epoch > left.range_epoch
     )
     return is_later or left.partition_id in seen.absorbed
+
+
+def _are_described_differently(seen: Iterable[ReplicaSeen], right: int, left: Generation) -> bool:
+    """Such neighbours do not merge, and a frozen partition takes no new description."""
+    pair = right, left.partition_id
+    tables = [each.table for each in seen if each.leads and each.descriptor.partition_id in pair]
+    return any(each != tables[0] for each in tables)
 
 
 def _is_ready(replicas: list[ReplicaSeen], left: Generation) -> bool:

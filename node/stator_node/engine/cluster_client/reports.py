@@ -94,6 +94,7 @@ class ReportedReplica:
             None if frozen_for is None else partition_state.generation_of(frozen_for),
             self.said["is_durably_frozen"] and self.said.get("has_delivered", True),
             frozenset(self.said["absorbed"]),
+            self.table,
         )
 
     @property

@@ -14,6 +14,8 @@ from stator_core.engine.partitions.merge_steps import (
     frozen_partitions,
     next_steps,
 )
+from stator_core.model.tables.status import table_active
+from support.table_bodies import create_body, created
 
 NODES = ("n1", "n2", "n3")
 LEFT = new(7, "Music", 3, HashRange(0, 100), NODES)
@@ -52,6 +54,15 @@ def test_nobody_is_taken_over_before_every_node_has_it_frozen_for_good() -> None
             seen = [*replicas(LEFT), *FROZEN[:number], behind, *FROZEN[number + 1 :]]
             assert TakeOver(FOR_LEFT, 8) not in next_steps(seen, too_long=())
         assert not next_steps([*FROZEN[:number], *FROZEN[number + 1 :]], too_long=())
+
+
+def test_a_merge_is_given_up_at_once_if_the_table_has_changed_since_the_freeze():
+    before = created(create_body())
+    frozen = [replace(each, table=before) for each in FROZEN]
+
+    for table, step in ((before, TakeOver(FOR_LEFT, 8)), (table_active(before), Refuse(FOR_LEFT))):
+        left = [replace(each, table=table) for each in replicas(LEFT)]
+        assert next_steps([*left, *frozen], too_long=()) == [step]
 
 
 def test_without_a_leader_nobody_knows_the_members() -> None:
