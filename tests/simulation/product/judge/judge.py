@@ -146,8 +146,10 @@ def _follows_from_a_recovery(run, line):
     during = [each for each in run.recoveries if each.began <= float(parts[1]) <= each.ended]
     indexes = ast.literal_eval(parts[3])
     given_up = {table_id for each in run.recoveries for table_id, _ in each.unreadable}
-    if any(each.target == parts[2] and each.copy.table_id in given_up for each in run.kept):
-        return True  # Its check has waited for the undeletion.
+    for copy in (each.copy for each in run.kept if each.target == parts[2]):
+        local = {each["IndexName"] for each in copy.described.get("LocalSecondaryIndexes", ())}
+        if copy.table_id in given_up and local >= set(indexes):
+            return True  # Its check has waited for the undeletion.
     return all(any(each.may_repair(parts[2], index) for each in during) for index in indexes)
 
 
