@@ -96,3 +96,21 @@ def test_a_catalog_that_has_missed_an_undeletion_learns_it_from_the_partitions(f
         await check_items(pool)
 
     follow(story, 5)
+
+
+def test_a_kept_table_whose_last_replica_is_amid_a_snapshot_does_not_stop_the_recovery(follow):
+    async def story(pool):
+        await pool.create()
+        await pool.create("Other")
+        await delete(pool)
+        with pool.missed_by_the_survivor_of("Music"):
+            pass
+        await asyncio.sleep(3)
+        host = pool.holders("Music")[0].engine.host
+        host.loop.call_soon(host.rebuild, host.partitions[1])
+
+        assert "Music (deleted)" in await pool.recover()
+
+        assert await pool.keys("Other") == KEYS
+
+    follow(story, 3)

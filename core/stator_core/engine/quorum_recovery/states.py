@@ -20,7 +20,7 @@ from stator_core.engine.partitions.state import (
 )
 from stator_core.engine.quorum_recovery.plan import Result
 from stator_core.engine.quorum_recovery.record import MARGIN
-from stator_core.engine.quorum_recovery.survey import keyspace_of
+from stator_core.engine.quorum_recovery.survey import partition_name
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.tables.table import Table
 
@@ -57,7 +57,12 @@ def promoted(state: PartitionState, node_id: str, result: Result, stamp: int) ->
 
 def empty(table: Table, node_id: str, result: Result, stamp: int) -> PartitionState:
     """Return the state of a new partition without items."""
-    name, generation = keyspace_of(table, result.identifier).name, result.generation
+    return _new(table, partition_name(table, result.identifier), node_id, result, stamp)
+
+
+def _new(table: Table, name: str, node_id: str, result: Result, stamp: int) -> PartitionState:
+    """`name` must be that of the other partitions, or no node holds it beside one of them."""
+    generation = result.generation
     new = new_partition(generation.partition_id, name, result.identifier, result.range, (node_id,))
     descriptor = replace(new, range_epoch=generation.range_epoch)
     return _unconfirmed(changes.begun(PartitionState(descriptor, table.unarchived()), stamp))
@@ -68,7 +73,7 @@ def carved(source: PartitionState, node_id: str, result: Result, stamp: int) -> 
 
     Unfinished backfills begin again, and so does the index by expiry, which is kept by partition.
     """
-    state = empty(source.table, node_id, result, stamp)
+    state = _new(source.table, source.descriptor.table_name, node_id, result, stamp)
     unfilled = {EXPIRIES, *(each.name for each in source.cursors if each.filled is not None)}
     start = place_key(result.identifier, result.range.start).hex()
     cursors = (replace(it, filled=start) if it.name in unfilled else it for it in state.cursors)

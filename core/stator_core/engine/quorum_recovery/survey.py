@@ -74,6 +74,11 @@ def keyspace_of(table: Table, identifier: int) -> Keyspace:
     return replace(found.marked_deleted(), is_kept=True) if stage_of(table) is Stage.KEPT else found
 
 
+def partition_name(table: Table, identifier: int) -> str:
+    """Return the name in its partitions' descriptors, which does not show a deletion."""
+    return _keyspace_of(table, identifier).name
+
+
 def streams_of(deleted: Table) -> Keyspace:
     """Describe what is left of a table that is not kept."""
     return Keyspace(deleted.identifier, deleted.name, deleted.name, is_stream=True).marked_deleted()

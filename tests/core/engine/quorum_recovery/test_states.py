@@ -2,12 +2,16 @@
 
 from dataclasses import replace
 
+import pytest
+
 from stator_core.clock import stamp_at
 from stator_core.engine.partitions.descriptor import WHOLE_SPACE, Generation, HashRange
 from stator_core.engine.partitions.state import FeedCursor, place_key
 from stator_core.engine.quorum_recovery.plan import Result
-from stator_core.engine.quorum_recovery.states import carved, promoted
+from stator_core.engine.quorum_recovery.states import carved, empty, promoted
 from stator_core.model.feeds.stream_shards import with_form_of_ids
+from stator_core.model.tables.status import DELETED
+from support.deleted_tables.kept_tables import DELETION
 from support.engine.partition_states import (
     INDEXED,
     MUSIC,
@@ -56,3 +60,24 @@ def test_a_recovered_replica_is_unconfirmed_until_it_is_described():
 
         assert state.is_unconfirmed and not MUSIC.is_unconfirmed
         assert not described(state, state.table).is_unconfirmed
+
+
+@pytest.mark.parametrize("name, identifier", [("Music", 3), ("Music/ByG", 4)])
+def test_a_new_partition_of_a_kept_table_fits_beside_the_old_ones(name, identifier):
+    descriptor = replace(MUSIC.descriptor, table_name=name, table_identifier=identifier)
+    old = replace(MUSIC, descriptor=descriptor, table=INDEXED)
+    kept = replace(old, table=INDEXED.changed(status=DELETED, deletion=DELETION))
+    result = Result(identifier, HashRange(60, 90), Generation(8, 99))
+
+    for new in (empty(kept.table, "n1", result, 5_000), carved(kept, "n1", result, 5_000)):
+        old.check_beside(new)
+        assert new.descriptor.table_name == name
+
+
+def test_a_carved_partition_fits_beside_a_source_whose_description_lacks_its_index():
+    descriptor = replace(MUSIC.descriptor, table_name="Music/ByG", table_identifier=4)
+    source = replace(MUSIC, descriptor=descriptor)
+
+    new = carved(source, "n1", Result(4, HashRange(60, 90), Generation(8, 99)), 5_000)
+
+    source.check_beside(new)
