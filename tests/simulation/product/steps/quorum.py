@@ -249,6 +249,19 @@ async def _go_on_with(scene, recovery, old):
         return
     since = min(run.now, recovery.since.get(table.name, -inf) - DOUBTFUL_SECONDS)
     copy, found = await backups.when_active(scene, table, pool, table.name)
+    # The ledger of an undeleted table does not know when its first items were written.
+    if not any(each.became is old and since < each.deletion.ended for each in run.kept):
+        _judge_items(recovery, old, found, since)
+    was_on = any(each.ended == inf for each in table.expiring)
+    while await copy.expires_by() and not was_on:  # Without a supervisor, pods describe it.
+        await scene.client.wait(f"a recovery has switched time to live on: {old}")
+    copy.table.known_since = run.now
+    await backups.adopt(run, copy, found)
+    rewound.carry_over(old, copy)
+
+
+def _judge_items(recovery, old, found, since):
+    run, table = recovery.pool.run, old.table
     values = table.saw_all("a recovered table", old, found, since, run.now)
     # Faults may keep a new time to live from a partition. This one excuses no recovered partition.
     others = [each for each in run.faults if each[0] != "lose_two_copies"]
@@ -256,9 +269,3 @@ async def _go_on_with(scene, recovery, old):
         excuses = run.faults if (old, key) in recovery.still_led else others
         if not history.could_show(table.sightings[-1], value, table.writes[key], excuses):
             raise PromiseBroken(f"a recovered table has a wrong item: {key} of {old} is {value!r}")
-    was_on = any(each.ended == inf for each in table.expiring)
-    while await copy.expires_by() and not was_on:  # Without a supervisor, pods describe it.
-        await scene.client.wait(f"a recovery has switched time to live on: {old}")
-    copy.table.known_since = run.now
-    await backups.adopt(run, copy, found)
-    rewound.carry_over(old, copy)
