@@ -209,7 +209,8 @@ def _keys_with_a_leader(copy):
 
 async def _take_stock(scene, recovery):
     run, pool = scene.run, recovery.pool
-    run.note(f"the notes are {await recovery.notes()}")
+    with run.harm("no supervisor yet", pool.processes("supervisor")):
+        run.note(f"the notes are {await recovery.notes()}")
     for old in recovery.copies[recovery.judged :]:
         await _go_on_with(scene, recovery, old)
         recovery.judged += 1
