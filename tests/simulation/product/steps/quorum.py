@@ -140,9 +140,13 @@ async def _recover(scene, recovery):
     for each in pool.processes("supervisor") if len(run.regions) > 1 and scene.maybe() else ():
         each.lose_disk()  # Otherwise its copy of the catalog remembers the replicas.
     with run.harm("lose_majority", pool.processes()), contextlib.ExitStack() as unsupervised:
+        was_empty = False
         while plan := await _plan(scene, pool):
             if not plan["Partitions"] and "INTERRUPTED" not in str(plan):
-                break
+                if was_empty:
+                    break
+                was_empty = True  # The control store may have gone on, and created a partition.
+                continue
             if _accept(run, recovery, plan["Partitions"]):
                 await asyncio.sleep(REQUEST_SECONDS)
                 continue
