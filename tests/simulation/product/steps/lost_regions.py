@@ -325,7 +325,8 @@ async def _take_all_back(scene, region, given_up):
         await strong_tables.until_freed(Copy(table, region), is_at_rest=is_at_rest)
         del strong[table]
     for copy, losses in given_up.items():
-        await _take_back(scene, copy, is_only_full_copy=any(losses))
+        with contextlib.suppress(Refused):  # The survivor may have been deleted.
+            await _take_back(scene, copy, is_only_full_copy=any(losses))
 
 
 async def _is_known_elsewhere(copy):
