@@ -8,7 +8,7 @@ from functools import partial
 from simulation.product.client import Refused
 from simulation.product.judge import availability
 from simulation.product.judge import kept as clauses
-from simulation.product.judge.rewound import may_be_forgotten
+from simulation.product.judge.rewound import may_be_forgotten, plans_since
 from simulation.product.ledger import Copy, Kept, Period, Table, Write
 from simulation.product.steps import access, backups, deleted, regions, tables
 from simulation.product.steps.kinds import operation
@@ -155,6 +155,8 @@ async def _until_back(scene, kept, new):
         is_owed = is_accepted or clauses.must_be_kept(kept)
         is_owed &= not ("lost all replicas" in str(error) and clauses.has_lost_a_range(kept))
         is_owed &= "only in part" not in str(error)
+        # Its survivor serves by an older description until the supervisor has sent the new one.
+        is_owed &= not any(kept.target in it for it in plans_since(new.region, scene.run.now))
         if is_owed and not may_be_forgotten(new.region, doubted):
             raise PromiseBroken(f"a kept table does not come back: {kept.copy}: {error}") from None
         raise
