@@ -40,26 +40,29 @@ class KeyIsDisabled(Refused):
     """A Region has refused a new replica for this reason."""
 
 
-def _check_key(run, copy):
+def _refusal(run, copy, reason):
+    """Return the line of the log by which a Region has refused this new replica, if any."""
     region = r"\S+" if copy.table.is_strong else copy.region.name
-    for line in run.journal:
-        is_refusal = re.search(f"table {copy.table.name} gets no replica in {region}: KMS", line)
-        if is_refusal and float(line.split()[0]) > copy.asked_at:
-            raise KeyIsDisabled(line)
+    said = f"table {copy.table.name} gets no replica in {region}: {reason}"
+    lines = (each for each in run.journal if re.search(said, each))
+    return next((each for each in lines if float(each.split()[0]) > copy.asked_at), None)
 
 
 async def until_joined(scene, copy, meanwhile=None):
     """Wait until a new replica serves. Its Region may not have heard of it yet."""
     while copy in copy.table.copies:
         shown = await replication_of(copy)
+        if shown["State"] == "PLAIN" and _refusal(scene.run, copy, ".* already existed"):
+            copy.table.copies = [each for each in copy.table.copies if each is not copy]
+            raise Refused("a pool's restore has made a table of its name first")
         if shown["State"] in ("ACTIVE", "PLAIN"):
             if "feed_batch_entries" in scene.run.plan.limits:
                 scene.run.allow_time()  # Such a fill takes half a minute, and others wait for it.
             scene.run.disasters.note_end_of_fill(copy, shown)
             await tables.open_to_clients(copy)
             return
-        if shown["State"] == "ABSENT":
-            _check_key(scene.run, copy)
+        if shown["State"] == "ABSENT" and (line := _refusal(scene.run, copy, "KMS")):
+            raise KeyIsDisabled(line)
         if shown["State"] == "JOINING" and copy.source and not copy.source.is_lost:
             scene.run.moments.announce("fill", scene.one_of(copy.source.processes()))
         if shown["State"] == "JOINING" and meanwhile:
