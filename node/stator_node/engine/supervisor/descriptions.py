@@ -41,7 +41,7 @@ class Descriptions:
         self._actions = actions
         self._ready = ready
         self._first_own_identifier = catalog.next_identifier
-        self._unrecorded: set[int] = set()  # tables whose activation the control store has refused
+        self._unrecorded: set[int] = set()  # tables whose activation an outage has held up
         self._coming: dict[int, Table] = {}  # by identifier: descriptions on their way
         # By table identifier and node: the description that is being sent there.
         self._sending: dict[tuple[int, str], Table] = {}
@@ -87,6 +87,11 @@ class Descriptions:
             self._unrecorded.add(table.identifier)
         else:
             self._unrecorded.discard(table.identifier)
+
+    def note_outage(self) -> None:
+        """Note that the control store is away, so that gateways describe tables as the pods do."""
+        tables = self._catalog.tables.values()
+        self._unrecorded.update(each.identifier for each in tables if each.status == "CREATING")
 
     def is_active_only_at_pods(self, name: str) -> bool:
         """Return whether pods report a table as ACTIVE that an outage has left CREATING."""

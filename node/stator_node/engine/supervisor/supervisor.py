@@ -219,6 +219,7 @@ class Supervisor:
         await self.membership.introduce(self.leadership.epoch)
         if (why := self.leadership.why_away()) is not None:
             self.reasons = (Reason("nothing is changed", why),)
+            self.descriptions.note_outage()
             self.lacking_copies.note(is_lacking=True)  # At least the system partition lacks some.
             return
         if behind := self.level.due():

@@ -98,7 +98,7 @@ def refuse_once(catalog):
 
 
 @pytest.mark.parametrize("operation", ["DeleteTable", "DescribeTimeToLive"])
-@pytest.mark.parametrize("outage", ["", "supervisor", "control store"])
+@pytest.mark.parametrize("outage", ["", "supervisor", "control store", "refused record"])
 def test_only_after_an_outage_a_request_waits_for_a_table_that_pods_show_as_active(
     outage, operation
 ):
@@ -108,6 +108,10 @@ def test_only_after_an_outage_a_request_waits_for_a_table_that_pods_show_as_acti
             await cluster.until(lambda: any(it.is_served for it in cluster.view.tables.values()))
             if outage == "supervisor":
                 await cluster.begin_supervisor_anew()
+            elif outage == "control store":
+                cluster.supervisor.leadership.why_away = lambda: "it cannot be reached"
+                await cluster.supervisor.round()
+                del cluster.supervisor.leadership.why_away
             elif outage:
                 await refuse_once(cluster.catalog).wait()
             assert cluster.catalog.tables["Music"].status == "CREATING"
