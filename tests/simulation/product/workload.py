@@ -85,6 +85,8 @@ class Request:
 
     async def _send(self, operation, *, is_idempotent=False, **body):
         """Repeat it after an unknown outcome, where that promises a single effect."""
+        if self._copy.is_lost:
+            raise NotDone("the table has a new history, which would lack this request")
         options, unknown = {"port": self._port}, None
         if "consumed capacity" in self._run.plan.features:
             body["ReturnConsumedCapacity"] = "INDEXES"
