@@ -406,7 +406,8 @@ async def large_item(scene):
     payloads = [each for each in items.LARGE if each in scene.run.plan.features]
     has_small_chunks = "snapshot_chunk_bytes" in scene.run.plan.limits  # They would take minutes.
     payload = scene.one_of(payloads) if payloads and not has_small_chunks else "largest"
-    if "ALL" in str((await copy.describe()).get("LocalSecondaryIndexes")):
+    local = (await copy.describe()).get("LocalSecondaryIndexes")
+    if local and ("ALL" in str(local) or copy.table.schema.has_longest_keys):
         payload = "half of the largest"  # Its entry counts towards the item's size.
     run, request = scene.run, scene.one_of((("put", key), ("transact_write", [key])))
     run.note(f"{request} with the payload {payload!r}")
