@@ -67,9 +67,7 @@ async def lost_keys_do_no_harm(run, eventually):
         await asyncio.sleep(KMS_SECONDS)
     for region in regions:
         until = run.now + READY_SECONDS
-        while unready := [
-            it for it in region.processes("node") if it.health.phase != Phase.SERVING
-        ]:
+        while unready := _unready(region):
             if run.now > until:
                 raise PromiseBroken(f"a deleted table keeps nodes unready: {unready}")
             await asyncio.sleep(1)
@@ -84,6 +82,14 @@ async def lost_keys_do_no_harm(run, eventually):
         skip_time(region, region.kept_seconds)  # A step of the clocks alone purges nothing.
         await eventually(run, _keyless_tables_are_gone, region)
         run.counts["keyless table removed"] += 1
+
+
+def _unready(region):
+    """An empty replica of an unknown partition stays until all tables have leaders again."""
+    nodes = region.processes("node")
+    known = {it.partition_id for each in nodes for it in each.replicas if it.state}
+    unready = [each for each in nodes if each.health.phase != Phase.SERVING]
+    return [each for each in unready if all(it.partition_id in known for it in each.replicas)]
 
 
 async def _keyless_tables_are_gone(run, region):
