@@ -37,11 +37,13 @@ class LargeCollections:
 
     def fault_of(self, text):
         """Say what is wrong with the reports in a line of a log, or in a status."""
-        for partition in REPORT.findall(text):
+        for name, number in REPORT.findall(text):
             self._run.counts["large collection reported"] += 1
-            if partition not in self._seen_at:
-                self._look()  # An undeletion may just have renamed its table.
-            if self._seen_at.get(partition, -inf) < self._run.now - REPORTED_SECONDS:
+            if (name, number) not in self._seen_at:
+                self._look()  # It may have grown since the last look.
+            names = name, *(it.copy.table.name for it in self._run.kept if it.target == name)
+            seen_at = max(self._seen_at.get((each, number), -inf) for each in names)
+            if seen_at < self._run.now - REPORTED_SECONDS:
                 return f"a collection is wrongly reported as too large: {text}"
         return ""
 

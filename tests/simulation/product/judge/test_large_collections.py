@@ -23,7 +23,7 @@ def run_with(hashes):
     )
     plan = SimpleNamespace(limits={"split_bytes": 1_000})
     regions = [SimpleNamespace(processes=lambda _: [node])]
-    return SimpleNamespace(plan=plan, regions=regions, now=0, counts=Counter())
+    return SimpleNamespace(plan=plan, regions=regions, kept=[], now=0, counts=Counter())
 
 
 @pytest.mark.parametrize(
