@@ -28,6 +28,7 @@ class Write:
     found_an_item: bool = False
     may_be_lost: bool = False  # with its Region, before it was replicated
     body: str = field(default="", repr=False)  # the recipe of the item's other attributes
+    has_lock: bool = field(default=False, repr=False)  # which may outlast the answer
 
     def replaces(self, other):
         """Whether it surely wins against the other, wherever both have arrived."""

@@ -88,6 +88,8 @@ class Request:
         if self._copy.is_lost:
             raise NotDone("the table has a new history, which would lack this request")
         options, unknown = {"port": self._port}, None
+        for _, write in self._writes:
+            write.has_lock = "Transact" in operation and self._region.size > 1
         if "consumed capacity" in self._run.plan.features:
             body["ReturnConsumedCapacity"] = "INDEXES"
         if operation.endswith(("PutItem", "UpdateItem", "DeleteItem")):

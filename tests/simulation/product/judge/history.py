@@ -10,6 +10,7 @@ from simulation.product.ledger import CLOCK_SECONDS, Write
 from simulation.promise import PromiseBroken
 
 SETTING_SECONDS = 4.0  # without a fault, until every partition and Region follows a new setting
+LOCK_SECONDS = 0.1  # without a fault, from a transaction's answer until its locks have ended
 NEVER_WRITTEN = Write("", None, -inf, -inf)
 
 
@@ -61,18 +62,23 @@ def could_show(seen, value, writes, faults):
     for each in writes:
         if not value and each.expires_at is not None:
             causes += _expiries(each, seen.copy, faults)
-    arrived = [each for each in writes if _has_arrived(each, seen.copy, seen.since)]
+    arrived = [each for each in writes if _has_arrived(each, seen.copy, seen.since, faults)]
     return any(
         cause.began <= seen.until and not any(each.replaces(cause) for each in arrived)
         for cause in causes
     )
 
 
-def _has_arrived(write, copy, moment):
+def _has_arrived(write, copy, moment, faults):
     """At an infinite moment, replication has ended."""
     if write.ended >= moment:
         return False
     if copy.table.is_strong or (write.region is copy.region and write.began > copy.asked_at):
         return True
     was_copied = write.region is copy.source and write.ended < copy.asked_at
+    if was_copied and write.has_lock:  # A fault may have kept it from ending before the fill.
+        was_copied = not any(
+            it.began < write.ended + LOCK_SECONDS and copy.asked_at < it.ended + SETTING_SECONDS
+            for _, it in faults
+        )
     return not write.may_be_lost and (was_copied or moment == inf)
