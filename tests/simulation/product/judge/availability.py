@@ -38,7 +38,7 @@ LOSING_A_NODE = ("lose_node", "lose_disk")
 COSTING_A_COPY = (*LOSING_A_NODE, "damage_item")  # which may be missing for good
 OF_ITEMS = re.compile(r"(Batch|Transact)?(Get|Put|Update|Delete|Write)Items?$|Query|Scan|.*Execute")
 READS = ("GetItem", "BatchGetItem", "Query", "Scan")
-NAMES_A_REGION = re.compile(r"Region \w+-\w+-\d|until the other Regions have been asked")
+NAMES_A_REGION = re.compile(r"Region \w+-\w+-\d|the other Regions have been asked|not all joined")
 UNHEARD = "not been heard yet"
 KEY_FAILS = "The KMS of the table's key fails"
 # The texts of a 503 that needs no fault, each with the page that documents it, and the seconds

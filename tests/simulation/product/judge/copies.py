@@ -16,6 +16,7 @@ from simulation.product.deployment import CACHE_PORT
 from simulation.product.items import HOT, SOME_INDEX_KEYS, TWINS
 from simulation.product.judge import rewound
 from simulation.product.ledger import CLOCK_SECONDS
+from simulation.product.steps.tables import unfinished
 from simulation.promise import PromiseBroken
 from support.vectors import search
 
@@ -68,6 +69,8 @@ async def regions_are_equal(run, copy, items):
 
 async def indexes_are_equal(run, copy, items):
     shown = await copy.describe()
+    if statuses := unfinished(shown):  # Another Region's change may arrive seconds after a cut.
+        raise NotYet(f"a table is not ACTIVE: {copy}: {statuses}")
     for index in shown.get("GlobalSecondaryIndexes", []) + shown.get("LocalSecondaryIndexes", []):
         keys, name = [each["AttributeName"] for each in index["KeySchema"]], index["IndexName"]
         expected = [_projected(copy, index, keys, it) for it in items if it.keys() >= set(keys)]
