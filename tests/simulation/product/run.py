@@ -350,6 +350,8 @@ class Run(logging.Handler):
         self.note(f"  {actor}: {record.getMessage()}")
         if "supervisor leads" in record.getMessage():
             self.begin_harm("new leader", [loop.node.product]).ended = self.now
+        if self.damage and record.getMessage().endswith("is rebuilt from its peers"):
+            self.begin_harm("damaged leader", [loop.node.product]).ended = self.now
         if record.getMessage().startswith("VolumeRewound:"):  # No step puts a volume back.
             self.world.fail(actor, f"a sound volume is taken for a copy: {actor}", None)
         if error and not isinstance(error, StorageFailed):

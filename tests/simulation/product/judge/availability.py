@@ -123,6 +123,8 @@ def _explains(name, fault, request, victims, needs_regions):
             is_doubtful = "may or may not" in text and request.operation not in READS
             fits = status in (None, 200) or is_doubtful or needs_regions
             seconds_after = RECONNECT_SECONDS
+        case "damaged leader":
+            fits, seconds_after = victims and status == 500 and "may or may not" in text, 0.0
         case "destroyed key":
             fits = status == 503 and KEY_FAILS in text and fault.table in request.tables
         case "longest as JSON":  # One such write with its change record reaches a bound.
