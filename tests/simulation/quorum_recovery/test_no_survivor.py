@@ -14,7 +14,7 @@ from simulation.quorum_recovery.test_deletions_and_fills import (
     set_recovery,
     until_written,
 )
-from simulation.quorum_recovery.test_reconciliation import KEYS, also
+from simulation.quorum_recovery.test_reconciliation import INDEXED, KEYS, SYSTEM, also
 
 pytestmark = pytest.mark.long
 follow = test_reconciliation.follow
@@ -36,6 +36,30 @@ def test_a_restore_begins_again(follow):
 
         await pool.active("Copy")
         assert await pool.keys("Copy") == KEYS
+
+    follow(story, 6)
+
+
+@pytest.mark.parametrize("accepts_empty", [True, also(False)])
+def test_the_plan_names_a_table_that_only_its_index_remembers(follow, accepts_empty):
+    async def story(pool):
+        await pool.create("Other")
+        with pool.missed_by_the_survivor_of(SYSTEM):
+            await pool.create(**INDEXED)
+            lose(pool, pool.holders("Music"))
+        await asyncio.sleep(6)
+        assert pool.holders("Music/by-g")
+
+        plan = await pool.ask("StatorDescribeQuorumLoss", AcceptEmpty=accepts_empty)
+        await pool.ask("StatorRecoverQuorum", PlanId=plan["PlanId"], AcceptEmpty=accepts_empty)
+
+        outcomes = {each["Name"]: each["Outcome"] for each in plan["Partitions"]}
+        assert outcomes["Music"] == ("EMPTIED" if accepts_empty else "NO_SURVIVOR")
+        assert ("lacks partitions" in (await pool.notes())["Music"]) != accepts_empty
+        if accepts_empty:
+            assert await pool.keys() == []
+            while await pool.keys(IndexName="by-g"):
+                await pool.client.wait("the index keeps entries of lost items")
 
     follow(story, 6)
 

@@ -32,7 +32,11 @@ from stator_core.engine.quorum_recovery.record import (
     TableLoss,
 )
 from stator_core.engine.quorum_recovery.survey import Condition, Keyspace, Survey, Survivor
-from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_NAME
+from stator_core.engine.system_partition.records import (
+    SYSTEM_IDENTIFIER,
+    SYSTEM_NAME,
+    SYSTEM_PARTITION,
+)
 
 # A supervisor that still leads gives out the ids just above each one that it sees.
 PARTITION_ID_STRIDE: Final = 1_000
@@ -220,9 +224,20 @@ class _Planner:
             if not self._by_keyspace.get(each.identifier):
                 yield from (Loss(each, gap, Outcome.NO_SURVIVOR) for gap in gaps_between(()))
 
+    def _known_by_indexes(self) -> list[tuple[Keyspace, str]]:
+        """Return the tables that an old catalog may lack, each with its latest description last.
+
+        The supervisor records them again, even if only an index is left of them.
+        """
+        if SYSTEM_PARTITION in self._intact:
+            return []
+        found = ((it, survey.node_id) for survey in self._surveys.values() for it in survey.indexed)
+        return sorted(found, key=lambda each: (each[0].name_order, not each[0].may_have_gaps))
+
     def _keyspaces(self) -> Collection[tuple[Keyspace, str]]:
         """Return all tables and indexes, each with a node that has its table's description."""
-        found = {key: (it[0].keyspace, it[0].node_id) for key, it in self._by_keyspace.items()}
+        found = {each[0].identifier: each for each in self._known_by_indexes()}
+        found |= {key: (it[0].keyspace, it[0].node_id) for key, it in self._by_keyspace.items()}
         if survey := self._with_newest_catalog():
             found |= {each.identifier: (each, survey.node_id) for each in survey.catalog}
         elif self._epoch:

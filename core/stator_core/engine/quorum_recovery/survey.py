@@ -167,6 +167,7 @@ class Survey:
     - `older`: the connected gateways and supervisors whose version is too old for a recovery.
     - `rewound_to`: the time of the copy from which its volume was put back, if it was.
     - `streams`: the deleted tables in its catalog of which only streams are left.
+    - `indexed`: the tables of its replicas of indexes, as those describe them.
     """
 
     node_id: str
@@ -183,12 +184,14 @@ class Survey:
     zone: str = ""
     rewound_to: float | None = None
     streams: tuple[Keyspace, ...] = ()
+    indexed: tuple[Keyspace, ...] = ()
 
     def to_json(self) -> dict[str, Any]:
         return vars(self) | {
             "survivors": [each.to_json() for each in self.survivors],
             "catalog": [each.to_json() for each in self.catalog],
             "streams": [each.to_json() for each in self.streams],
+            "indexed": [each.to_json() for each in self.indexed],
             "blanks": list(self.blanks.items()),
             "tombstones": list(self.tombstones.items()),
             "recoveries": [each.to_json() for each in self.recoveries],
@@ -211,4 +214,5 @@ class Survey:
             members["zone"],
             members["rewound_to"],
             tuple(Keyspace(**each) for each in members.get("streams", ())),
+            tuple(Keyspace(**each) for each in members.get("indexed", ())),
         )

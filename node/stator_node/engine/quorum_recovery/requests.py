@@ -117,6 +117,7 @@ class RecoveryRequests:
             host.links.hello.zone,
             self.rewound_to(),
             tuple(streams),
+            surveying.indexed_tables(host),
         ).to_json()
 
     def _running(self) -> set[str]:

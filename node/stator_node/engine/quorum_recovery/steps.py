@@ -133,9 +133,10 @@ def _check_unserved(host: ReplicaHost, new: PartitionState) -> None:
 async def _description(host: ReplicaHost, identifier: int) -> Table:
     if (recorded := (await surveying.recorded_tables(host)).get(identifier)) is not None:
         return recorded
-    for hosted in host.partitions.values():
-        if hosted.state is not None and hosted.state.descriptor.table_identifier == identifier:
-            return hosted.state.table
+    held = (each.state for each in host.partitions.values() if each.state is not None)
+    for state in sorted(held, key=lambda each: (each.is_of_index, -each.description_epoch)):
+        if identifier in (state.descriptor.table_identifier, state.table.identifier):
+            return state.table
     raise ValueError(f"this node no longer knows the table with identifier {identifier}")
 
 

@@ -58,6 +58,11 @@ async def survivors(host: ReplicaHost) -> tuple[Survivor, ...]:
     return tuple(found)
 
 
+def indexed_tables(host: ReplicaHost) -> tuple[Keyspace, ...]:
+    tables = (state.table for _, state in _replicas(host) if state.is_of_index)
+    return tuple(dict.fromkeys(keyspace_of(each, each.identifier) for each in tables))
+
+
 def _complete_until(hosted: HostedReplica, state: PartitionState) -> float:
     if state.is_being_filled:
         return 0.0  # What it has yet to get may be of any age.

@@ -160,3 +160,12 @@ def test_a_kept_table_of_which_nothing_is_left_is_not_made_again_and_holds_up_no
 
     assert [each.outcome for each in planned.losses] == [Outcome.NO_SURVIVOR]
     assert of_plan(planned, found)["Obstacles"] == []
+
+
+@pytest.mark.parametrize("system_on, lost", [("abc", ["Music", SYSTEM.name]), ("ade", [])])
+def test_an_index_speaks_for_its_table_only_if_the_catalog_may_be_old(system_on, lost):
+    index = replica("a", 5, on="ade", of=Keyspace(4, "Music/by-g", "Music", is_disposable=True))
+    described = MUSIC, replace(MUSIC, may_have_gaps=True)
+    found = surveys(replica("a", 0, on=system_on, of=SYSTEM), index, indexed=described)
+
+    assert [each.keyspace.name for each in plan(found, ()).losses] == lost
