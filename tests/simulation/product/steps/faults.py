@@ -205,6 +205,8 @@ async def failing_sync(scene):
         write([*logged, *operations], sync=sync)
         if logged:
             disk.write = write
+            if "rocksdb" in scene.run.plan.features:
+                victim.real_reads.write(logged)
 
     disk.write = write_or_refuse
     try:
