@@ -60,6 +60,7 @@ ENDING_STORE_REQUESTS = 400
 EVENTS_MAX = 3_000_000
 IN_MEMORY = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
 LOGGER = logging.getLogger("stator_node")
+MEETS_DAMAGE = re.compile(r"partition \d+: .*(the checksum does not match|rebuilt from its peers)")
 
 
 class Outcome(NamedTuple):
@@ -350,7 +351,7 @@ class Run(logging.Handler):
         self.note(f"  {actor}: {record.getMessage()}")
         if "supervisor leads" in record.getMessage():
             self.begin_harm("new leader", [loop.node.product]).ended = self.now
-        if self.damage and record.getMessage().endswith("is rebuilt from its peers"):
+        if self.damage and MEETS_DAMAGE.fullmatch(record.getMessage()):
             self.begin_harm("damaged leader", [loop.node.product]).ended = self.now
         if record.getMessage().startswith("VolumeRewound:"):  # No step puts a volume back.
             self.world.fail(actor, f"a sound volume is taken for a copy: {actor}", None)
