@@ -26,6 +26,9 @@ def obstacles(plan: Plan, surveys: Sequence[Survey]) -> Iterator[str]:
     if plan.losses and not (plan.lost_nodes or plan.recoveries):
         # Supervisors look for a recovery only once a node is excluded.
         yield "All nodes are in one zone. Stop the one with the oldest volume, to exclude it."
+    elif not plan.losses and not any(each.survivors for each in surveys):
+        # New nodes may not have heard of the others, so they show no loss.
+        yield "No node that answers has a replica. Start the older nodes, or repair the network."
     elif not plan.losses and not plan.stalled:
         yield "Every partition can still reach a majority of its replicas, so none needs recovery."
     elif plan.stalled and all(it.keyspace.is_kept or it.keyspace.is_stream for it in plan.losses):

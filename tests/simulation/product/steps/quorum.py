@@ -129,7 +129,8 @@ async def _plan(scene, pool):
             ]
             keyless = [each.table.name for each in pool.keyless]
             is_stopped = any(name.partition("/")[0] not in keyless for name in stopped)
-            if alive.isdisjoint(each["NodeId"] for each in plan["LostNodes"]) and not is_stopped:
+            is_absent = not alive.isdisjoint(each["NodeId"] for each in plan["LostNodes"])
+            if not (is_absent or is_stopped or "No node that answers" in str(plan["Obstacles"])):
                 return plan
         await scene.client.wait("a surviving node takes no part in the recovery")
 
