@@ -373,3 +373,21 @@ def test_an_empty_supervisor_waits_for_one_that_it_has_seen_serve_from_its_folde
         assert not pool.system_replicas()
         nodes["s1"].start()
         assert done(pool, "iam:GetUser", UserName="kept")
+
+
+@pytest.mark.long
+def test_an_empty_supervisor_waits_its_minute_for_the_last_copy_from_when_the_others_answer():
+    with pool_of(gateways=0) as pool:
+        nodes = pool.world.nodes
+        pool.calm_down()
+        for name in (*NODES, *pool.supervisors):
+            nodes[name].cut_power()
+        for name in pool.supervisors:
+            nodes[name].lose_disk()
+            nodes[name].start()
+        pool.run(70.0)
+        for name in NODES[:2]:
+            pool.lose_volume(name)
+        pool.run(30.0)
+
+        assert not pool.system_replicas()

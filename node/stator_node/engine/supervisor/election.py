@@ -99,6 +99,7 @@ class Election:
         self._renewals: int | None = None  # of the lease, at the last look
         self._held_at = float("-inf")  # when the lease was last seen to be held
         self._began_empty = False
+        self._first_heard: dict[str, float] = {}  # when each node was, while the directory is empty
         self._said: tuple[str, float] = "", 0.0
 
     async def lead(self) -> Leadership:
@@ -252,7 +253,7 @@ class Election:
         if not old_record.is_there(self._folder):
             self._began_empty = True
             self._await_record_elsewhere()
-            await self._rebuild_record(self._waited())
+            await self._rebuild_record(self._waited_since_last_node())
         old_record.check(self._folder, view)
         if self._can_move():
             await self._create(is_new=not old_record.is_there(self._folder))
@@ -324,6 +325,12 @@ class Election:
 
     def _waited(self) -> float:
         return self._clock.monotonic() - self._began
+
+    def _waited_since_last_node(self) -> float:
+        now = self._clock.monotonic()
+        for node in self._view.fresh():
+            self._first_heard.setdefault(node.node_id, now)
+        return now - max(self._first_heard.values(), default=self._began)
 
     def _silent(self) -> str:
         view = self._view

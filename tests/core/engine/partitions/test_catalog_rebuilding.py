@@ -272,3 +272,10 @@ def test_a_kept_table_stays_kept_and_an_undeleted_one_stays_undeleted() -> None:
 
     assert found(*stale, *witnesses(2, STREAMED, RIGHT)).tables == (deleting(STREAMED),)
     assert found(*stale, *witnesses(2, back, RIGHT)).tables == (back,)
+
+
+def test_empty_pods_that_were_told_of_a_silent_one_wait_as_long_as_new_ones() -> None:
+    replaced = without(heard(), "n3")
+
+    assert "hold nothing, and n3 not yet" in why(replaced, PATIENCE_SECONDS)
+    assert why(replaced, PATIENCE_WITH_NEW_SECONDS) == ""
