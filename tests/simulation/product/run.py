@@ -129,7 +129,7 @@ class Run(logging.Handler):
         self.counts, self.journal = Counter(), []
         self.large_collections = LargeCollections(self)
         self.resources = contextlib.ExitStack()  # the real ones, which end with the run
-        self._tasks = {}
+        self._tasks, self._cuts = {}, Counter()
         self._deadline = ENDING_SECONDS
         keys = f"{ADMINISTRATOR.access_key_id} {ADMINISTRATOR.secret_access_key}\n"
         (directory / "access-keys").write_text(keys)
@@ -169,6 +169,20 @@ class Run(logging.Handler):
             yield
         finally:
             period.ended = self.now
+
+    @contextlib.contextmanager
+    def cutting(self, pairs, cut):
+        """Cut the links between these pairs of processes. Each heals when its last cut ends."""
+        links = [(one.name, other.name) for one, other in pairs]
+        for each in links:
+            cut(*each)
+        self._cuts.update(map(frozenset, links))
+        try:
+            yield
+        finally:
+            self._cuts.subtract(map(frozenset, links))
+            for each in [it for it in links if not self._cuts[frozenset(it)]]:
+                self.world.network.heal(*each)
 
     def start(self, work):
         """Run it beside the rest. A refusal ends it, and any other error ends the run."""

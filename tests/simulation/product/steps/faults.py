@@ -125,11 +125,8 @@ async def freeze(scene):
 
 
 async def _cut(scene, pairs, cut):
-    for one, other in pairs:
-        cut(one.name, other.name)
-    await scene.a_while()
-    for one, other in pairs:
-        scene.run.world.network.heal(one.name, other.name)
+    with scene.run.cutting(pairs, cut):
+        await scene.a_while()
 
 
 def _links_of(scene):

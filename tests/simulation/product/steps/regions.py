@@ -322,8 +322,6 @@ def cut_off(run, region, *from_regions):
     """Cut the Region off from these, or from all."""
     regions = from_regions or run.regions
     others = [it for each in regions if each is not region for it in each.processes()]
-    with run.harm("cut_regions"), contextlib.ExitStack() as stack:
-        for one, other in itertools.product(region.processes(), others):
-            run.world.network.cut(one.name, other.name)
-            stack.callback(run.world.network.heal, one.name, other.name)
+    pairs = itertools.product(region.processes(), others)
+    with run.harm("cut_regions"), run.cutting(pairs, run.world.network.cut):
         yield

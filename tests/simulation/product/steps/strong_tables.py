@@ -67,13 +67,9 @@ async def _stay_apart(run, absent, third):
     """It outlasts its step. The absent Region's own calls are the first to pass again."""
     with cut_off(run, absent):
         await asyncio.sleep(ABSENT_SECONDS)
-    links = [(it.name, each.name) for it in third.processes() for each in absent.processes()]
-    with run.harm("cut_regions"):
-        for each in links:
-            run.world.network.block_calls(*each)
+    pairs = [(it, each) for it in third.processes() for each in absent.processes()]
+    with run.harm("cut_regions"), run.cutting(pairs, run.world.network.block_calls):
         await asyncio.sleep(READY_SECONDS)
-        for each in links:
-            run.world.network.heal(*each)
     run.allow_time()
 
 
