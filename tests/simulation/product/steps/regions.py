@@ -200,14 +200,15 @@ async def remove_replica(scene):
     leaving.serves, leaving.is_leaving = False, True
     kept = Kept.of(leaving)
     scene.run.start(_write_until_closed(scene, leaving))
+    is_promised = False
     with contextlib.suppress(Refused):  # The replica's state says what has come of it.
         if is_direct or not asked.serves:
-            await tables.when_free(leaving, "DeleteTable")
+            is_promised = bool(await tables.when_free(leaving, "DeleteTable"))
         else:
             body = {"ReplicaUpdates": updates("Delete", leaving.region)}
             await tables.when_free(asked, "UpdateTable", about=leaving, **body)
         scene.run.moments.announce("leaving", scene.one_of(asked.region.processes()))
-    await _until_left(scene, leaving, asked)
+    await _until_left(scene, leaving, asked, is_promised)
     kept.note_gone()
 
 
@@ -228,13 +229,16 @@ async def is_deleted(copy):
     return described["TableStatus"] == "DELETING" and "Replicas" not in described
 
 
-async def _until_left(scene, leaving, asked):
+async def _until_left(scene, leaving, asked, is_promised):
     """Clients get the replica back if the request has failed, or if it is kept as the last copy."""
     while not await is_deleted(leaving):
         shown = await replication_of(leaving)
         is_back = any(each.region.name == asked.region.name for each in leaving.table.copies)
         may_be_asked = asked.is_lost and asked.region.name in str(shown["Regions"]) and not is_back
-        if shown["State"] == "LEAVING" or may_be_asked or await is_deleted(leaving):
+        # Without a supervisor, pods describe a table that they do not know to be deleted.
+        is_stale = is_promised and shown["State"] == "PLAIN" and "Trouble" not in shown
+        is_stale &= all(each.pool is not leaving.region for each in scene.run.recoveries)
+        if shown["State"] == "LEAVING" or may_be_asked or is_stale or await is_deleted(leaving):
             await scene.client.wait(f"a replica does not leave: {leaving}: {shown}")
         elif "NotDeleted" in str(shown) and any(it.serves for it in leaving.table.copies):
             if not scene.run.faults:
