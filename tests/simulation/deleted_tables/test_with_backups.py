@@ -134,6 +134,22 @@ def test_a_restore_that_is_cancelled_amid_the_creation_of_its_partitions_ends(tm
     follow(story, tmp_path, 3)
 
 
+def test_a_deletion_does_not_hold_up_recovery_that_is_being_switched_on(tmp_path):
+    async def story(pool):
+        await pool.create()
+        await asyncio.sleep(3)  # The supervisor then rests between its rounds.
+        body = {"TableName": "Music", "PointInTimeRecoverySpecification": RECOVERY}
+        switch = asyncio.ensure_future(
+            pool.client.once(pool.region, "UpdateContinuousBackups", body)
+        )
+        await asyncio.sleep(0.005)
+        await pool.delete()
+
+        assert "ENABLED" in str(await switch)
+
+    follow(story, tmp_path, 3)
+
+
 def test_a_table_that_never_got_a_partition_is_not_kept(tmp_path):
     async def story(pool):
         await pool.create()

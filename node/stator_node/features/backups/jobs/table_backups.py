@@ -132,6 +132,7 @@ class TableBackups:
                 if table.table_id not in self._held:
                     await self._keep_last_state(table)
                     return await self._archive_manager.before_deletion(table)
+                await self._archive_manager.send_timeline(table)
             except (DynamoDBError, NotRestorable) as error:
                 logger.warning("table %s waits for its last backup: %s", table.name, error)
             await asyncio.sleep(AGAIN_SECONDS)

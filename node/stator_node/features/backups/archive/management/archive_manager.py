@@ -261,6 +261,15 @@ class ArchiveManager:
             else:
                 self._end(present, timeline)
 
+    async def send_timeline(self, table: Table) -> None:
+        """Tell a DELETING table's partitions of a timeline that a request has just opened.
+
+        The supervisor no longer describes such a table, so that request would wait in vain.
+        """
+        if (present := self._present(table)) and present.archive_timeline:
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self._partitions.close(present), ANSWER_SECONDS)
+
     def end_timelines(self, table: Table) -> None:
         """End a deleted table's timelines without its last changes. Each window stays its days."""
         for name, kept in list(self._record.timelines.items()):
