@@ -363,7 +363,12 @@ class Run(logging.Handler):
         loop, error = asyncio._get_running_loop(), record.exc_info and record.exc_info[1]
         actor = loop.node.name if loop else "a thread"
         self.note(f"  {actor}: {record.getMessage()}")
+        if "which hold nothing" in record.getMessage() and self.faults:
+            self.begin_harm("new pool", [loop.node.product])
         if "supervisor leads" in record.getMessage():
+            for period in (it for name, it in self.harms if name == "new pool"):
+                if period.victims[0].region is loop.node.product.region:
+                    period.ended = min(period.ended, self.now)
             self.begin_harm("new leader", [loop.node.product]).ended = self.now
         if self.damage and MEETS_DAMAGE.fullmatch(record.getMessage()):
             self.begin_harm("damaged leader", [loop.node.product]).ended = self.now
