@@ -19,7 +19,7 @@ from stator_core.model.tables.deletion_order import Stage, furthest, stage_of
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import UNDELETION_TAG, Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.reports import replicas_in
+from stator_node.engine.cluster_client.reports import identifiers_of, replicas_in
 from stator_node.engine.cluster_client.view import REPORT_SECONDS_MAX, ClusterView
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
@@ -119,7 +119,13 @@ def _held(
         if (stage := _stage(hosted, described)) is not Stage.KEPT:
             return stage is not Stage.PURGED
         # A kept table's key may be gone for good, here or at the peers.
-        return led is None or (hosted.partition_id in led and not hosted.stopped)
+        return led is None or (hosted.partition_id in led and not lacks_key(hosted))
+
+    def lacks_key(hosted: HostedReplica) -> bool:
+        if hosted.state is not None or host.keys is None:
+            return hosted.stopped
+        # An empty replica does not stop, but it can take no snapshot.
+        return any(map(host.keys.is_locked, identifiers_of(described[hosted.partition_id])))
 
     return [
         HeldReplica(

@@ -9,8 +9,15 @@ from types import SimpleNamespace
 import pytest
 
 from stator_core.engine.partitions import catch_up
-from stator_node.engine.storage_node.catching_up import _without_key, leaders_of, until_caught_up
+from stator_node.engine.storage_node.catching_up import (
+    _held,
+    _without_key,
+    leaders_of,
+    until_caught_up,
+)
 from support import virtual_hosts
+from support.deleted_tables.kept_tables import kept
+from support.engine.partition_states import table_of
 from support.small_cluster import Pod, SmallCluster
 
 
@@ -114,3 +121,12 @@ def test_a_partition_whose_majority_lacks_the_key_is_not_waited_for(here, locked
     reports = [{"node_id": it, "encryption": {"locked": [7]}} for it in locked if it != here]
 
     assert list(_without_key(host, reports)) == [1] * is_keyless
+
+
+@pytest.mark.parametrize("locked, is_awaited", [(7, False), (8, True)])
+def test_an_empty_replica_of_a_kept_table_is_waited_for_only_with_its_key(locked, is_awaited):
+    empty = SimpleNamespace(partition_id=1, replica_id=3, state=None, stopped=False)
+    empty.may_propose, empty.raft, empty.log = False, *[SimpleNamespace(term=1, applied=0)] * 2
+    host = SimpleNamespace(partitions={1: empty}, keys=SimpleNamespace(is_locked=locked.__eq__))
+
+    assert bool(_held(host, {1: kept(table_of(7))}, led={1})) == is_awaited
