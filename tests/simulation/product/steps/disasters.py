@@ -175,6 +175,8 @@ class Disasters:
             if copy.table.name == name and not copy.serves:
                 self._shared[copy.table].append(copy.region)
                 copy.source = None
+                for write in (each for writes in copy.table.writes.values() for each in writes):
+                    write.may_be_lost = True
 
     async def _put_in_order(self, scene):
         if self.follows_statuses:
