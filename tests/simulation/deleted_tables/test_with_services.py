@@ -7,6 +7,7 @@ import pytest
 from simulation.deleted_tables.keeping_pool import follow, in_both
 from simulation.product.client import Refused
 from simulation.product.deployment import CACHE_PORT
+from simulation.quorum_recovery.recovery_world import STREAM
 from simulation.quorum_recovery.test_reconciliation import INDEXED, KEYS
 from support.vectors import keys_of, search, vector, vector_index
 
@@ -50,3 +51,21 @@ def test_they_forget_a_kept_table_and_serve_it_under_its_new_name(tmp_path, node
         await pool.until("'CONSISTENT'", "StatorDescribeChecks", "Back")
 
     follow(story, tmp_path, nodes, features=("cache", "capacity"))
+
+
+def test_an_undeleted_table_drops_a_trigger_that_was_deleted_while_it_was_kept(tmp_path):
+    async def story(pool):
+        source = {"EventSourceArn": (await pool.create(**STREAM))["LatestStreamArn"]}
+        mapping = source | {"FunctionName": "first", "StartingPosition": "LATEST"}
+        made = await pool.ask("lambda:POST", **mapping)
+        await pool.delete()
+        await pool.ask(f"lambda:DELETE {made['UUID']}")
+        await asyncio.sleep(3)
+
+        await pool.undelete()
+
+        await asyncio.sleep(3)
+        states = [it.state for each in pool.storing for it in each.replicas]
+        assert {each.table.triggers for each in states} == {()}
+
+    follow(story, tmp_path, 3)

@@ -218,10 +218,15 @@ class TriggerService:
                     self.store_counts()
             except (DynamoDBError, StorageFailed) as error:
                 logger.debug("triggers wait: %s", error)
-            if is_settled and not (self.triggers or self.kept.records):
+            if is_settled and not (self.triggers or self.kept.records or self._names_any()):
                 await self.news.wait()
             is_soon = not is_settled and loop.time() - changed_at < SETTLE_SECONDS
             await rest(self.news, SOON_SECONDS if is_soon else ROUND_SECONDS)
+
+    def _names_any(self) -> bool:
+        """A kept table still names its deleted triggers, and must drop them once it is back."""
+        kept = (each for each in self._catalog.deleted.values() if each.is_kept)
+        return any(each.triggers for each in (*kept, *self._catalog.tables.values()))
 
     def store_counts(self) -> None:
         """Store the counts that have grown, and log new losses. Raises StorageFailed."""
