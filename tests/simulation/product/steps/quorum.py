@@ -128,7 +128,8 @@ async def _plan(scene, pool):
                 it["Name"] for it in plan["Partitions"] if it["Outcome"] == "SURVIVOR_STOPPED"
             ]
             keyless = [each.table.name for each in pool.keyless]
-            is_stopped = any(name.partition("/")[0] not in keyless for name in stopped)
+            of_tables = (name.removesuffix(OF_DELETED).partition("/")[0] for name in stopped)
+            is_stopped = any(name not in keyless for name in of_tables)
             is_absent = not alive.isdisjoint(each["NodeId"] for each in plan["LostNodes"])
             if not (is_absent or is_stopped or "No node that answers" in str(plan["Obstacles"])):
                 return plan
