@@ -130,6 +130,7 @@ class Run(logging.Handler):
         self.large_collections = LargeCollections(self)
         self.resources = contextlib.ExitStack()  # the real ones, which end with the run
         self._tasks, self._cuts = {}, Counter()
+        self._merged_at = {}  # by Region: when its last merge began
         self._deadline = ENDING_SECONDS
         keys = f"{ADMINISTRATOR.access_key_id} {ADMINISTRATOR.secret_access_key}\n"
         (directory / "access-keys").write_text(keys)
@@ -358,6 +359,16 @@ class Run(logging.Handler):
                 reasons = dict.fromkeys(why for at, why in waits if at > self.now - 30)
                 raise SimulationFailed(f"something never ends, {'; '.join(reasons)}")
 
+    def _note_new_leader(self, supervisor):
+        region, nodes = supervisor.region, supervisor.region.processes("node")
+        for period in (it for name, it in self.harms if name == "new pool"):
+            if period.victims[0].region is region:
+                period.ended = min(period.ended, self.now)
+        if any(it.state and it.state.frozen_for for each in nodes for it in each.replicas):
+            period = self.begin_harm("unsupervised merge", nodes)
+            period.began, period.ended = self._merged_at.get(region, self.now), self.now
+        self.begin_harm("new leader", [supervisor]).ended = self.now
+
     def emit(self, record):
         """The product survives an unexpected error and logs it, but the run does not."""
         loop, error = asyncio._get_running_loop(), record.exc_info and record.exc_info[1]
@@ -366,10 +377,9 @@ class Run(logging.Handler):
         if "which hold nothing" in record.getMessage() and self.faults:
             self.begin_harm("new pool", [loop.node.product])
         if "supervisor leads" in record.getMessage():
-            for period in (it for name, it in self.harms if name == "new pool"):
-                if period.victims[0].region is loop.node.product.region:
-                    period.ended = min(period.ended, self.now)
-            self.begin_harm("new leader", [loop.node.product]).ended = self.now
+            self._note_new_leader(loop.node.product)
+        if re.fullmatch(r"partition \d+ takes over \d+", record.getMessage()):
+            self._merged_at[loop.node.product.region] = self.now
         if self.damage and MEETS_DAMAGE.fullmatch(record.getMessage()):
             self.begin_harm("damaged leader", [loop.node.product]).ended = self.now
         if record.getMessage().startswith("VolumeRewound:"):  # No step puts a volume back.

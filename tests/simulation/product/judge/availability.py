@@ -15,6 +15,7 @@ ELECTION_SECONDS = 2.0
 STRONG_ELECTION_SECONDS = 3.0
 RECONNECT_SECONDS = 2.0  # until a broken or refused connection is made again
 WITNESS_SECONDS = 5.0  # instead, where a remaining replica may be receiving a snapshot
+UNDONE_MERGE_SECONDS = 3.0
 SUPERVISOR_SECONDS = 4.0  # more, until another supervisor leads
 # For how long a fault within one zone may disturb requests.
 OF_ONE_ZONE = {
@@ -125,6 +126,8 @@ def _explains(name, fault, request, victims, needs_regions):
             seconds_after = RECONNECT_SECONDS
         case "damaged leader":
             fits, seconds_after = victims and status == 500 and "may or may not" in text, 0.0
+        case "unsupervised merge":
+            fits, seconds_after = victims and status in (200, 503), UNDONE_MERGE_SECONDS
         case "destroyed key":
             fits = status == 503 and KEY_FAILS in text and fault.table in request.tables
         case "longest as JSON":  # One such write with its change record reaches a bound.
