@@ -31,6 +31,7 @@ from stator_node.engine.supervisor.disk_watch import DiskWatch, FileProbe
 from stator_node.engine.supervisor.election import Election, Surroundings
 from stator_node.engine.supervisor.fitness import Fitness
 from stator_node.engine.supervisor.old_record import RecordRefused
+from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.epochs import SupervisorLinks
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.transport.frame_format import Hello
@@ -196,7 +197,12 @@ class _Supervising:
             await leadership.stop()
             return
         parts = settings, self._features, leadership, view, placement_of(settings), self._clock
-        control = cluster_control(*parts)
+        try:
+            control = cluster_control(*parts)
+        except StoreAway as error:  # A new pool writes its first records here.
+            logger.warning("this supervisor stands for election again: %s", error)
+            await leadership.stop()
+            return
         role, server = control.role, control.server
         role.at_start(partial(_listen, settings, server))
         try:

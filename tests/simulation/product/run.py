@@ -374,7 +374,7 @@ class Run(logging.Handler):
         loop, error = asyncio._get_running_loop(), record.exc_info and record.exc_info[1]
         actor = loop.node.name if loop else "a thread"
         self.note(f"  {actor}: {record.getMessage()}")
-        if "which hold nothing" in record.getMessage() and self.faults:
+        if self.faults and re.search("which hold nothing|for election again", record.getMessage()):
             self.begin_harm("new pool", [loop.node.product])
         if "supervisor leads" in record.getMessage():
             self._note_new_leader(loop.node.product)

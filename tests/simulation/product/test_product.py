@@ -16,6 +16,8 @@ from simulation.product.plan import Plan, Step, draw, plans_having
 from simulation.product.run import Run, simulate
 from simulation.product.shrinking import shrink
 from simulation.product.steps.kinds import KINDS
+from stator_node.engine.system_partition.client import StoreAway
+from stator_node.engine.system_partition.replicated_store import ReplicatedStore
 
 # A plan that `make search` has shrunk is kept in this form.
 SMALL = Plan(
@@ -45,6 +47,19 @@ def test_a_global_table_keeps_every_promise_while_links_compete_for_compression(
     features, steps = ("replica", "index", "some plain links"), (Step("burst", 1), Step("crash", 2))
 
     assert simulate(Plan(1, (3, 1), features, limits, steps)).failure == ""
+
+
+@pytest.mark.long
+def test_a_supervisor_lives_on_if_the_control_store_refuses_a_new_pools_first_record(monkeypatch):
+    def refuse(*_, **__):
+        monkeypatch.undo()
+        raise StoreAway("no majority")
+
+    monkeypatch.setattr(ReplicatedStore, "write", refuse)
+    outcome = simulate(Plan(1, (3,), (), {}, (Step("crash", 1),)))
+
+    assert "stands for election again" in str(outcome.journal)
+    assert outcome.failure == ""
 
 
 @pytest.mark.long
