@@ -129,6 +129,8 @@ class Disasters:
                 if copy.region is pool:
                     had_clients |= not copy.is_lost
                     copy.serves, copy.has_recovery, copy.is_lost = False, False, True
+                elif copy.source is pool and not copy.serves and table.name in since:
+                    copy.source = None  # The rest of its fill comes from what is recovered.
         return had_clients
 
     async def give_up(self, *lost):
