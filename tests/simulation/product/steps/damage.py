@@ -34,12 +34,13 @@ def plant(scene, victim, silent_share):
 def excuse_unreadable(run, recovery):
     """Let a recovery delete the planted items of which no node has a sound copy any more.
 
-    A global table must get them back from its other Regions.
+    A global table must get them back from its other Regions, if one of those is filled.
     """
     pool = recovery.pool
     nodes = [each for each in pool.processes("node") if each.store]
     held = [it.state.table for each in nodes for it in each.replicas if it.state]
-    copies = [it for table in run.tables if len(table.copies) == 1 for it in table.copies]
+    shared = {each.table for each in run.copies(lambda it: it.region is not pool)}
+    copies = [it for table in run.tables if table not in shared for it in table.copies]
     for key, wrong in run.damage:
         if _has_valid_checksum(key, wrong) or set(_values(nodes, key)) - {None} != {wrong}:
             continue
