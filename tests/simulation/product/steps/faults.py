@@ -288,6 +288,10 @@ async def lose_disk(scene):
 async def lose_node(scene):
     """The operator may remove it for good, as the playbook says."""
     victim = await _spare_copy(scene)
+    hit = [it for name, each in scene.run.faults if name == "lose_node" for it in each.victims]
+    silent = {it.zone for it in hit if it.region is victim.region and it.is_lost}
+    if len(silent | {victim.zone}) > 2:
+        raise Refused("a gateway that starts needs one zone without a silent pod")
     node_id = victim.engine.host.node_id
     victim.lose()
     staying = Counter(each.zone for each in victim.region.processes("node")) - victim.region.drains
