@@ -324,9 +324,11 @@ class Disasters:
     def _excuse_losses(self, table, members):
         """A write must survive if a sound replica has taken it, or was filled with it."""
         sound, regions = [it for it in members if it.serves], [it.region for it in members]
-        for write in (each for writes in table.writes.values() for each in writes):
+        for write, of_key in ((it, writes) for writes in table.writes.values() for it in writes):
             is_taken = any(it.region is write.region and it.asked_at < write.began for it in sound)
-            is_copied = any(it.source is write.region and write.ended < it.asked_at for it in sound)
+            gone_at = min((it.began for it in of_key if _may_delete(it, write)), default=inf)
+            fills = (each.asked_at for each in sound if each.source is write.region)
+            is_copied = any(write.ended < asked_at < gone_at for asked_at in fills)
             is_old = write.ended < self._since.get((write.region, table.name), -inf)
             is_old &= write.region in regions or self._has_hit_one_for_good()
             # A deletion in a plain table leaves no tombstone, so its item may come back.
@@ -344,6 +346,10 @@ class Disasters:
                 with contextlib.suppress(Refused):  # The survivor may have been deleted.
                     if not (await replication_of(Copy(table, region)))["Regions"]:
                         await lost_regions.join_again(scene, table, region)
+
+
+def _may_delete(later, write):
+    return not later.value and later is not write and later.ended > write.began
 
 
 def _is_made_from_given_up(copy, found):
