@@ -122,6 +122,10 @@ async def nothing_is_left_over(run, region):
             raise NotYet(f"files are left over: {process}: {sorted(files)}")
         states = [each.state for each in process.replicas if each.state]
         owned = {it[:2] for state in states for it in owned_content(process.store, state)}
+        # A transaction that is cancelled after a purge leaves its memo beside the stream.
+        purged = [it for each in states if each.is_purged for it in each.owned_ranges()]
+        for family, start, end in (it for it in purged if it[1].startswith(b"memo/")):
+            owned |= {(family, key) for key, _ in process.store.cursor(family, start, end)}
         for family in OWNED:
             stored = _stored_keys(run, process, family)
             if left := [key for key in stored if (family, key) not in owned]:
