@@ -169,9 +169,9 @@ async def _exports_add_up(scene):
         while (until := (await backups.until_restorable(copy))[1]) < since + EXPORT_SECONDS_MIN:
             await run.client.wait(f"the latest restorable time stands still: {copy}")
         period = {"ExportFromTime": since, "ExportToTime": until}
-        rows = await backups.exported(
-            scene, copy, ExportType="INCREMENTAL_EXPORT", IncrementalExportSpecification=period
-        )
+        body = {"ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period}
+        # A node may follow the step before the supervisor, which then looks for misdated writes.
+        rows = await backups.exported(scene, copy, retry_if="' before '", **body)
         state = {str([each[name] for name in names]): each for each in items}
         state |= {str([it["Keys"][name] for name in names]): it.get("NewImage") for it in rows}
         if wrong := copies.difference(await copy.scan(), filter(None, state.values())):
