@@ -424,7 +424,7 @@ class PartitionCall(Pending[bytes]):
         present = self._calls.view.undeletion_flags.get(self._identifier, self._undeletions)
         if present != self._undeletions and self._operation in NAMELESS:
             self.fail(ServiceUnavailable(UNDELETED))
-        elif self._tries and not self._calls.view.map_of(self._identifier).partitions:
+        elif self._tries and self._calls.view.is_gone(self._identifier):
             self.fail(ServiceUnavailable(GONE))  # A new request learns of the deletion.
         else:
             self.attempt(self._calls.clock.monotonic())

@@ -95,6 +95,15 @@ class PartitionView:
         """Return what was reported of the replicas of a table or global index."""
         return list(self._by_table.get(identifier, {}).values())
 
+    def is_gone(self, identifier: int) -> bool:
+        """Return whether a table or index is left at most in the old reports of a few pods."""
+        if any(each.node_id in self._believed for each in self.replicas_of(identifier)):
+            return False
+        return all(
+            2 * sum(it.node_id in self._believed for it in each.voters) > len(each.voters)
+            for each in self.map_of(identifier).partitions
+        )
+
     def feeds_of(self, identifier: int) -> list[FeedView]:
         """Return the feed of each known partition of a table."""
         return list(self._feeds.get(identifier, {}).values())

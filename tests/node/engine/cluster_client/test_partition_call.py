@@ -310,6 +310,24 @@ def test_a_call_ends_soon_after_the_last_replica_of_its_table_has_gone():
     at_gateway(main)
 
 
+def test_a_call_ends_soon_although_a_silent_pod_has_not_reported_its_tables_end():
+    async def main(gateway):
+        gateway.say(UNAVAILABLE)
+        call = gateway.get()
+        nothing, silent = reports({each: [] for each in NODES}), "n2"
+        gateway.links.answer = lambda it: (
+            nothing(it) if it.partition_id == 0 and it.node_id != silent else UNAVAILABLE
+        )
+        gateway.view.nodes[silent].heard_at = None
+        await gateway.view.poll()
+
+        with pytest.raises(ServiceUnavailable, match="any more"):
+            async with asyncio.timeout(1):
+                await call
+
+    at_gateway(main)
+
+
 def test_a_read_with_an_unknown_outcome_is_asked_elsewhere() -> None:
     async def main(gateway: Gateway) -> None:
         gateway.say(UNKNOWN, OK)
