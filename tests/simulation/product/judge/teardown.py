@@ -23,6 +23,11 @@ async def everything_is_deleted(run, regions):
         raise NotYet(f"something is not deleted: {left}")
 
 
+async def _unprotect(call, name):
+    if (await call("DescribeTable", TableName=name))["Table"].get("DeletionProtectionEnabled"):
+        await call("UpdateTable", TableName=name, DeletionProtectionEnabled=False)
+
+
 async def _delete_all(run, region):
     """Return what was still there. Strong tables stay, because DeleteTable refuses them."""
     call, off = partial(run.client.call, region), {"PointInTimeRecoveryEnabled": False}
@@ -30,6 +35,8 @@ async def _delete_all(run, region):
     names, backups = (await call("ListTables"))["TableNames"], await _backups(run, region, "USER")
     for name in names:
         with contextlib.suppress(Refused):
+            if run.recoveries:  # A job that begins again and fails leaves its table protected.
+                await _unprotect(call, name)
             await call(
                 "UpdateContinuousBackups", TableName=name, PointInTimeRecoverySpecification=off
             )
