@@ -42,6 +42,7 @@ CLIENTS = 3
 REFLEX_TIMES = 5
 FAULT_MOMENT_SECONDS = 2.0
 STRETCH_SECONDS = 0.05
+SLOWLY_UNDONE_SECONDS = 5.0  # for a merge, says `docs/reference/failures.md`
 FIRST_STEPS = {
     "two partitions": "split",
     "index of one key": "split_index",
@@ -369,6 +370,12 @@ class Run(logging.Handler):
             period.began, period.ended = self._merged_at.get(region, self.now), self.now
         self.begin_harm("new leader", [supervisor]).ended = self.now
 
+    def _note_undone_merge(self, region):
+        began = self._merged_at.get(region, -math.inf)
+        if self.now < began + SLOWLY_UNDONE_SECONDS:
+            period = self.begin_harm("undone merge", region.processes("node"))
+            period.began, period.ended = began, self.now
+
     def emit(self, record):
         """The product survives an unexpected error and logs it, but the run does not."""
         loop, error = asyncio._get_running_loop(), record.exc_info and record.exc_info[1]
@@ -380,6 +387,8 @@ class Run(logging.Handler):
             self._note_new_leader(loop.node.product)
         if re.fullmatch(r"partition \d+ takes over \d+", record.getMessage()):
             self._merged_at[loop.node.product.region] = self.now
+        if record.getMessage().startswith("supervisor: Thaw") and self.faults:
+            self._note_undone_merge(loop.node.product.region)
         if self.damage and MEETS_DAMAGE.fullmatch(record.getMessage()):
             self.begin_harm("damaged leader", [loop.node.product]).ended = self.now
         if record.getMessage().startswith("VolumeRewound:"):  # No step puts a volume back.
