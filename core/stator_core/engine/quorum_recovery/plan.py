@@ -225,26 +225,34 @@ class _Planner:
                 yield from (Loss(each, gap, Outcome.NO_SURVIVOR) for gap in gaps_between(()))
 
     def _known_by_indexes(self) -> list[tuple[Keyspace, str]]:
-        """Return the tables that an old catalog may lack, each with its latest description last.
+        """Return the tables that the supervisor records again, even if only an index is left.
 
-        The supervisor records them again, even if only an index is left of them.
+        A table's latest description comes last.
         """
         if SYSTEM_PARTITION in self._intact:
             return []
-        found = ((it, survey.node_id) for survey in self._surveys.values() for it in survey.indexed)
+        newest = self._with_newest_catalog() or Survey("")
+        recorded = {each.identifier for each in newest.catalog}
+        found = (
+            (each, survey.node_id)
+            for survey in self._surveys.values()
+            for each in survey.indexed
+            if each.identifier in recorded or each.identifier >= newest.next_identifier
+        )
         return sorted(found, key=lambda each: (each[0].name_order, not each[0].may_have_gaps))
 
     def _keyspaces(self) -> Collection[tuple[Keyspace, str]]:
         """Return all tables and indexes, each with a node that has its table's description."""
-        found = {each[0].identifier: each for each in self._known_by_indexes()}
-        found |= {key: (it[0].keyspace, it[0].node_id) for key, it in self._by_keyspace.items()}
+        indexed = {each[0].identifier: each for each in self._known_by_indexes()}
+        found = {key: (it[0].keyspace, it[0].node_id) for key, it in self._by_keyspace.items()}
         if survey := self._with_newest_catalog():
             found |= {each.identifier: (each, survey.node_id) for each in survey.catalog}
         elif self._epoch:
             found[SYSTEM_IDENTIFIER] = SYSTEM, ""
-        for identifier, held in self._by_keyspace.items():  # Any may have missed an undeletion.
-            known = found[identifier], *((each.keyspace, each.node_id) for each in held)
-            found[identifier] = max(known, key=lambda each: each[0].name_order)
+        held = ((it.keyspace, it.node_id) for some in self._by_keyspace.values() for it in some)
+        for each in (*held, *indexed.values()):  # Any may have missed an undeletion.
+            known = found.get(each[0].identifier, each), each
+            found[each[0].identifier] = max(known, key=lambda it: it[0].name_order)
         oldest_first = sorted((keyspace for keyspace, _ in found.values()), key=_name_order)
         newest = {each.name: _name_order(each) for each in oldest_first}
         return [(_told_apart(keyspace, newest), node_id) for keyspace, node_id in found.values()]

@@ -168,6 +168,7 @@ class Survey:
     - `rewound_to`: the time of the copy from which its volume was put back, if it was.
     - `streams`: the deleted tables in its catalog of which only streams are left.
     - `indexed`: the tables of its replicas of indexes, as those describe them.
+    - `next_identifier`: that of its catalog, which has seen the end of any lower one that it lacks.
     """
 
     node_id: str
@@ -185,6 +186,7 @@ class Survey:
     rewound_to: float | None = None
     streams: tuple[Keyspace, ...] = ()
     indexed: tuple[Keyspace, ...] = ()
+    next_identifier: int = 0
 
     def to_json(self) -> dict[str, Any]:
         return vars(self) | {
@@ -215,4 +217,5 @@ class Survey:
             members["rewound_to"],
             tuple(Keyspace(**each) for each in members.get("streams", ())),
             tuple(Keyspace(**each) for each in members.get("indexed", ())),
+            members.get("next_identifier", 0),
         )

@@ -98,6 +98,7 @@ class RecoveryRequests:
     async def _survey(self, _: None) -> object:
         host, recorded = self._host, await surveying.recorded_tables(self._host)
         streams = await surveying.recorded_streams(host)
+        next_identifier = await surveying.next_identifier(host)
         tombstones = dict(host.lifecycle.tombstones)
         clients = (
             each for each in self._server.hellos() if each.role != "node" and each.receiver_id
@@ -118,6 +119,7 @@ class RecoveryRequests:
             self.rewound_to(),
             tuple(streams),
             surveying.indexed_tables(host),
+            next_identifier,
         ).to_json()
 
     def _running(self) -> set[str]:

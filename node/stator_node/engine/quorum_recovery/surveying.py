@@ -29,7 +29,7 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.disk_reads import background
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
-from stator_node.engine.tables.catalog import DELETED_PREFIX, TABLE_PREFIX
+from stator_node.engine.tables.catalog import DELETED_PREFIX, IDENTIFIERS_KEY, TABLE_PREFIX
 from stator_node.interfaces import Family, ItemStore, StorageFailed
 from stator_node.scheduler import running_scheduler
 
@@ -95,10 +95,23 @@ async def recorded_streams(host: ReplicaHost) -> list[Keyspace]:
     ]
 
 
+async def next_identifier(host: ReplicaHost) -> int:
+    """Return the identifier that this catalog would give out next, or 0 without one."""
+    key = records.stored_key(IDENTIFIERS_KEY)
+    if _has_catalog(host):
+        async for _, stored in _entries(host.store, "items", key, key + b"\0"):
+            return int.from_bytes(item_format.payload_of(key, stored), "big")
+    return 0
+
+
+def _has_catalog(host: ReplicaHost) -> bool:
+    system = host.partitions.get(records.SYSTEM_PARTITION)
+    return system is not None and condition_of(system) is Condition.WHOLE
+
+
 async def _catalog(host: ReplicaHost) -> AsyncIterator[tuple[Table, bool]]:
     """Yield each recorded table, and whether it is among the deleted ones."""
-    system = host.partitions.get(records.SYSTEM_PARTITION)
-    if system is None or condition_of(system) is not Condition.WHOLE:
+    if not _has_catalog(host):
         return
     async for key, stored in _entries(
         host.store, "items", *records.bounds(records.Section.RECORDS)

@@ -162,10 +162,25 @@ def test_a_kept_table_of_which_nothing_is_left_is_not_made_again_and_holds_up_no
     assert of_plan(planned, found)["Obstacles"] == []
 
 
-@pytest.mark.parametrize("system_on, lost", [("abc", ["Music", SYSTEM.name]), ("ade", [])])
-def test_an_index_speaks_for_its_table_only_if_the_catalog_may_be_old(system_on, lost):
+def losses_beside_an_index(system_on, **of_each):
     index = replica("a", 5, on="ade", of=Keyspace(4, "Music/by-g", "Music", is_disposable=True))
-    described = MUSIC, replace(MUSIC, may_have_gaps=True)
-    found = surveys(replica("a", 0, on=system_on, of=SYSTEM), index, indexed=described)
+    found = surveys(replica("a", 0, on=system_on, of=SYSTEM), index, **of_each)
+    return {each.keyspace.name for each in plan(found, ()).losses} - {SYSTEM.name}
 
-    assert [each.keyspace.name for each in plan(found, ()).losses] == lost
+
+@pytest.mark.parametrize(
+    "system_on, next_identifier, lost",
+    [("abc", 3, {"Music"}), ("abc", 5, set()), ("ade", 3, set())],
+)
+def test_an_index_speaks_for_a_table_that_the_catalog_has_missed(system_on, next_identifier, lost):
+    known = {"indexed": (MUSIC, replace(MUSIC, may_have_gaps=True))}
+
+    assert losses_beside_an_index(system_on, next_identifier=next_identifier, **known) == lost
+
+
+def test_an_index_speaks_for_an_undeletion_that_the_catalog_has_missed():
+    old, back = (keyspace_of(it, 3) for it in (kept(table_of(3)), undeleted(table_of(3), "Back")))
+
+    assert losses_beside_an_index("abc", next_identifier=5, catalog=(old,), indexed=(back,)) == {
+        "Back"
+    }

@@ -9,7 +9,7 @@ from support.engine.partition_states import INDEXED
 
 
 def test_a_survey_arrives_as_it_was_sent():
-    keyspaces = {"catalog": (MUSIC,), "indexed": (MUSIC,)}
+    keyspaces = {"catalog": (MUSIC,), "indexed": (MUSIC,), "next_identifier": 7}
     sent, *_ = surveys(replica("a"), blanks={4: 1}, tombstones={5: 2}, epoch=3, **keyspaces)
 
     assert Survey.from_json(orjson.loads(orjson.dumps(sent.to_json()))) == sent

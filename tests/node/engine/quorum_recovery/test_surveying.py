@@ -9,7 +9,7 @@ import pytest
 
 from simulation.quorum_recovery.recovery_world import item_of, pool_of
 from stator_core.model.formats.transaction_format import LOCK, bounds
-from stator_node.engine.quorum_recovery.surveying import recorded_key
+from stator_node.engine.quorum_recovery.surveying import next_identifier, recorded_key
 from stator_node.pending import Tasks, answer_to
 from support.one_node import CALLER
 from support.table_bodies import active, create_body
@@ -44,6 +44,20 @@ def test_a_survivor_that_was_cut_off_amid_a_transaction_names_its_time_and_its_l
         pool.run(4)
         assert pool.scan("Other") == pool.scan() == []
         pool.put("t", table="Other")
+
+
+@pytest.mark.long
+def test_a_node_knows_the_next_identifier_of_its_catalog():
+    with pool_of() as pool:
+        node, found = pool.world.nodes["n1"], []
+
+        async def read():
+            found.append(await next_identifier(node.product.host))
+
+        node.loop.call_soon(lambda: Tasks().start(read()))
+        pool.until(lambda: found)
+
+        assert found[0] == pool.leader.catalog.next_identifier > 1
 
 
 def test_no_key_of_an_item_is_recorded_outside_its_tables_own_encryption_key():
