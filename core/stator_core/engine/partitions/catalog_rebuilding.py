@@ -67,10 +67,6 @@ class CollectedReports:
         """Whether no node that has reported has ever belonged to a cluster."""
         return not self.listed and not any(self.held.values())
 
-    @property
-    def heard_zones(self) -> set[str]:
-        return {self.zones[node] for node in self.held}
-
 
 @dataclass(frozen=True, slots=True)
 class RebuiltCatalog:
@@ -106,10 +102,8 @@ def why_wait(collected: CollectedReports, waited_seconds: float, lost_seconds: f
         silent = ", ".join(unheard) or f"{collected.unanswered} addresses"
         return f"not heard yet: {silent}"
     # Pods that replace lost ones hold nothing, though they may have been told of the others.
-    lacks_pods = collected.unanswered or len(collected.heard_zones) < ZONES_OF_NEW_CLUSTER
-    if lacks_pods and not any(collected.held.values()):
-        if waited_seconds < PATIENCE_WITH_NEW_SECONDS:
-            return _why_wait_with_new(collected, waited_seconds)
+    if not any(collected.held.values()) and waited_seconds < PATIENCE_WITH_NEW_SECONDS:
+        return _why_wait_with_new(collected, waited_seconds)
     # Each partition has a replica in every zone, so one complete zone shows all partitions.
     unheard_zones = {zone for node, zone in collected.zones.items() if node not in collected.held}
     if not set(collected.zones.values()) - unheard_zones:
@@ -122,7 +116,7 @@ def why_wait(collected: CollectedReports, waited_seconds: float, lost_seconds: f
 
 def _why_wait_with_new(collected: CollectedReports, waited_seconds: float) -> str | None:
     unheard = sorted(collected.zones.keys() - collected.held.keys())
-    zones = collected.heard_zones
+    zones = {collected.zones[node] for node in collected.held}
     if not unheard and not collected.unanswered and len(zones) >= ZONES_OF_NEW_CLUSTER:
         return None
     if waited_seconds < PATIENCE_WITH_NEW_SECONDS or len(collected.held) < NODES_OF_NEW_CLUSTER:

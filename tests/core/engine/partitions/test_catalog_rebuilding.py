@@ -279,3 +279,4 @@ def test_empty_pods_that_were_told_of_a_silent_one_wait_as_long_as_new_ones() ->
 
     assert "hold nothing, and n3 not yet" in why(replaced, PATIENCE_SECONDS)
     assert why(replaced, PATIENCE_WITH_NEW_SECONDS) == ""
+    assert "old not yet" in why(heard(zones=ZONES | {"old": "z1"}), PATIENCE_SECONDS)
