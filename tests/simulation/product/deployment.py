@@ -212,6 +212,7 @@ class Region:
         self.keeps_since = inf if "format_level" in run.plan.limits else -inf
         self.earlier_owners = set()  # of the pools that had its archive before
         self.has_lost_a_copy = False  # A second loss is more than three copies promise to survive.
+        self.dead = []  # the nodes that `lose_node` has left as silent members
         self.drains = Counter()  # that were ever asked for, by zone
         self.recovering = asyncio.Lock()  # One person takes one recovery to its end.
         self.differences = 0  # that were planted for a scrub to find

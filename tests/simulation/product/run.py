@@ -28,6 +28,7 @@ from simulation.product.judge import judge
 from simulation.product.judge.large_collections import LargeCollections
 from simulation.product.judge.questions import ask_after_restart, ask_regularly
 from simulation.product.ledger import Fault
+from simulation.product.logged_harms import LoggedHarms
 from simulation.product.outside import Outside
 from simulation.product.plan import REFLEXES, Step
 from simulation.product.steps import tables
@@ -42,7 +43,6 @@ CLIENTS = 3
 REFLEX_TIMES = 5
 FAULT_MOMENT_SECONDS = 2.0
 STRETCH_SECONDS = 0.05
-SLOWLY_UNDONE_SECONDS = 5.0  # for a merge, says `docs/reference/failures.md`
 FIRST_STEPS = {
     "two partitions": "split",
     "index of one key": "split_index",
@@ -61,7 +61,6 @@ ENDING_STORE_REQUESTS = 400
 EVENTS_MAX = 3_000_000
 IN_MEMORY = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
 LOGGER = logging.getLogger("stator_node")
-MEETS_DAMAGE = re.compile(r"partition \d+: .*(the checksum does not match|rebuilt from its peers)")
 
 
 class Outcome(NamedTuple):
@@ -131,7 +130,7 @@ class Run(logging.Handler):
         self.large_collections = LargeCollections(self)
         self.resources = contextlib.ExitStack()  # the real ones, which end with the run
         self._tasks, self._cuts = {}, Counter()
-        self._merged_at = {}  # by Region: when its last merge began
+        self._logged_harms = LoggedHarms(self)
         self._deadline = ENDING_SECONDS
         keys = f"{ADMINISTRATOR.access_key_id} {ADMINISTRATOR.secret_access_key}\n"
         (directory / "access-keys").write_text(keys)
@@ -360,37 +359,13 @@ class Run(logging.Handler):
                 reasons = dict.fromkeys(why for at, why in waits if at > self.now - 30)
                 raise SimulationFailed(f"something never ends, {'; '.join(reasons)}")
 
-    def _note_new_leader(self, supervisor):
-        region, nodes = supervisor.region, supervisor.region.processes("node")
-        for period in (it for name, it in self.harms if name == "new pool"):
-            if period.victims[0].region is region:
-                period.ended = min(period.ended, self.now)
-        if any(it.state and it.state.frozen_for for each in nodes for it in each.replicas):
-            period = self.begin_harm("unsupervised merge", nodes)
-            period.began, period.ended = self._merged_at.get(region, self.now), self.now
-        self.begin_harm("new leader", [supervisor]).ended = self.now
-
-    def _note_undone_merge(self, region):
-        began = self._merged_at.get(region, -math.inf)
-        if self.now < began + SLOWLY_UNDONE_SECONDS:
-            period = self.begin_harm("undone merge", region.processes("node"))
-            period.began, period.ended = began, self.now
-
     def emit(self, record):
         """The product survives an unexpected error and logs it, but the run does not."""
         loop, error = asyncio._get_running_loop(), record.exc_info and record.exc_info[1]
         actor = loop.node.name if loop else "a thread"
         self.note(f"  {actor}: {record.getMessage()}")
-        if self.faults and re.search("which hold nothing|for election again", record.getMessage()):
-            self.begin_harm("new pool", [loop.node.product])
-        if "supervisor leads" in record.getMessage():
-            self._note_new_leader(loop.node.product)
-        if re.fullmatch(r"partition \d+ takes over \d+", record.getMessage()):
-            self._merged_at[loop.node.product.region] = self.now
-        if record.getMessage().startswith("supervisor: Thaw") and self.faults:
-            self._note_undone_merge(loop.node.product.region)
-        if self.damage and MEETS_DAMAGE.fullmatch(record.getMessage()):
-            self.begin_harm("damaged leader", [loop.node.product]).ended = self.now
+        if loop:
+            self._logged_harms.see(loop.node.product, record.getMessage())
         if record.getMessage().startswith("VolumeRewound:"):  # No step puts a volume back.
             self.world.fail(actor, f"a sound volume is taken for a copy: {actor}", None)
         if error and not isinstance(error, StorageFailed):

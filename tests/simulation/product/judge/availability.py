@@ -127,9 +127,10 @@ def _explains(name, fault, request, victims, needs_regions):
         case "damaged leader":
             fits, seconds_after = victims and status == 500 and "may or may not" in text, 0.0
         case "unsupervised merge":
-            fits, seconds_after = victims and status in (200, 503), UNDONE_MERGE_SECONDS
+            fits = victims and fault.table in request.tables and status in (200, 503)
+            seconds_after = UNDONE_MERGE_SECONDS
         case "undone merge":
-            fits, seconds_after = victims and status == 200, 0.0
+            fits, seconds_after = victims and fault.table in request.tables and status == 200, 0.0
         case "destroyed key":
             fits = status == 503 and KEY_FAILS in text and fault.table in request.tables
         case "longest as JSON":  # One such write with its change record reaches a bound.

@@ -11,6 +11,7 @@ from simulation.product.ledger import Copy
 from simulation.product.steps import access, backups, deleted, tables
 from simulation.product.steps.cluster import skip_time
 from simulation.promise import PromiseBroken
+from stator_core.engine.partitions.catch_up import UNREPORTED_SECONDS_MAX
 from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_node.health import Phase
 
@@ -66,10 +67,11 @@ async def lost_keys_do_no_harm(run, eventually):
     if "kms" in run.plan.features:
         await asyncio.sleep(KMS_SECONDS)
     for region in regions:
-        until = run.now + READY_SECONDS
+        began = run.now
         while unready := _unready(region):
-            if run.now > until:
+            if any(run.now > began + _seconds_until_ready(each) for each in unready):
                 raise PromiseBroken(f"a deleted table keeps nodes unready: {unready}")
+            run.allow_time()
             await asyncio.sleep(1)
         await kept.none_returns_without_its_key(run, region)
     for copy in run.copies():
@@ -85,11 +87,15 @@ async def lost_keys_do_no_harm(run, eventually):
 
 
 def _unready(region):
+    return [each for each in region.processes("node") if each.health.phase != Phase.SERVING]
+
+
+def _seconds_until_ready(node):
     """An empty replica of an unknown partition stays until all tables have leaders again."""
-    nodes = region.processes("node")
+    nodes = node.region.processes("node")
     known = {it.partition_id for each in nodes for it in each.replicas if it.state}
-    unready = [each for each in nodes if each.health.phase != Phase.SERVING]
-    return [each for each in unready if all(it.partition_id in known for it in each.replicas)]
+    is_known = all(each.partition_id in known for each in node.replicas)
+    return READY_SECONDS if is_known else UNREPORTED_SECONDS_MAX + 2
 
 
 async def _keyless_tables_are_gone(run, region):

@@ -26,7 +26,7 @@ def saw_entries(copy, index, found, since, wanted=None, *, is_one_moment=False):
     Unless that was at one moment, an item whose keys have changed may show twice or not at all.
     """
     run, table, keys = copy.region.run, copy.table, keys_of(index)
-    if since < 0 and any(each.became and each.became.table is table for each in run.kept):
+    if run.faults and since < 0 and any(it.became and it.became.table is table for it in run.kept):
         return  # It may lag behind the undeletion, where this table's ledger begins.
     seen = Sighting("an index", copy, {}, since, run.now)
     left = {}

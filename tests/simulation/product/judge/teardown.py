@@ -35,7 +35,8 @@ async def _delete_all(run, region):
     names, backups = (await call("ListTables"))["TableNames"], await _backups(run, region, "USER")
     for name in names:
         with contextlib.suppress(Refused):
-            if run.recoveries:  # A job that begins again and fails leaves its table protected.
+            # A job that begins again after a recovery, and fails, leaves its table protected.
+            if run.recoveries and any(f"table {name} has failed" in it for it in run.journal):
                 await _unprotect(call, name)
             await call(
                 "UpdateContinuousBackups", TableName=name, PointInTimeRecoverySpecification=off

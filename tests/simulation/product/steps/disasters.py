@@ -177,8 +177,9 @@ class Disasters:
             if copy.table.name == name and not copy.serves:
                 self._shared[copy.table].append(copy.region)
                 copy.source = None
+                sound = [each.region for each in copy.table.copies if each.serves]
                 for write in (each for writes in copy.table.writes.values() for each in writes):
-                    write.may_be_lost = True
+                    write.may_be_lost |= write.region not in sound
 
     async def _put_in_order(self, scene):
         if self.follows_statuses:

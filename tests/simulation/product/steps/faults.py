@@ -288,12 +288,11 @@ async def lose_disk(scene):
 async def lose_node(scene):
     """The operator may remove it for good, as the playbook says."""
     victim = await _spare_copy(scene)
-    hit = [it for name, each in scene.run.faults if name == "lose_node" for it in each.victims]
-    silent = {it.zone for it in hit if it.region is victim.region and it.is_lost}
-    if len(silent | {victim.zone}) > 2:
+    node_id, dead = victim.engine.host.node_id, victim.region.dead
+    if len({each.zone for each in (*dead, victim)}) > 2:
         raise Refused("a gateway that starts needs one zone without a silent pod")
-    node_id = victim.engine.host.node_id
     victim.lose()
+    dead.append(victim)
     staying = Counter(each.zone for each in victim.region.processes("node")) - victim.region.drains
     if len(staying) < 2:
         victim.region.add("node", victim.zone)  # A pool with one zone creates no table.
@@ -304,6 +303,7 @@ async def lose_node(scene):
 async def _remove(scene, victim, node_id):
     await asyncio.sleep(PLACEMENT["dead_node_seconds"] + 2)
     await scene.client.command(victim.region, "remove", node=node_id)
+    victim.region.dead.remove(victim)
     if not victim.region.is_lost:
         victim.region.add("node", victim.zone)
 

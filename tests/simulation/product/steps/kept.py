@@ -156,7 +156,8 @@ async def _until_back(scene, kept, new):
         is_owed &= not ("lost all replicas" in str(error) and clauses.has_lost_a_range(kept))
         is_owed &= "only in part" not in str(error)
         # Its survivor serves by an older description until the supervisor has sent the new one.
-        is_owed &= not any(kept.target in it for it in plans_since(new.region, scene.run.now))
+        is_recovered = any(kept.target in it for it in plans_since(new.region, scene.run.now))
+        is_owed &= not (is_recovered and "ResourceNotFound" in str(error))
         if is_owed and not may_be_forgotten(new.region, doubted):
             raise PromiseBroken(f"a kept table does not come back: {kept.copy}: {error}") from None
         raise
