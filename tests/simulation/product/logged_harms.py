@@ -23,7 +23,7 @@ class LoggedHarms:
 
     def see(self, process, message):
         run = self._run
-        if "supervisor leads" in message:
+        if message.startswith("this supervisor leads"):
             self._note_new_leader(process)
         elif found := re.fullmatch(r"partition \d+ takes over (\d+)", message):
             for state in _states(process.region, right_id := int(found[1])):
