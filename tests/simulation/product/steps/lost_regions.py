@@ -25,6 +25,7 @@ from simulation.promise import PromiseBroken
 from stator_core.features.backups.archive.objects import TIMELINES
 from stator_core.features.backups.archive.pool_objects import RECORDS
 
+SILENT_SECONDS = 5.0  # until a cut connection between Regions is given up
 COMMAND_SECONDS = 0.5  # between two commands of a person
 
 
@@ -415,6 +416,7 @@ async def _go_on_alone(scene, copy):
     run, table, region = scene.run, copy.table, copy.region
     with cut_off(run, region):
         _forget(copy)
+        await asyncio.sleep(SILENT_SECONDS)  # Else the first command could arrive after the cut.
         for other in list(table.copies):
             body = {"Action": "GIVE_UP", "RegionName": other.region.name, "done_if": "has no"}
             await Copy(table, region).call("StatorUpdateReplication", **body)
