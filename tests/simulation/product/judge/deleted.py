@@ -91,8 +91,8 @@ def _unready(region):
 
 
 def _seconds_until_ready(node):
-    """An empty replica of an unknown partition stays until all tables have leaders again."""
-    nodes = node.region.processes("node")
+    """A node waits its minute for a replica of which no other node can tell it anything."""
+    nodes = [each for each in node.region.processes("node") if each is not node]
     known = {it.partition_id for each in nodes for it in each.replicas if it.state}
     is_known = all(each.partition_id in known for each in node.replicas)
     return READY_SECONDS if is_known else UNREPORTED_SECONDS_MAX + 2
