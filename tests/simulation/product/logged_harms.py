@@ -7,7 +7,7 @@ import re
 from typing import NamedTuple
 
 NEW_POOL_SECONDS = 70.0  # A minute for a node that may have data, and then an election.
-UNDONE_MERGE_SECONDS = 5.0  # with a silent node, says `docs/reference/failures.md`
+UNDONE_SECONDS_MAX = 5.0  # for a merge beside a silent node, says `docs/reference/failures.md`
 MEETS_DAMAGE = re.compile(r"partition \d+: .*(the checksum does not match|rebuilt from its peers)")
 
 
@@ -32,7 +32,7 @@ class LoggedHarms:
             return
         elif found := re.match(r"supervisor: Thaw\(right_id=(\d+)", message):
             merge = self._merges.get((process.region, int(found[1])))
-            if merge and run.now < merge.began + UNDONE_MERGE_SECONDS:
+            if merge and run.now < merge.began + UNDONE_SECONDS_MAX:
                 self._note_freeze("undone merge", process.region, merge)
         elif re.search("which hold nothing|for election again", message):
             run.begin_harm("new pool", [process]).ended = run.now + NEW_POOL_SECONDS

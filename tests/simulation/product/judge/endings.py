@@ -124,7 +124,9 @@ async def nothing_is_left_over(run, region):
         owned = {it[:2] for state in states for it in owned_content(process.store, state)}
         # A transaction that is cancelled after a purge leaves its memo beside the stream.
         purged = [it for each in states if each.is_purged for it in each.owned_ranges()]
-        for family, start, end in (it for it in purged if it[1].startswith(b"memo/")):
+        for family, start, end in (
+            it for it in purged if it[1].startswith(transaction_format.MEMO)
+        ):
             owned |= {(family, key) for key, _ in process.store.cursor(family, start, end)}
         for family in OWNED:
             stored = _stored_keys(run, process, family)
@@ -143,7 +145,9 @@ async def nothing_is_left_in_one_process(run, region):
         for family in OWNED:
             owners = feeds if family == "changes" else live
             stored = [
-                it for it in _stored_keys(run, process, family) if not it.startswith(b"memo/")
+                it
+                for it in _stored_keys(run, process, family)
+                if not it.startswith(transaction_format.MEMO)
             ]
             if left := [key for key in stored if _owner_of(family, key) not in owners]:
                 raise NotYet(f"{family} are left over: {process}: {len(left)}, {left[0][:60]}")
