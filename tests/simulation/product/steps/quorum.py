@@ -19,6 +19,7 @@ from simulation.product.steps.disasters import until_superseded
 from simulation.product.steps.kinds import fault
 from simulation.product.steps.missed import MISSED
 from simulation.promise import PromiseBroken
+from stator_core.engine.quorum_recovery.fills import NO_PARTITIONS
 from stator_core.engine.quorum_recovery.record import OF_DELETED
 from stator_core.engine.system_partition.records import SYSTEM_NAME, SYSTEM_PARTITION
 from stator_core.model.keys.keys import hash_place
@@ -216,7 +217,9 @@ def _keys_with_a_leader(copy):
 async def _take_stock(scene, recovery):
     run, pool = scene.run, recovery.pool
     with run.harm("no supervisor yet", pool.processes("supervisor")):
-        run.note(f"the notes are {await recovery.notes()}")
+        run.note(f"the notes are {(notes := await recovery.notes())}")
+    if NO_PARTITIONS in str(notes):  # Its survivor was still CREATING, so the plan saw no gap.
+        await _recover(scene, recovery)
     for old in recovery.copies[recovery.judged :]:
         await _go_on_with(scene, recovery, old)
         recovery.judged += 1
