@@ -391,3 +391,23 @@ def test_an_empty_supervisor_waits_its_minute_for_the_last_copy_from_when_the_ot
         pool.run(30.0)
 
         assert not pool.system_replicas()
+
+
+@pytest.mark.long
+def test_on_kubernetes_the_last_copy_is_waited_for_however_late_it_comes():
+    with pool_of(gateways=0) as pool:
+        nodes, pool.has_three_zones = pool.world.nodes, True
+        pool.calm_down()
+        for name in (*NODES, *pool.supervisors):
+            nodes[name].cut_power()
+        for name in pool.supervisors:
+            nodes[name].lose_disk()
+            nodes[name].start()
+        for name in NODES[:2]:
+            pool.lose_volume(name)
+        pool.run(90.0)
+        nodes["n3"].start()
+        pool.run(10.0)
+
+        assert [node.name for node, _ in pool.system_replicas()] == ["n3"]
+        assert len(pool.led) == 1

@@ -53,7 +53,8 @@ class CollectedReports:
     `zones` has the zone of every node that was met or is on a pod's list of members. `listed` are
     the nodes on such lists. `held` has, for each node that has reported, the ids of all its
     partitions, including those without a state. `unanswered` counts the addresses that do not
-    answer.
+    answer. `has_three_zones`: the pool is known to have them, though a pod that waits for a machine
+    has no address.
     """
 
     zones: Mapping[str, str]
@@ -61,6 +62,7 @@ class CollectedReports:
     held: Mapping[str, frozenset[int]]
     witnesses: tuple[ReplicaEvidence, ...] = ()
     unanswered: int = 0
+    has_three_zones: bool = False
 
     @property
     def is_new(self) -> bool:
@@ -90,6 +92,8 @@ def why_wait(collected: CollectedReports, waited_seconds: float, lost_seconds: f
     """
     if not collected.held:
         return "no storage pod has been heard"
+    if collected.has_three_zones and (why := _why_last_copy_may_be_absent(collected)):
+        return why
     if collected.is_new:
         return _why_wait_with_new(collected, waited_seconds)
     living, _ = _living(collected)
@@ -112,6 +116,23 @@ def why_wait(collected: CollectedReports, waited_seconds: float, lost_seconds: f
         # A replica without a leader may be behind, and so may what it says of its table.
         return f"partitions without a leader: {', '.join(map(str, leaderless))}"
     return None
+
+
+def _why_last_copy_may_be_absent(collected: CollectedReports) -> str | None:
+    """Two zones that have lost their volumes look new, however long the third is waited for."""
+    if any(collected.held.values()):
+        return None
+    zones = sorted({collected.zones[node] for node in collected.held})
+    if len(zones) < ZONES_OF_NEW_CLUSTER:
+        absent = "a storage pod of each of three zones"
+    elif collected.unanswered:
+        absent = "every storage pod that has an address"
+    else:
+        return None
+    return (
+        f"the pods that answer in {', '.join(zones)} hold nothing, and another may have the last"
+        f" copy of the pool's data. The pool starts as new only when {absent} answers"
+    )
 
 
 def _why_wait_with_new(collected: CollectedReports, waited_seconds: float) -> str | None:

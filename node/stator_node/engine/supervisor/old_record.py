@@ -67,7 +67,13 @@ def check(folder: ItemStore, view: ClusterView) -> None:
 
 
 async def rebuild(
-    folder: ItemStore, view: ClusterView, waited: float, lost_seconds: float, unanswered: int
+    folder: ItemStore,
+    view: ClusterView,
+    waited: float,
+    lost_seconds: float,
+    unanswered: int,
+    *,
+    has_three_zones: bool = False,
 ) -> None:
     """Fill an empty directory in one batch, unless the cluster is new. Raises NotYet."""
     fresh = view.fresh()
@@ -82,6 +88,7 @@ async def rebuild(
             if partition_id != SYSTEM_PARTITION
         ),
         unanswered=unanswered,
+        has_three_zones=has_three_zones,
     )
     if (why := catalog_rebuilding.why_wait(collected, waited, lost_seconds)) is not None:
         if not collected.is_new:  # Nodes may have new addresses, which they need to elect leaders.

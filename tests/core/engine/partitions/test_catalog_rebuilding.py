@@ -7,6 +7,8 @@ from itertools import count
 from random import Random
 from typing import Any
 
+import pytest
+
 from stator_core.engine.partitions.catalog_rebuilding import (
     NUMBERS_MARGIN,
     PATIENCE_SECONDS,
@@ -265,6 +267,19 @@ def test_a_new_cluster_waits_longer_for_those_who_may_hold_something() -> None:
     two = replace(without(new, "n3"), zones={"n1": "z1", "n2": "z2"})
     assert why(two, PATIENCE_SECONDS) == "pods of 2 zones were heard, which hold nothing"
     assert why(two, PATIENCE_WITH_NEW_SECONDS) == ""
+
+
+@pytest.mark.parametrize("listed", [frozenset(), frozenset(ZONES)])
+def test_a_pool_of_three_zones_never_starts_as_new_without_one_of_them(listed) -> None:
+    empty = replace(heard(listed=listed), has_three_zones=True)
+    two = replace(without(empty, "n3"), zones={"n1": "z1", "n2": "z2"})
+
+    assert "in z1, z2 hold nothing" in why(two, 9_999.0)
+    assert "every storage pod that has an address" in why(replace(empty, unanswered=1), 9_999.0)
+    assert why(empty) == ""
+    replaced = replace(empty, zones={**ZONES, "lost": "z1"})
+    assert why(replaced, PATIENCE_WITH_NEW_SECONDS) == ""
+    assert why(replace(without(ALL, "n3"), has_three_zones=True), PATIENCE_SECONDS) == ""
 
 
 def test_a_kept_table_stays_kept_and_an_undeleted_one_stays_undeleted() -> None:

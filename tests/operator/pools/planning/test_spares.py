@@ -73,3 +73,10 @@ def test_spares_are_bounded_while_no_volume_of_a_zone_can_be_mounted():
         for name, volume in world.cluster.volumes.items():
             volume.fault = "gone" if "zone-1" in name else ""
     assert (len(world.cluster.claims), world.deleted_volumes) == (3 + SPARES_MAX, [])
+
+
+def test_no_spare_is_added_while_no_supervisor_answers():
+    world = drained(replaceAfterSeconds=60)
+    world.replicas.facts = lambda _: None
+    world.run(30)
+    assert SPARE not in world.cluster.claims
