@@ -421,10 +421,11 @@ class PartitionCall(Pending[bytes]):
             partition_calls.loop.call_later(pause * (0.5 + partition_calls.chance()), self._retry)
 
     def _retry(self) -> None:
-        present = self._calls.view.undeletion_flags.get(self._identifier, self._undeletions)
+        view, identifier = self._calls.view, self._identifier
+        present = view.undeletion_flags.get(identifier, self._undeletions)
         if present != self._undeletions and self._operation in NAMELESS:
             self.fail(ServiceUnavailable(UNDELETED))
-        elif self._tries and self._calls.view.is_gone(self._identifier):
+        elif (self._tries or identifier in view.vanished) and view.is_gone(identifier):
             self.fail(ServiceUnavailable(GONE))  # A new request learns of the deletion.
         else:
             self.attempt(self._calls.clock.monotonic())

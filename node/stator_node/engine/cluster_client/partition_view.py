@@ -7,6 +7,7 @@ are combined again, so new figures cost no more than storing them.
 from __future__ import annotations
 
 import logging
+from collections import deque
 from collections.abc import Iterable
 from itertools import islice
 from typing import Any, Final
@@ -41,6 +42,7 @@ logger = logging.getLogger(__name__)
 REPORT_AGE_SECONDS_MAX: Final = 5.0  # an older report says nothing of who leads
 # Before it serves, a gateway waits for the pods that it has found, but not for one that is silent.
 FIRST_REPORTS_SECONDS: Final = 3.0
+VANISHED_MAX: Final = 256
 
 
 class PartitionView:
@@ -60,6 +62,8 @@ class PartitionView:
         self.hints = LeaderHints()
         self.changes = 0  # grows when partitions, leaders or tables change; not with figures
         self.feeds: dict[int, FeedView] = {}  # by partition
+        # The latest tables and indexes whose last replica went. A description may still name them.
+        self.vanished: deque[int] = deque(maxlen=VANISHED_MAX)
         self._clock, self._zone = clock, zone
         self._by_table: dict[int, dict[tuple[str, int], ReportedReplica]] = {}
         self._by_partition: dict[int, ReportedReplica] = {}  # the one that was reported last
@@ -317,7 +321,8 @@ class PartitionView:
         self._feeds.pop(identifier, None)
         self._described.pop(identifier, None)
         if not replicas:
-            self._by_table.pop(identifier, None)
+            if self._by_table.pop(identifier, None) is not None:
+                self.vanished.append(identifier)
             self._newest.forget(identifier)
             self._found.discard(identifier)
             return

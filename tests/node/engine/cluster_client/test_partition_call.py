@@ -295,17 +295,18 @@ def test_a_write_that_nobody_answers_ends_as_unknown_in_bounded_time() -> None:
     at_gateway(main)
 
 
-def test_a_call_ends_soon_after_the_last_replica_of_its_table_has_gone():
+@pytest.mark.parametrize("has_begun", [True, False])
+def test_a_call_ends_soon_after_the_last_replica_of_its_table_has_gone(has_begun):
     async def main(gateway):
         gateway.say(UNAVAILABLE)
-        call = gateway.get()
+        call = has_begun and gateway.get()
         nothing = reports({each: [] for each in NODES})
         gateway.links.answer = lambda it: nothing(it) if it.partition_id == 0 else UNAVAILABLE
         await gateway.view.poll()
 
         with pytest.raises(ServiceUnavailable, match="any more"):
             async with asyncio.timeout(1):
-                await call
+                await (call or gateway.get())
 
     at_gateway(main)
 
