@@ -245,8 +245,7 @@ async def _until_left(scene, leaving, asked, is_promised):
                 raise PromiseBroken(f"a deletion is cancelled without a fault: {shown}")
             await tables.when_free(leaving, "DeleteTable", done_if="NotFound")
         else:
-            leaving.is_leaving = False
-            await tables.open_to_clients(leaving)
+            await tables.open_to_clients(leaving, stays=True)
             raise Refused(f"the replica stays: {shown}")
     await tables.until_gone(leaving)
 

@@ -94,8 +94,12 @@ async def note_stream(copy):
     return copy.streams.setdefault(arn, Stream(arn, view, Period(copy.region.run.now)))
 
 
-async def open_to_clients(copy):
-    await note_stream(copy)
+async def open_to_clients(copy, *, stays=False):
+    """`stays`: it was leaving. Another step may delete a replica that neither leaves nor serves."""
+    try:
+        await note_stream(copy)
+    finally:
+        copy.is_leaving &= not stays
     run, table = copy.region.run, copy.table
     if table not in run.tables:
         run.tables.append(table)
