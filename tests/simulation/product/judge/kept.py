@@ -80,7 +80,9 @@ def items_are_back(kept, found):
     states = {key: state for key, *state in map(table.schema.read, found)}
     whole_until, gone_at = _whole_until(kept), kept.deletion.ended
     since = -inf if table.is_strong else min(whole_until, gone_at)  # Its Region may apply late.
-    seen, steps = Sighting("an undeleted table", old, {}, since, gone_at), []
+    # A replica whose deletion a recovery has lost gets further writes until it has left again.
+    until = run.now if may_be_forgotten(old.region, kept.deletion) else gone_at
+    seen, steps = Sighting("an undeleted table", old, {}, since, until), []
     for key in table.keys:
         value, count = states.get(key, ("", 0))
         if not history.could_show(seen, value, table.writes[key], run.faults):
