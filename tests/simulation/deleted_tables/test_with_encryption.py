@@ -10,6 +10,7 @@ from simulation.product.outside import TABLE_KEY
 from simulation.quorum_recovery.recovery_world import INDEX, item_of
 from simulation.quorum_recovery.test_reconciliation import DEFINITION, INDEXED, KEYS
 from stator_core.engine.placement.ledger import Ledger
+from stator_node.engine.tables.missing_keys import PATIENCE_SECONDS
 
 pytestmark = pytest.mark.long
 
@@ -70,6 +71,25 @@ def test_a_purge_removes_the_data_keys_without_the_key(tmp_path, nodes):
             await pool.client.wait(f"the data keys {left} are left")
 
     follow(story, tmp_path, nodes, features=("encryption",))
+
+
+def test_a_deletion_ends_with_one_replica_locked_and_one_lost(tmp_path):
+    async def story(pool):
+        await pool.create(**OWN, **CHANGES["stream"])
+        await asyncio.sleep(3)  # By then its key wraps the data keys.
+        key_file(pool).unlink()
+        locked, lost, _ = pool.storing
+        for each in (locked, lost):
+            each.crash()
+        await asyncio.sleep(5)
+        await pool.ask("DeleteTable", "Music")
+        await asyncio.sleep(PATIENCE_SECONDS + 2)  # Now its leaders are to close the stream.
+
+        lost.lose()
+
+        await pool.until_kept()
+
+    follow(story, tmp_path, 3, features=("encryption",))
 
 
 CHANGES = {

@@ -99,8 +99,12 @@ class ClusterTableWork:
         """Wait for the leaders, but for long only if they can close a stream. Rounds go on then."""
         now, keys = asyncio.get_running_loop().time, self._catalog.missing_keys
         deadline, has_stream = now() + LEADERS_SECONDS_MAX, deleted.latest_stream_label is not None
+
+        def lacks_key() -> bool:  # One locked replica suffices beside a node that is lost for good.
+            return keys.is_locked(deleted) or keys.is_keyless(deleted)
+
         await self._tell_leaders(
-            deleted, lambda: now() > deadline and (not has_stream or keys.is_locked(deleted))
+            deleted, lambda: now() > deadline and (not has_stream or lacks_key())
         )
 
     def purge(self, table: Table) -> None:
