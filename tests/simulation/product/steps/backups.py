@@ -202,9 +202,15 @@ async def restore_to_a_time(scene):
                 since, until, body["UseLatestRestorableTime"] = source.restorable_until, inf, True
             await scene.client.call(source.region, "RestoreTableToPointInTime", **body)
     period = since - EPOCH_SECONDS, min(until - EPOCH_SECONDS, scene.run.now)
+    # After a quorum recovery the latest state is the survivor's, which has a history of its own.
+    is_of_survivor = until == inf and any(
+        it.pool is source.region and source.table.name in it.since and source.is_lost
+        for it in scene.run.recoveries
+    )
     with must_end_well(source.region):
         copy, found = await filled(scene, source.table, source.region, name)
-    saw_state("a restore", source, found, *period)
+    if not is_of_survivor:
+        saw_state("a restore", source, found, *period)
     await adopt(scene.run, copy, found)
 
 
