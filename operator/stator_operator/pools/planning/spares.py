@@ -36,9 +36,6 @@ def _awaits_copies(pool: Pool, pod_name: str, observed: ObservedPool) -> bool:
     pod, claim = observed.pod_called(pod_name), observed.claim_of(pod_name)
     if pod is None or claim is None or pod.is_fenced or pod.is_in_maintenance:
         return False
-    if observed.nodes is None:
-        # No supervisor would fill a spare pod, and beside two empty zones the pool would look new.
-        return False
     if pod.cut_off_seconds < pool.replace_after_seconds:
         return False
     return may_be_sound(claim, pod, observed) and lack_of_copies(claim, observed) is not None

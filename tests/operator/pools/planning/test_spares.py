@@ -75,8 +75,35 @@ def test_spares_are_bounded_while_no_volume_of_a_zone_can_be_mounted():
     assert (len(world.cluster.claims), world.deleted_volumes) == (3 + SPARES_MAX, [])
 
 
-def test_no_spare_is_added_while_no_supervisor_answers():
+@pytest.mark.parametrize(
+    "change",
+    [
+        {},
+        {"volume": {"size": "10Gi", "storageClassName": "zonal"}},
+        {"podsPerZone": 2},
+        {"zones": ["zone-2", "zone-3", "zone-4"]},
+    ],
+    ids=["spare", "class", "pods", "zone"],
+)
+def test_no_empty_pod_is_added_beside_what_may_be_the_last_copy(change):
     world = drained(replaceAfterSeconds=60)
-    world.replicas.facts = lambda _: None
+    cluster, world.replicas.facts = world.cluster, lambda _: None
+    before = set(cluster.claims)
+    world.change(**change)
+
     world.run(30)
-    assert SPARE not in world.cluster.claims
+
+    assert set(cluster.claims) == before
+    assert any(f"deleting claim data-{POD}" in each.message for each in world.waiting)
+
+
+def test_a_zone_is_exchanged_without_a_supervisor_once_its_volume_is_given_up():
+    world = drained()
+    cluster, world.replicas.facts = world.cluster, lambda _: None
+    world.change(zones=["zone-2", "zone-3", "zone-4"])
+    world.run(5)
+
+    cluster.delete(cluster.claims[POD])
+    world.run(5)
+
+    assert "default-zone-4-0" in cluster.pods
