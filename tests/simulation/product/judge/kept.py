@@ -81,7 +81,8 @@ def items_are_back(kept, found):
     whole_until, gone_at = _whole_until(kept), kept.deletion.ended
     since = -inf if table.is_strong else min(whole_until, gone_at)  # Its Region may apply late.
     # A replica whose deletion a recovery has lost gets further writes until it has left again.
-    until = run.now if may_be_forgotten(old.region, kept.deletion) else gone_at
+    may_be_fed = old.is_leaving and may_be_forgotten(old.region, kept.deletion)
+    until = run.now if may_be_fed else gone_at
     seen, steps = Sighting("an undeleted table", old, {}, since, until), []
     for key in table.keys:
         value, count = states.get(key, ("", 0))

@@ -263,6 +263,8 @@ def _is_spare(victim):
     if not region.has_lost_a_copy:
         return True
     replicas = [it for each in region.processes("node") for it in each.replicas if it.state]
+    if region.dead and all(it.partition_id != SYSTEM_PARTITION for it in replicas if it.may_write):
+        return False  # A new partition on this node and a dead one may be waiting for its record.
     whole = {(it.partition_id, it.replica_id) for it in replicas if not it.rebuilding}
     # Another replica may know a newer configuration, and a joint one needs its old majority too.
     numbers = {it.partition_id for it in victim.replicas}

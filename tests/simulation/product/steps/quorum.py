@@ -218,7 +218,8 @@ async def _take_stock(scene, recovery):
     run, pool = scene.run, recovery.pool
     with run.harm("no supervisor yet", pool.processes("supervisor")):
         run.note(f"the notes are {(notes := await recovery.notes())}")
-    if NO_PARTITIONS in str(notes):  # Its survivor was still CREATING, so the plan saw no gap.
+    # The plan sees no gap beside a survivor that was still being filled, which has no time.
+    if any(NO_PARTITIONS in it and recovery.since.get(name) == -inf for name, it in notes.items()):
         await _recover(scene, recovery)
     for old in recovery.copies[recovery.judged :]:
         await _go_on_with(scene, recovery, old)
