@@ -9,6 +9,7 @@ before the loss. A rewound member of a strong table may have forgotten votes, so
 
 from __future__ import annotations
 
+from stator_core.features.global_tables.membership import copying
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.tables.table import Table
 
@@ -17,6 +18,10 @@ def note_lost_items(agreement: Agreement, now: float) -> None:
     agreement.put(f"rewound:{agreement.own}", int(now * 1000), now)
     # This member may have told only one peer of a write, and older versions know only this fact.
     agreement.put("compare", f"{agreement.own} {now}", now)
+    # A new member gives back what it has got from here, and older files would then replace its own.
+    for member in agreement.others():
+        if member.source == agreement.own and copying.is_copied(agreement, member):
+            copying.end(agreement, member, now)
 
 
 def is_rewound(table: Table) -> bool:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from stator_core.features.global_tables.membership import copying
+from stator_core.features.global_tables.membership import copying, rewinding
 from stator_core.features.global_tables.membership.copying import Duty
 from stator_core.model.replicas.agreement import Agreement, State
 from support.global_tables.agreements import MUSIC, agreement_at, replica
@@ -24,6 +24,15 @@ def duty_of(own, agreement, region="east"):
 def test_only_the_source_sends_to_the_new_replica(agreement):
     assert (duty_of("west", agreement), duty_of("north", agreement)) == (Duty.COPIES, Duty.WAITS)
     assert duty_of("west", agreement, "north") is Duty.SENDS
+
+
+@pytest.mark.parametrize("rewound, duty", [("west", Duty.SENDS), ("north", Duty.COPIES)])
+def test_a_copy_ends_when_its_source_has_lost_items(agreement, rewound, duty):
+    there = Agreement(rewound, agreement.facts)
+
+    rewinding.note_lost_items(there, NOW + 1)
+
+    assert duty_of("west", there) is duty
 
 
 def test_nobody_waits_for_a_source_that_is_gone(agreement):
