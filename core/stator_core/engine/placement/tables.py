@@ -107,7 +107,7 @@ class TableRules:
                 )
 
     def _repeat(self, descriptor: PartitionDescriptor) -> None:
-        """Send a recorded CreatePartition again, if a live node reports no replica of it."""
+        """Send a recorded CreatePartition again, if a live node reports no whole replica."""
         key = descriptor.partition_id
         subject = f"partition {key} of {descriptor.table_name}"
         seen = self.view.partitions.get(key)
@@ -116,7 +116,8 @@ class TableRules:
         if seen is not None and seen.descriptor.epochs != descriptor.epochs:
             self.ledger.skip(subject, seen.unled)
             return
-        shown = {report.node_id for report in seen.members.values()} if seen else set()
+        reports = seen.members.values() if seen else ()
+        shown = {each.node_id for each in reports if not each.is_rebuilding}
         silent = descriptor.node_ids - shown
         if any(self.view.state_of(it) in (NodeState.ALIVE, NodeState.DRAINING) for it in silent):
             self.ledger.decide(CreatePartition(descriptor))

@@ -33,7 +33,8 @@ from stator_core.engine.partitions.changes import first_configuration
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.evidence.replicas import DestroyEvidence
 from stator_core.model.formats.log_format import REPLICA_MAX, LogDamaged
-from stator_core.raft.messages import Configuration
+from stator_core.raft.log import BOOTSTRAP_INDEX, BOOTSTRAP_TERM
+from stator_core.raft.messages import Configuration, SnapshotMetadata
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.replicas.host import Host
 from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -124,6 +125,8 @@ class ReplicaLifecycle:
             if is_blank(known, member.replica_id):
                 # Filling it syncs on the event loop, so first see that the disk does not hang.
                 self._host.sync.append((), partial(self._fill_blank, known, record, done))
+            elif awaits_first_state(known, member.replica_id):
+                self._host.sync.append((), partial(self._end_first_snapshot, known, done))
             else:
                 done()
             return
@@ -150,6 +153,17 @@ class ReplicaLifecycle:
             self._store.write(first_records(partition_id, record, blank.log.promised), sync=True)
             del self._partitions[partition_id]
             self._host.adopt(partition_id, record)
+        done()
+
+    def _end_first_snapshot(self, hosted: HostedReplica, done: Callable[[], None]) -> None:
+        """Its sender may be lost, and may be the only replica that was created."""
+        is_here = self._partitions.get(hosted.partition_id) is hosted
+        if is_here and hosted.state is not None and awaits_first_state(hosted, hosted.replica_id):
+            configuration = first_configuration(hosted.state.descriptor)
+            snapshot = SnapshotMetadata(BOOTSTRAP_INDEX, BOOTSTRAP_TERM, configuration)
+            self.delete_data(hosted.state, hosted)  # Files may have brought a later state.
+            hosted.next_chunk = hosted.received = None
+            self._host.guard(hosted, hosted.take_over, hosted.state, snapshot, 0)
         done()
 
     def other_owners(self, state: PartitionState) -> list[int]:
@@ -322,3 +336,15 @@ class ReplicaLifecycle:
 def is_blank(hosted: HostedReplica, replica_id: int) -> bool:
     """Return whether this is that very replica, and it has no state yet, only term and vote."""
     return hosted.replica_id == replica_id and hosted.state is None and not hosted.rebuilding
+
+
+def awaits_first_state(hosted: HostedReplica, replica_id: int) -> bool:
+    """Return whether it was blank, and lacks only the snapshot that a new partition begins with.
+
+    That has no items, unless a split has made the partition. Nobody asks to create such a one.
+    """
+    is_first = hosted.rebuilding and hosted.needs_snapshot == BOOTSTRAP_INDEX
+    is_fetching = hosted.received is not None and hosted.arrival is not None
+    if is_fetching or hosted.has_lost_entries or hosted.stopped:
+        return False
+    return hosted.replica_id == replica_id and is_first and not hosted.log.last_index()

@@ -107,6 +107,18 @@ def test_a_recorded_partition_is_asked_for_again_in_the_same_words() -> None:
     assert planned(world) == (first,)
 
 
+def test_a_partition_is_asked_for_again_if_its_only_created_replica_is_lost() -> None:
+    world = creating(THREE)
+    (first,) = planned(world)
+    world.create(first)
+    world.tables[1] = replace(world.tables[1], recorded=(first.descriptor,))
+    group = world.groups[first.partition_id]
+    world.fail(first.descriptor.replicas[0].node_id, seconds_ago=20)
+    group.leader, group.rebuilding = None, {2, 3}
+
+    assert first in planned(world)
+
+
 def test_a_gap_in_an_active_table_is_told_and_never_filled() -> None:
     world = PlannedCluster(THREE)
     world.table("a1 b1 c1")

@@ -155,6 +155,24 @@ async def test_a_blank_replica_gets_its_first_state_durably_if_it_is_still_blank
     assert bool(read_replica(pod.store, 5).state) is (meanwhile == "nothing")
 
 
+@pytest.mark.parametrize("until, has_lost_entries", [(1, False), (2, False), (1, True)])
+@on_lone_pod
+async def test_a_creation_ends_only_the_snapshot_of_a_first_state(pod, until, has_lost_entries):
+    state, blank = other_on("n1", "n2", "n3"), pod.host.lifecycle.begin_empty(5, 1)
+    pod.receive(RequestVote(3, 1, 5, 1, 1), 5)
+    await settled()
+    pod.host.snapshots.chunk_received(5, Chunk("first", 0, until, 0, [], state, None))
+    blank.has_lost_entries = has_lost_entries
+
+    pod.host.lifecycle.create(state, lambda: None)
+    await settled()
+
+    is_whole = (until, has_lost_entries) == (1, False)
+    assert (blank.rebuilding, blank.log.applied) == (not is_whole, int(is_whole))
+    assert (read_replica(pod.store, 5).needs_snapshot is None) is is_whole
+    assert blank.log.promised.term == 5
+
+
 @on_lone_pod
 async def test_a_later_replica_is_neither_destroyed_nor_replaced_for_an_earlier_one(pod):
     later, done = pod.host.lifecycle.begin_empty(2, 4), []
