@@ -6,6 +6,7 @@ from math import inf
 
 from simulation.product.client import Failed
 from simulation.product.judge.entries import fed_until, saw_entries
+from simulation.product.judge.history import may_be_locked
 
 LOOK_SECONDS = 0.1
 LOOKS_MAX = 200
@@ -47,11 +48,18 @@ async def read_index(run, copy, name, asked_at=BEFORE_THE_RUN):
             body["ExclusiveStartKey"] = page["LastEvaluatedKey"]
         is_prompt = run.now < began + READ_SECONDS or run.is_calm_since(began)
         if is_prompt and copy.serves and _reads_are_current(run, copy, name):
-            filled_at = BEFORE_THE_RUN if copy.table.is_strong else max(asked_at, BEFORE_THE_RUN)
+            filled_at = max(_filled_at(run, copy.table, asked_at), BEFORE_THE_RUN)
             saw_entries(copy, index, found, max(filled_at, fed_until(run, began)))
             run.counts["ACTIVE index read"] += 1
             return True
     return False
+
+
+def _filled_at(run, table, asked_at):
+    """A backfill reads the item behind a lock, and the transaction follows like a later write."""
+    writes = (each for some in table.writes.values() for each in some)
+    locked = (each.began for each in writes if may_be_locked(each, asked_at, run.faults))
+    return -inf if table.is_strong else min([asked_at, *locked])
 
 
 async def _described(run, copy, name):

@@ -76,9 +76,13 @@ def _has_arrived(write, copy, moment, faults):
     if copy.table.is_strong or (write.region is copy.region and write.began > copy.asked_at):
         return True
     was_copied = write.region is copy.source and write.ended < copy.asked_at
-    if was_copied and write.has_lock:  # A fault may have kept it from ending before the fill.
-        was_copied = not any(
-            it.began < write.ended + LOCK_SECONDS and copy.asked_at < it.ended + SETTING_SECONDS
-            for _, it in faults
-        )
+    was_copied &= not may_be_locked(write, copy.asked_at, faults)
     return not write.may_be_lost and (was_copied or moment == inf)
+
+
+def may_be_locked(write, moment, faults):
+    """Whether a fault may have kept an answered transaction's lock until a fill began."""
+    return write.has_lock and any(
+        it.began < write.ended + LOCK_SECONDS and moment < it.ended + SETTING_SECONDS
+        for _, it in faults
+    )
