@@ -99,6 +99,7 @@ GUARDED = {
             "quorum_recovery/steps _promote take",
             # A leader's snapshot replaces the range.
             *("snapshot_fetch _empty _take_over", "snapshots _begin_receiving chunk_received"),
+            "replicas/lifecycle _end_first_snapshot",
             # These hold no items.
             *("local/expiries _advance", "folder_copy load", "usage/history _remove_excess"),
         ),
