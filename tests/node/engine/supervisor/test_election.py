@@ -484,7 +484,7 @@ async def test_a_leader_on_its_folder_stops_when_a_node_knows_an_epoch(upgraded)
 async def test_a_rebuild_counts_its_wait_from_when_the_mover_was_given_up(pool, monkeypatch):
     waits = []
 
-    async def rebuild(_folder, _view, waited, *_):
+    async def rebuild(_folder, _view, waited, *_, **__):
         waits.append(waited)
         raise NotYet("a node is silent")
 
