@@ -146,8 +146,11 @@ async def _give_up(survivor, lost):
             table.copies.remove(survivor)  # Its Region has never heard of it.
         elif "--accept-loss" in str(error):
             earlier = [each for writes in table.writes.values() for each in writes]
-            await survivor.call("StatorUpdateReplication", done_if="", AcceptLoss=True, **body)
-            while "Incomplete" not in str(shown := await replication_of(survivor)):
+            said = await survivor.call(
+                "StatorUpdateReplication", done_if="", AcceptLoss=True, **body
+            )
+            is_named = "Incomplete" in str(said)  # Another step may delete the table at once.
+            while not (is_named or "Incomplete" in str(shown := await replication_of(survivor))):
                 if shown["State"] in ("ACTIVE", "PLAIN") and "Trouble" not in shown:
                     return False  # The fill has ended meanwhile, so the judge demands every item.
                 await lost.run.client.wait(f"an accepted loss is not named: {shown}")
