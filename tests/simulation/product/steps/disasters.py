@@ -328,8 +328,8 @@ class Disasters:
         for write, of_key in ((it, writes) for writes in table.writes.values() for it in writes):
             is_taken = any(it.region is write.region and it.asked_at < write.began for it in sound)
             gone_at = min((it.began for it in of_key if _may_delete(it, write)), default=inf)
-            fills = (each.asked_at for each in sound if each.source is write.region)
-            is_copied = any(write.ended < asked_at < gone_at for asked_at in fills)
+            filled = (each for each in sound if each.source is write.region)
+            is_copied = any(write.ended < it.asked_at and _made_at(it) < gone_at for it in filled)
             is_old = write.ended < self._since.get((write.region, table.name), -inf)
             is_old &= write.region in regions or self._has_hit_one_for_good()
             # A deletion in a plain table leaves no tombstone, so its item may come back.
@@ -347,6 +347,11 @@ class Disasters:
                 with contextlib.suppress(Refused):  # The survivor may have been deleted.
                     if not (await replication_of(Copy(table, region)))["Regions"]:
                         await lost_regions.join_again(scene, table, region)
+
+
+def _made_at(copy):
+    """The request for a replica may take long, and its source is a plain table until then."""
+    return max(copy.asked_at, copy.described["CreationDateTime"] - EPOCH_SECONDS)
 
 
 def _may_delete(later, write):
