@@ -13,7 +13,6 @@ from simulation.product.steps.regions import (
     cut_off,
     replication_of,
     until_joined,
-    until_state,
     updates,
 )
 from simulation.product.workload import Request
@@ -134,9 +133,14 @@ async def go_on_alone(scene, table, *, is_at_rest):
 
 
 async def until_freed(copy, *, is_at_rest):
-    """A member of a table at rest goes by itself. Any other may have to give up both Regions."""
-    if is_at_rest:
-        await until_state(copy, "ABSENT")
+    """A member of a table at rest goes by itself, while the kept replica is there to tell it.
+
+    Any other may have to give up both Regions.
+    """
+    while is_at_rest and not copy.table.deleted:
+        if (shown := await replication_of(copy))["State"] == "ABSENT":
+            break
+        await copy.region.run.client.wait(f"a replica does not become ABSENT: {copy}: {shown}")
     while (shown := await replication_of(copy))["State"] not in NO_MEMBER:
         for each in shown["Regions"]:
             with contextlib.suppress(Refused):
