@@ -120,6 +120,7 @@ def described(
     """
     me, before = agreement.me, Agreement.of(table)
     was = before.me.state if before else State.INVITED
+    rewinding.end_copies(agreement, now)
     table = incomplete.noted(copying.described(table, agreement), agreement, was, now)
     if before:
         deletion.note_departures(before, agreement, now)

@@ -18,9 +18,16 @@ def note_lost_items(agreement: Agreement, now: float) -> None:
     agreement.put(f"rewound:{agreement.own}", int(now * 1000), now)
     # This member may have told only one peer of a write, and older versions know only this fact.
     agreement.put("compare", f"{agreement.own} {now}", now)
-    # A new member gives back what it has got from here, and older files would then replace its own.
-    for member in agreement.others():
-        if member.source == agreement.own and copying.is_copied(agreement, member):
+
+
+def end_copies(agreement: Agreement, now: float) -> None:
+    """End each copy whose source has lost items, perhaps before it had heard of that copy.
+
+    A new member gives back what it has got, and older files would then replace its own items.
+    """
+    for member in agreement.everyone():
+        has_lost = agreement.version(f"rewound:{member.source}") >= member.added
+        if has_lost and copying.is_copied(agreement, member):
             copying.end(agreement, member, now)
 
 

@@ -26,11 +26,17 @@ def test_only_the_source_sends_to_the_new_replica(agreement):
     assert duty_of("west", agreement, "north") is Duty.SENDS
 
 
-@pytest.mark.parametrize("rewound, duty", [("west", Duty.SENDS), ("north", Duty.COPIES)])
-def test_a_copy_ends_when_its_source_has_lost_items(agreement, rewound, duty):
+@pytest.mark.parametrize(
+    "rewound, later, duty",
+    [("west", 1, Duty.SENDS), ("west", -1, Duty.COPIES), ("north", 1, Duty.COPIES)],
+)
+def test_a_copy_ends_if_its_source_has_lost_items_since_the_invitation(
+    agreement, rewound, later, duty
+):
     there = Agreement(rewound, agreement.facts)
+    rewinding.note_lost_items(there, there.member("east").added / 1000 + later)
 
-    rewinding.note_lost_items(there, NOW + 1)
+    rewinding.end_copies(there, NOW + 1)
 
     assert duty_of("west", there) is duty
 

@@ -7,6 +7,7 @@ import pytest
 
 from stator_core.engine.ingestion import copied_items
 from stator_core.engine.placement import first_partitions
+from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import ServiceUnavailable, ValidationException
 from stator_core.features.global_tables import copy_messages
 from stator_core.features.global_tables.copy_messages import Step
@@ -378,3 +379,36 @@ async def test_a_supervisor_of_a_release_is_not_told_that_a_copy_is_a_leftover(w
         asked = east.table.identifier, (0,), OperationCode.IS_INDEXED, b"0"
         assert await cluster.partition_calls.send(*asked) == b""
         east.running[0].cancel()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("knew_for_seconds", [0, 2])
+@in_regions
+async def test_a_source_that_goes_back_in_time_ends_with_the_items_of_its_copy(
+    wire, monkeypatch, knew_for_seconds, west, east
+):
+    await large(west)
+    wire.runs_max = 0
+    await west.change("Create", "east")
+    if knew_for_seconds:
+        await asyncio.sleep(knew_for_seconds)
+    older = west.copy()
+    for name in NAMES:
+        await west.put(name, v="new")
+    wire.runs_max = 2
+    await until(lambda: wire.calls[Step.INGEST] == 2)
+
+    async def slowly(sender, body):  # What the replica gives back overtakes the next run.
+        await asyncio.sleep(1 if body.startswith(copy_messages.MARK) else 0.7)
+        return await carry(sender, body)
+
+    await asyncio.sleep(2)
+    carry, names = Sender._carry, frozenset(["Music"])
+    monkeypatch.setattr(Sender, "_carry", slowly)
+    await west.crash(put_back=older)
+    west.tables.reconcile(Rewind(1, True, names, unconfirmed=names))
+    wire.runs_max = 1_000
+    await asyncio.sleep(60)
+    await together(west, east)
+
+    assert stored(west) == stored(east)
