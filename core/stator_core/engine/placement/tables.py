@@ -74,8 +74,7 @@ class TableRules:
                 self.ledger.skip(subject, f"no leader is known for {len(gaps)} ranges of hashes")
             return
         if not gaps:
-            if table.identifier not in self.ledger.marked:
-                self.ledger.decide(MarkTableActive(table.identifier))
+            self._mark_active(table)
             return
         if not table.partitions_on_creation:
             self.ledger.skip(subject, "gets its partitions when its size is known")
@@ -105,6 +104,17 @@ class TableRules:
                 self._create(
                     table, HashRange(max(gap.start, range_.start), min(gap.end, range_.end))
                 )
+
+    def _mark_active(self, table: TableSpecification) -> None:
+        """Wait for a majority of copies, since replicas without a state can elect a leader too."""
+        view = self.view
+        for each in view.map_of(table.identifier).partitions:
+            if not view.has_good_majority(view.partitions[each.partition_id]):
+                text = f"partition {each.partition_id} waits for a majority of its replicas"
+                self.ledger.skip(f"table {table.name}", text)
+                return
+        if table.identifier not in self.ledger.marked:
+            self.ledger.decide(MarkTableActive(table.identifier))
 
     def _repeat(self, descriptor: PartitionDescriptor) -> None:
         """Send a recorded CreatePartition again, if a live node reports no whole replica."""

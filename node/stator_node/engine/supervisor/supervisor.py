@@ -139,7 +139,7 @@ class Supervisor:
         self._calm_until = 0.0  # `_idle_until` may be extended up to here
         self._idle_seconds = 0.0
         self._round_at = 0.0  # when the last round ended, by `maintenance.now`
-        self.ready = made_before(catalog)  # identifiers of tables whose partitions all have leaders
+        self.ready = made_before(catalog)  # identifiers of tables whose partitions all exist
         self.gone: set[int] = set()  # identifiers of recorded tables of which nothing is left
         self._record = supervisor_record.read(store) or SupervisorRecord(
             format_level=FIRST if Catalog.is_begun(store) else machine.part(first_level)(view)

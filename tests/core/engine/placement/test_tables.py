@@ -90,6 +90,16 @@ def test_a_table_is_active_when_every_hash_has_a_leader() -> None:
     assert world.tables[1].status == "ACTIVE"
 
 
+@pytest.mark.parametrize("rebuilding, is_active", [({3}, True), ({2, 3}, False)])
+def test_a_table_is_not_active_while_only_a_leader_has_its_partition(rebuilding, is_active):
+    world = creating(THREE)
+    (first,) = planned(world)
+    world.run((first,))
+    world.groups[first.partition_id].rebuilding = rebuilding
+
+    assert (MarkTableActive(1) in planned(world)) is is_active
+
+
 def test_nothing_is_made_twice_while_the_first_is_in_flight() -> None:
     world = creating(THREE)
     world.start(planned(world))
