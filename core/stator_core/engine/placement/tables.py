@@ -169,7 +169,8 @@ class TableRules:
         all. A zone that is silent but not given up still gets its replica. The table then serves
         with two copies like any other, and its third is filled or replaced in the same way.
 
-        A draining node is the last resort, because a partition of two replicas survives no loss.
+        The last resort is a draining node, or a silent one in a zone that has its replica, because
+        a partition of two replicas survives no loss.
         """
         limits, view = self.view.configuration, self.view
         strict = view.is_zone_strict(table.replication)
@@ -186,11 +187,14 @@ class TableRules:
             is_silent, name = node.state is not NodeState.ALIVE, node.node_id
             return is_silent, node.is_unfit, own[table.identifier, name], all_[name], name
 
+        def is_wanted(node: Node) -> bool:
+            return node.state is NodeState.ALIVE or (view.is_awaited(node) and not zones[node.zone])
+
         while len(chosen) < table.replication:
             fitting = [n for n in open_nodes if not (zones[n.zone] and (strict or n in chosen))]
             if not fitting:
                 break
-            fitting = [n for n in fitting if n.state is not NodeState.DRAINING] or fitting
+            fitting = list(filter(is_wanted, fitting)) or fitting
             counts = self._new_replicas, self.ledger.replica_count
             best = min(fitting, key=lambda node: (zones[node.zone], rank(node, *counts)))
             chosen.append(best)

@@ -74,6 +74,18 @@ def test_a_draining_node_gets_a_new_replica_only_if_it_would_otherwise_be_missin
     assert created.descriptor.node_ids == {"a1", "b1", third}
 
 
+def test_a_draining_node_comes_before_a_silent_one_whose_zone_has_a_replica():
+    world = PlannedCluster(THREE | {"b2": "b"})
+    world.table("a1 b1 c1")
+    world.tables[2] = TableSpecification("New", 2, "CREATING", partitions_on_creation=1)
+    world.machines["c1"].is_draining = True
+    world.fail("b2", seconds_ago=20)
+
+    (created,) = (each for each in planned(world) if isinstance(each, CreatePartition))
+
+    assert created.descriptor.node_ids == {"a1", "b1", "c1"}
+
+
 def test_a_pinned_table_is_made_in_one_partition() -> None:
     assert len(planned(creating(THREE, partitions=4, pinned=True))) == 1
 
