@@ -28,6 +28,8 @@ def plant(scene, victim, silent_share):
             victim.store.write([("items", key, wrong)], sync=True)
             scene.run.damage.append((key, wrong))
         scene.run.note(f"{victim} has damaged items")
+        if any(len(it.descriptor.replicas) > len(it.descriptor.voters) for it in states):
+            scene.run.note("a partition gets a replica meanwhile")
         victim.region.differences += 1
 
 
