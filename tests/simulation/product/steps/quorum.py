@@ -10,6 +10,7 @@ from functools import partial
 from math import inf
 
 from simulation.machines.clocks import EPOCH_SECONDS
+from simulation.product import items
 from simulation.product.client import Refused
 from simulation.product.judge import active_indexes, history, rewound
 from simulation.product.judge.rewound import DOUBTFUL_SECONDS
@@ -273,6 +274,8 @@ async def _go_on_with(scene, recovery, old):
 
 def _judge_items(recovery, old, found, since):
     run, table = recovery.pool.run, old.table
+    if since == -inf:  # Its restore may have begun again.
+        found = [each for each in found if not _expired_unseen(table, each, run.now)]
     values = table.saw_all("a recovered table", old, found, since, run.now)
     # Faults may keep a new time to live from a partition. This one excuses no recovered partition.
     others = [each for each in run.faults if each[0] != "lose_two_copies"]
@@ -280,3 +283,11 @@ def _judge_items(recovery, old, found, since):
         excuses = run.faults if (old, key) in recovery.still_led else others
         if not history.could_show(table.sightings[-1], value, table.writes[key], excuses):
             raise PromiseBroken(f"a recovered table has a wrong item: {key} of {old} is {value!r}")
+
+
+def _expired_unseen(table, item, now):
+    """Whether a restored table may have had this item only until the ledger first read it."""
+    key, value, _ = table.schema.read(item)
+    began_expiring = any(each.began == -inf for each in table.expiring)
+    has_expired = 0 < (items.expiry_of(item) or 0) - EPOCH_SECONDS < now
+    return began_expiring and has_expired and all(it.value != value for it in table.writes[key])
