@@ -147,12 +147,12 @@ def _follows_from_a_recovery(run, line):
     indexes = ast.literal_eval(parts[3])
     given_up = {table_id for each in run.recoveries for table_id, _ in each.unreadable}
     # The check of a deleted table waits for its undeletion.
-    for kept in (each for each in run.kept if each.target == parts[2]):
-        copy, name = kept.copy, kept.copy.table.name
+    for gone in (each for each in run.kept if each.target == parts[2]):
+        copy, name = gone.copy, gone.copy.table.name
         local = {each["IndexName"] for each in copy.described.get("LocalSecondaryIndexes", ())}
         if copy.table_id in given_up and local >= set(indexes):
             return True
-        unchecked = [each for each in run.recoveries if kept.deletion.began < each.ended]
+        unchecked = [each for each in run.recoveries if gone.deletion.began < each.ended]
         if all(any(each.may_repair(name, index) for each in unchecked) for index in indexes):
             return True
     return all(any(each.may_repair(parts[2], index) for each in during) for index in indexes)
