@@ -100,7 +100,6 @@ class Volumes:
         metadata = claim["metadata"]
         if metadata["uid"] in self._refused:
             return
-        self._refused.add(metadata["uid"])
         event = {
             "metadata": {"generateName": f"{metadata['name']}."},
             "involvedObject": _reference(claim),
@@ -111,6 +110,7 @@ class Volumes:
             "lastTimestamp": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
         }
         self._api.request("POST", f"{CORE}/namespaces/{metadata['namespace']}/events", event)
+        self._refused.add(metadata["uid"])
 
     def _provide(self, name: str, claim: Object, of_class: Object, node: str) -> None:
         label = of_class["parameters"][BOUND_TO]
