@@ -10,6 +10,7 @@ import signal
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -345,7 +346,8 @@ def test_volumes_of_a_class_that_cannot_grow_stay_and_it_is_said_what_to_change(
     until(lambda: len(sizes()) == 3, "all claims are bound")
     before = sizes()
 
-    made["spec"] |= {"volume": {"size": "20Gi", "storageClassName": fixed_class}, "podsPerZone": 2}
+    made["spec"]["volume"]["size"] = "20Gi"
+    made["spec"]["resources"] = {"requests": {"cpu": "123m"}}
     kubectl.apply(made, namespace=namespace)
 
     def reason() -> str:
@@ -358,8 +360,8 @@ def test_volumes_of_a_class_that_cannot_grow_stay_and_it_is_said_what_to_change(
     assert events(kubectl, namespace, "VolumesCannotGrow")[0]["type"] == "Warning"
     assert before.items() <= sizes().items()
     assert children(kubectl, namespace) >= {("StatefulSet", f"one-{zone}") for zone in "abc"}
-    pods = f"--selector={COMPONENT_LABEL}=storage"
-    until(lambda: len(kubectl.items("pods", pods, own)) == 6, "the rest of it is carried out")
+    sets = partial(kubectl.items, "statefulsets", f"--selector={COMPONENT_LABEL}=storage", own)
+    until(lambda: sum('"123m"' in json.dumps(it["spec"]) for it in sets()) == 3, "the rest is done")
 
     smaller = made | {"spec": made["spec"] | {"volume": made["spec"]["volume"] | {"size": "10Gi"}}}
     kubectl.apply(smaller, namespace=namespace)
