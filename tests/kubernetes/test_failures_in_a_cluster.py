@@ -33,12 +33,13 @@ class Exchanged(Pool):
     is_replaced = False
 
     def replace_volume(self) -> None:
-        """Take one of the two ways out that the pool's condition names, unless it was taken."""
+        """Give the volume up, unless that was done. No supervisor leads a new pool before that."""
         if not self.is_replaced:
             self.is_replaced = True
             self.wait_until("Accepted", "False", "PodRefuses")
             pod = self.pod(ZONES[0])
-            self.kubectl("annotate", "pod", pod, f"{naming.REPLACE_ANNOTATION}=true", self.own)
+            self.kubectl("delete", "pvc", f"data-{pod}", "--wait=false", self.own)
+            self.kubectl("delete", "pod", pod, "--wait=false", self.own)
         self.wait_until_well()
 
 

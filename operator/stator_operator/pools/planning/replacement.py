@@ -68,6 +68,11 @@ def plan_replacement(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
         )
         if obstacle := _obstacle(pool, claim, pod, observed):
             text = f"pod {pod.name} is to get another volume: {obstacle}"
+            if pod.is_to_be_replaced and not pod.serves and observed.nodes is None:
+                text += (
+                    ". A new pool waits for this pod: if its volume cannot have the last copy of"
+                    f" anything, delete claim {claim.name} and then the pod"
+                )
             reasons.append(Waiting(Reason.REPLACEMENT_WAITS, text))
         elif evidence is None:
             reasons.append(_kept(claim, observed))

@@ -97,6 +97,18 @@ def test_no_empty_pod_is_added_beside_what_may_be_the_last_copy(change):
     assert any(f"deleting claim data-{POD}" in each.message for each in world.waiting)
 
 
+def test_a_replacement_that_waits_for_a_supervisor_names_the_other_way():
+    world = drained()
+    world.replicas.facts = lambda _: None
+    world.run(2)
+    world.cluster.pods[POD].body["metadata"]["annotations"] = {naming.REPLACE_ANNOTATION: "true"}
+
+    world.run(5)
+
+    assert world.deleted_volumes == []
+    assert any(f"delete claim data-{POD} and then the pod" in it.message for it in world.waiting)
+
+
 def test_a_zone_is_exchanged_without_a_supervisor_once_its_volume_is_given_up():
     world = drained()
     cluster, world.replicas.facts = world.cluster, lambda _: None
