@@ -10,6 +10,7 @@ from simulation.product.outside import TABLE_KEY
 from simulation.quorum_recovery.recovery_world import INDEX, item_of
 from simulation.quorum_recovery.test_reconciliation import DEFINITION, INDEXED, KEYS
 from stator_core.engine.placement.ledger import Ledger
+from stator_core.engine.placement.tables import TableRules, even_ranges
 from stator_node.engine.tables.missing_keys import PATIENCE_SECONDS
 
 pytestmark = pytest.mark.long
@@ -143,6 +144,36 @@ def test_a_table_without_its_key_gets_its_partitions_before_it_is_deleted(tmp_pa
         await deletion
         await pool.until_kept()
 
+    follow(story, tmp_path, 3, features=("encryption",))
+
+
+@pytest.mark.parametrize("is_restarted", [False, True])
+def test_the_deletion_of_a_half_created_table_ends_though_the_key_returns(
+    tmp_path, monkeypatch, is_restarted
+):
+    async def story(pool):
+        await pool.ask("CreateTable", "Music", **DEFINITION | OWN | CHANGES["stream"])
+        await asyncio.sleep(3)
+        assert (await pool.ask("DescribeTable", "Music"))["Table"]["TableStatus"] == "CREATING"
+        assert pool.holders("Music")
+        key = key_file(pool).read_bytes()
+        key_file(pool).unlink()
+        await pool.cut_power()
+
+        await pool.ask("DeleteTable", "Music", retry_if="still in use")
+        key_file(pool).write_bytes(key)
+        await (pool.cut_power() if is_restarted else asyncio.sleep(0))
+
+        pool.allow_time()
+        while "Music" in (await pool.ask("ListTables"))["TableNames"]:
+            await pool.client.wait("the deletion does not end")
+
+    def create_one_half(rules, table, range_):
+        if range_.start == 0:
+            create(rules, table, even_ranges(2)[0])
+
+    create = TableRules._create
+    monkeypatch.setattr(TableRules, "_create", create_one_half)
     follow(story, tmp_path, 3, features=("encryption",))
 
 

@@ -104,9 +104,17 @@ def awaits_partitions(catalog: Catalog, view: ClusterView, table: Table) -> bool
     return is_new and _lacks_partitions(view, table) and not catalog.missing_keys.is_locked(table)
 
 
+def has_lasting_gap(view: ClusterView, table: Table) -> bool:
+    """Return whether every node answers, and yet none has some part of a table's hashes."""
+    return len(view.fresh()) == len(view.nodes) and _has_gap(view, table.identifier)
+
+
 def _lacks_partitions(view: ClusterView, table: Table) -> bool:
-    parts = (view.replicas_of(identifier) for identifier in identifiers_of(table))
-    return any(any(gaps_between(sorted(it.descriptor.range for it in some))) for some in parts)
+    return any(_has_gap(view, identifier) for identifier in identifiers_of(table))
+
+
+def _has_gap(view: ClusterView, identifier: int) -> bool:
+    return any(gaps_between(sorted(it.descriptor.range for it in view.replicas_of(identifier))))
 
 
 def check_whole(kept: Table, view: ClusterView) -> None:

@@ -19,7 +19,7 @@ from stator_core.model.tables.table import Index, Table
 from stator_node.engine.cluster_client.reports import identifiers_of
 from stator_node.engine.cluster_client.view import NEWS_SECONDS, ClusterView
 from stator_node.engine.quorum_recovery import coordinator
-from stator_node.engine.supervisor.deleted_tables import check_whole
+from stator_node.engine.supervisor.deleted_tables import check_whole, has_lasting_gap
 from stator_node.engine.supervisor.specification import lasting_identifiers
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
@@ -100,11 +100,13 @@ class ClusterTableWork:
         now, keys = asyncio.get_running_loop().time, self._catalog.missing_keys
         deadline, has_stream = now() + LEADERS_SECONDS_MAX, deleted.latest_stream_label is not None
 
-        def lacks_key() -> bool:  # One locked replica suffices beside a node that is lost for good.
-            return keys.is_locked(deleted) or keys.is_keyless(deleted)
+        def cannot_close() -> bool:
+            # One locked replica suffices beside a node that is lost for good.
+            lacks_key = keys.is_locked(deleted) or keys.is_keyless(deleted)
+            return lacks_key or has_lasting_gap(self._view, deleted)
 
         await self._tell_leaders(
-            deleted, lambda: now() > deadline and (not has_stream or lacks_key())
+            deleted, lambda: now() > deadline and (not has_stream or cannot_close())
         )
 
     def purge(self, table: Table) -> None:
