@@ -28,6 +28,13 @@ async def _unprotect(call, name):
         await call("UpdateTable", TableName=name, DeletionProtectionEnabled=False)
 
 
+def _may_stay_protected(run, name):
+    """A job that begins again leaves its table protected if it fails or begins once more."""
+    notes = [it for it in run.journal if f"recovery, {name} needs attention" in it]
+    has_failed = any(f"table {name} has failed" in it for it in run.journal)
+    return has_failed or sum("begins again" in it for it in notes) > 1
+
+
 async def _delete_all(run, region):
     """Return what was still there. Strong tables stay, because DeleteTable refuses them."""
     call, off = partial(run.client.call, region), {"PointInTimeRecoveryEnabled": False}
@@ -35,8 +42,7 @@ async def _delete_all(run, region):
     names, backups = (await call("ListTables"))["TableNames"], await _backups(run, region, "USER")
     for name in names:
         with contextlib.suppress(Refused):
-            # A job that begins again after a recovery, and fails, leaves its table protected.
-            if run.recoveries and any(f"table {name} has failed" in it for it in run.journal):
+            if run.recoveries and _may_stay_protected(run, name):
                 await _unprotect(call, name)
             await call(
                 "UpdateContinuousBackups", TableName=name, PointInTimeRecoverySpecification=off
