@@ -28,9 +28,9 @@ def test_only_the_source_sends_to_the_new_replica(agreement):
 
 @pytest.mark.parametrize(
     "rewound, later, duty",
-    [("west", 1, Duty.SENDS), ("west", -1, Duty.COPIES), ("north", 1, Duty.COPIES)],
+    [("west", 1, Duty.SENDS), ("west", -600, Duty.SENDS), ("north", 1, Duty.COPIES)],
 )
-def test_a_copy_ends_if_its_source_has_lost_items_since_the_invitation(
+def test_a_copy_ends_if_its_source_has_lost_items_whatever_the_clock_says(
     agreement, rewound, later, duty
 ):
     there = Agreement(rewound, agreement.facts)
@@ -39,6 +39,14 @@ def test_a_copy_ends_if_its_source_has_lost_items_since_the_invitation(
     rewinding.end_copies(there, NOW + 1)
 
     assert duty_of("west", there) is duty
+
+
+def test_a_loss_before_the_invitation_ends_no_copy(agreement):
+    agreement.put("rewound:west", 1, agreement.member("east").added / 1000 - 1)
+
+    rewinding.end_copies(agreement, NOW + 1)
+
+    assert duty_of("west", agreement) is Duty.COPIES
 
 
 def test_nobody_waits_for_a_source_that_is_gone(agreement):

@@ -382,16 +382,13 @@ async def test_a_supervisor_of_a_release_is_not_told_that_a_copy_is_a_leftover(w
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("knew_for_seconds", [0, 2])
 @in_regions
-async def test_a_source_that_goes_back_in_time_ends_with_the_items_of_its_copy(
-    wire, monkeypatch, knew_for_seconds, west, east
+async def test_a_source_that_goes_back_to_the_invitation_ends_with_the_items_of_its_copy(
+    wire, monkeypatch, west, east
 ):
     await large(west)
     wire.runs_max = 0
     await west.change("Create", "east")
-    if knew_for_seconds:
-        await asyncio.sleep(knew_for_seconds)
     older = west.copy()
     for name in NAMES:
         await west.put(name, v="new")
