@@ -70,8 +70,8 @@ def plan_replacement(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
             text = f"pod {pod.name} is to get another volume: {obstacle}"
             if pod.is_to_be_replaced and not pod.serves and observed.nodes is None:
                 text += (
-                    ". A new pool waits for this pod: if its volume cannot have the last copy of"
-                    f" anything, delete claim {claim.name} and then the pod"
+                    ". If the pool has never served, it waits for this pod: delete claim"
+                    f" {claim.name} and then the pod. Otherwise this volume may have the last copy"
                 )
             reasons.append(Waiting(Reason.REPLACEMENT_WAITS, text))
         elif evidence is None:
