@@ -152,7 +152,8 @@ def _follows_from_a_recovery(run, line):
         local = {each["IndexName"] for each in copy.described.get("LocalSecondaryIndexes", ())}
         if copy.table_id in given_up and local >= set(indexes):
             return True
-        unchecked = [each for each in run.recoveries if gone.deletion.began < each.ended]
+        earlier = (each for each in run.recoveries if each.began <= float(parts[1]))
+        unchecked = [each for each in earlier if gone.deletion.began < each.ended]
         if all(any(each.may_repair(name, index) for each in unchecked) for index in indexes):
             return True
     return all(any(each.may_repair(parts[2], index) for each in during) for index in indexes)
