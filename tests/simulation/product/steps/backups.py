@@ -189,6 +189,15 @@ def _overrides(scene):
     return {name: [] for name in names if scene.maybe(0.2)}
 
 
+def _has_lost_its_changes(source, target):
+    """Whether a restore has waited for changes that a quorum recovery then gave up."""
+    run, failure = source.region.run, f"restore of table {target} has failed"
+    is_rewound = any(
+        it.pool is source.region and source.table.name in it.since for it in run.recoveries
+    )
+    return is_rewound and any(failure in it and "without a gap" in it for it in run.journal)
+
+
 @operation(causes=JOB, weight=1.5)
 async def restore_to_a_time(scene):
     source, name = scene.copy(), scene.run.new_table_name()
@@ -207,7 +216,7 @@ async def restore_to_a_time(scene):
         it.pool is source.region and source.table.name in it.since and source.is_lost
         for it in scene.run.recoveries
     )
-    with must_end_well(source.region):
+    with must_end_well(source.region, lambda _: _has_lost_its_changes(source, name)):
         copy, found = await filled(scene, source.table, source.region, name)
     if not is_of_survivor:
         saw_state("a restore", source, found, *period)
