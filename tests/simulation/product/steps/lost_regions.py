@@ -149,6 +149,8 @@ async def _give_up(survivor, lost):
             said = await survivor.call(
                 "StatorUpdateReplication", done_if="", AcceptLoss=True, **body
             )
+            if "NotDeleted" in str(said):
+                return False  # Its fill has ended meanwhile, and a step has begun to delete it.
             is_named = "Incomplete" in str(said)  # Another step may delete the table at once.
             while not (is_named or "Incomplete" in str(shown := await replication_of(survivor))):
                 if shown["State"] in ("ACTIVE", "PLAIN") and "Trouble" not in shown:
