@@ -135,7 +135,9 @@ def upgrade(pool, process, *, is_last=False):
 def follow(pool, chapter, *, leader, follower):
     """The follower applies the other version's entries, loses its disk, and is sent snapshots."""
     pool.lead_from(leader)
+    earlier = open_shards(pool.server)
     story.use_tables(pool, chapter)
+    story.wait_until(lambda: not earlier & open_shards(pool.server), "all shards have rolled")
     story.reshape(pool, chapter)
     pool.settle(but=TABLE)
     by_the_leader = answers.everything(pool.server, tables_of(pool, chapter))
@@ -148,6 +150,18 @@ def follow(pool, chapter, *, leader, follower):
     assert_follower_has_it()
     pool.replace_disk(follower)
     assert_follower_has_it()
+
+
+def open_shards(server):
+    arns = [each["StreamArn"] for each in story.call(server, "ListStreams")["Streams"]]
+    return {
+        (arn, each["ShardId"])
+        for arn in arns
+        for each in story.call(server, "DescribeStream", StreamArn=arn)["StreamDescription"][
+            "Shards"
+        ]
+        if "EndingSequenceNumber" not in each["SequenceNumberRange"]
+    }
 
 
 def tables_of(pool, chapter):
