@@ -9,6 +9,8 @@ import contextlib
 from functools import partial
 from math import inf
 
+import orjson
+
 from simulation.machines.clocks import EPOCH_SECONDS
 from simulation.product import items
 from simulation.product.client import Refused
@@ -171,6 +173,7 @@ async def _recover(scene, recovery):
                 {"Name": it["TableName"], "MissingSince": at} for it in result["DoubtfulItems"]
             ]
             _accept(run, recovery, doubted)
+            _excuse_rollbacks(run, pool, result["DoubtfulItems"])
             await asyncio.sleep(UNSUPERVISED_SECONDS if absent else 0)
             break
         else:
@@ -204,6 +207,16 @@ def _accept(run, recovery, losses):
         run.free_names.clear()
         run.interrupt(OF_RECORDS)
     return is_any_lost
+
+
+def _excuse_rollbacks(run, pool, doubtful):
+    """A listed item's last transaction may be undone, though it is much older than the loss."""
+    listed = [(each["TableName"], orjson.loads(each["Key"] or "{}")) for each in doubtful]
+    for table in run.tables:
+        for key, writes in table.writes.items():
+            answered = [it for it in writes if it.region is pool and it.has_lock and it.ended < inf]
+            if answered and (table.name, table.schema.key(key)) in listed:
+                max(answered, key=lambda it: it.ended).ended = inf
 
 
 def _keys_with_a_leader(copy):
