@@ -153,13 +153,12 @@ def follow(pool, chapter, *, leader, follower):
 
 
 def open_shards(server):
-    arns = [each["StreamArn"] for each in story.call(server, "ListStreams")["Streams"]]
+    arns = [each["StreamArn"] for each in answers.call(server, "ListStreams")["Streams"]]
+    streams = [answers.call(server, "DescribeStream", StreamArn=each) for each in arns]
     return {
         (arn, each["ShardId"])
-        for arn in arns
-        for each in story.call(server, "DescribeStream", StreamArn=arn)["StreamDescription"][
-            "Shards"
-        ]
+        for arn, stream in zip(arns, streams, strict=True)
+        for each in stream["StreamDescription"]["Shards"]
         if "EndingSequenceNumber" not in each["SequenceNumberRange"]
     }
 

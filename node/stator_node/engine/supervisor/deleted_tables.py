@@ -106,7 +106,7 @@ def awaits_partitions(catalog: Catalog, view: ClusterView, table: Table) -> bool
 
 def has_lasting_gap(view: ClusterView, table: Table) -> bool:
     """Return whether every node answers, and yet none has some part of a table's hashes."""
-    return len(view.fresh()) == len(view.nodes) and _has_gap(view, table.identifier)
+    return view.hears_every_pod() and _has_gap(view, table.identifier)
 
 
 def _lacks_partitions(view: ClusterView, table: Table) -> bool:
