@@ -40,6 +40,22 @@ def test_a_restore_begins_again(follow):
     follow(story, 6)
 
 
+def test_a_table_with_only_a_partial_replica_gets_a_note(follow):
+    async def story(pool):
+        await pool.create()
+        await asyncio.sleep(3)
+        *lost, survivor = pool.holders("Music")
+        lose(pool, lost)
+        (replica,) = (it for it in survivor.replicas if it.state.descriptor.table_name == "Music")
+        survivor.node.loop.call_soon(survivor.engine.host.rebuild, replica)
+
+        assert await pool.recover() == {SYSTEM, "Music"}
+
+        assert "lacks partitions" in (await pool.notes())["Music"]
+
+    follow(story, 3)
+
+
 @pytest.mark.parametrize("accepts_empty", [True, also(False)])
 def test_the_plan_names_a_table_that_only_its_index_remembers(follow, accepts_empty):
     async def story(pool):

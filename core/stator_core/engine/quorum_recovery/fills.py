@@ -46,7 +46,7 @@ def restarted(
     """Return the table with its fills at their beginning, and note them.
 
     `lost_since` has the time of each `TableLoss` by its name. `covered` are the identifiers of the
-    tables and indexes that have a replica for every hash.
+    tables and indexes that have a whole replica for every hash.
     """
     name, has_partitions = table.name, table.identifier in covered
     if not rewind.concerns(name):

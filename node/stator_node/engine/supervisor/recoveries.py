@@ -13,6 +13,7 @@ records before the control role starts.
 from __future__ import annotations
 
 import logging
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import count
@@ -399,12 +400,12 @@ def _replicas(view: ClusterView) -> list[ReportedReplica]:
 
 
 def _covered(view: ClusterView) -> set[int]:
-    """Return the identifiers that have a replica for every hash."""
-    return {
-        identifier
-        for identifier in {each.descriptor.table_identifier for each in _replicas(view)}
-        if not any(gaps_between(sorted(it.descriptor.range for it in view.replicas_of(identifier))))
-    }
+    """Return the identifiers that have a whole replica for every hash."""
+    ranges = defaultdict(list)
+    for each in _replicas(view):
+        if not each.said.get("rebuilding"):
+            ranges[each.descriptor.table_identifier].append(each.descriptor.range)
+    return {key for key, held in ranges.items() if not any(gaps_between(sorted(held)))}
 
 
 def _last_epoch(entries: Sequence[Entry]) -> int:

@@ -175,7 +175,11 @@ async def _recover(scene, recovery):
             _accept(run, recovery, doubted)
             _excuse_rollbacks(run, pool, result["DoubtfulItems"])
             await asyncio.sleep(UNSUPERVISED_SECONDS if absent else 0)
-            break
+            # The survivor of the control store may have had a table's activation only in its log.
+            left = {it["Name"] for it in result["Partitions"] if it["Outcome"] == "NO_SURVIVOR"}
+            if left <= recovery.since.keys():
+                break
+            unsupervised.close()
         else:
             if not pool.is_lost:
                 await lost_regions.lose_pools(scene, pool)
