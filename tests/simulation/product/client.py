@@ -29,6 +29,8 @@ TEMPORARY = re.compile(
     "Throttling|ProvisionedThroughputExceeded|TransactionConflict|TransactionInProgress"
     "|ReplicatedWriteConflict|KMS key|Signature (expired|not yet)"
 )
+UNHEARD = "not been heard yet"
+UNHEARD_SECONDS = 15.0  # longer than a gateway takes to learn of a table
 NO_SUPERVISOR = re.compile("nobody answers|refuses:|not answer|cluster.json|cannot be reached")
 
 
@@ -106,7 +108,7 @@ class Client:
         One that matches `retry_if` is waited out.
         `check` is called after each attempt, and may raise Refused to end the call.
         """
-        may_be_done = False
+        may_be_done, heard_at = False, self._run.now
         while True:
             try:
                 return await self.once(region, operation, body)
@@ -119,6 +121,11 @@ class Client:
                     raise
             except Failed as error:
                 may_be_done |= isinstance(error, Unknown)
+                # With lost nodes in two zones, a table that is gone gets this 503 for good.
+                if UNHEARD not in str(error) or len({it.zone for it in region.dead}) < 2:
+                    heard_at = self._run.now
+                elif self._run.now > heard_at + UNHEARD_SECONDS:
+                    raise Refused(str(error)) from None
                 await self.wait(error)
             finally:
                 check()

@@ -8,6 +8,7 @@ procedure for a disaster, excuses nothing by itself: it names each of its faults
 import re
 from math import inf
 
+from simulation.product.client import UNHEARD
 from simulation.promise import PromiseBroken
 
 RETURN_SECONDS = 10.0  # after a fault, until its victims have started, reconnected and caught up
@@ -40,7 +41,6 @@ COSTING_A_COPY = (*LOSING_A_NODE, "damage_item")  # which may be missing for goo
 OF_ITEMS = re.compile(r"(Batch|Transact)?(Get|Put|Update|Delete|Write)Items?$|Query|Scan|.*Execute")
 READS = ("GetItem", "BatchGetItem", "Query", "Scan")
 NAMES_A_REGION = re.compile(r"Region \w+-\w+-\d|the other Regions have been asked|not all joined")
-UNHEARD = "not been heard yet"
 KEY_FAILS = "The KMS of the table's key fails"
 # The texts of a 503 that needs no fault, each with the page that documents it, and the seconds
 # for which the server must have tried.
