@@ -155,6 +155,7 @@ class Copy:
     streams: dict[str, Stream] = field(default_factory=dict)
     destination: Stream | None = None  # in Kinesis
     has_recovery: bool = False
+    recovery_switches: int = 0
     restorable_until: float = -inf  # the latest that was shown, in epoch seconds
     export: tuple[float, list] | None = None  # the time and the items of the last full export
     denial: Denial | None = None

@@ -25,6 +25,7 @@ RESTORING = "TableAlreadyExists|TableInUse|BackupInUse"  # answers to a restore 
 
 async def _set_recovery(copy, is_on):
     copy.has_recovery, copy.restorable_until, copy.export = False, -inf, None
+    copy.recovery_switches += 1
     wanted = {"PointInTimeRecoveryEnabled": is_on}
     await copy.call("UpdateContinuousBackups", PointInTimeRecoverySpecification=wanted)
     copy.has_recovery = is_on
@@ -269,11 +270,12 @@ async def export_table(scene):
     copy = scene.copy()
     with must_succeed("an export", copy):
         async with with_recovery(scene, copy):
-            at = await _restorable_time(scene, copy)
+            at, switches = await _restorable_time(scene, copy), copy.recovery_switches
             arn = await _begin_export(scene, copy, ExportTime=at)
     found = [each["Item"] for each in await _rows(scene, copy.region, arn)]
     saw_state("an export", copy, found, at - EPOCH_SECONDS, at - EPOCH_SECONDS)
-    if (window := await window_of(copy)) and window[0] <= at:  # Recovery has stayed on.
+    # A new window that began in the same second shows the same earliest time.
+    if (window := await window_of(copy)) and window[0] <= at and switches == copy.recovery_switches:
         copy.export = at, found
 
 
