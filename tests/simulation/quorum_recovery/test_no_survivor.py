@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from simulation.product.client import Refused
+from simulation.product.client import UNHEARD, NotDone, Refused
 from simulation.quorum_recovery import test_reconciliation
 from simulation.quorum_recovery.recovery_world import STREAM
 from simulation.quorum_recovery.test_deletions_and_fills import (
@@ -38,6 +38,23 @@ def test_a_restore_begins_again(follow):
         assert await pool.keys("Copy") == KEYS
 
     follow(story, 6)
+
+
+def test_two_new_volumes_deny_no_table_while_the_survivor_is_down(follow):
+    async def story(pool):
+        await pool.create()
+        *lost, survivor = pool.holders("Music")
+        with pool.region.processes("supervisor")[0].down():
+            lose(pool, lost)
+        await asyncio.sleep(6)
+
+        with survivor.down():
+            pool.region.gateways[0].crash()
+            await asyncio.sleep(10)
+            with pytest.raises(NotDone, match=UNHEARD):
+                await pool.client.once(pool.region, "Scan", {"TableName": "Music"})
+
+    follow(story, 3)
 
 
 def test_a_table_with_only_a_partial_replica_gets_a_note(follow):

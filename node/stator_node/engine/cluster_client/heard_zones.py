@@ -34,7 +34,12 @@ def have_reported(
 def know_every_table(nodes: Mapping[str, NodeView], heard: Set[str], gone: Set[str]) -> bool:
     """Return whether no table can exist without a replica on one of the `heard` pods."""
     silent = {nodes[node_id].zone for node_id in nodes.keys() - heard - gone}
-    answering = (node for node in nodes.values() if node.node_id in heard)
+    answering = [node for node in nodes.values() if node.node_id in heard]
+    # A new gateway never meets a pod that is down. One list alone may be out of date.
+    lists = [node.members for node in answering if node.members]
+    for node_id in lists[0].keys() - nodes.keys() - gone if lists else ():
+        if all(node_id in each for each in lists):
+            silent.add(lists[0][node_id]["zone"])
     return _are_enough(_of_whole_zones(answering, silent), silent)
 
 

@@ -82,6 +82,7 @@ class ClusterView(PartitionView):
         self.old_reads = 0  # eventual reads that a replica served though it may be out of date
         self.on_log_round: Callable[[NodeView], None] | None = None  # called after a new one
         self._unlisted: set[str] = set()  # silent nodes that the latest list of members lacks
+        self._left: set[str] = set()  # nodes that are gone, though a list of members may name them
         links.hello.excluded.listen(self.leave)
 
     def join(self, node_id: str, zone: str, address: Address) -> None:
@@ -116,6 +117,7 @@ class ClusterView(PartitionView):
         """Forget a pod that is gone for good."""
         node = self.nodes.pop(node_id, None)
         if node is not None:
+            self._left.add(node_id)
             for partition_id in tuple(node.replicas):
                 self._drop(node, partition_id)
             self._combined_at.pop(node_id, None)
@@ -161,7 +163,8 @@ class ClusterView(PartitionView):
         return self.know_every_table({it.node_id for it in self.fresh() if not it.has_missed_poll})
 
     def know_every_table(self, heard: set[str]) -> bool:
-        return heard_zones.know_every_table(self.nodes, heard, self._unlisted)
+        left = self._left.union(self.links.hello.excluded) - self.nodes.keys()
+        return heard_zones.know_every_table(self.nodes, heard, self._unlisted | left)
 
     def all_tables(self) -> dict[str, Table]:
         """Return the tables by name. Raises ServiceUnavailable while some may be missing."""

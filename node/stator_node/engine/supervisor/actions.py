@@ -7,7 +7,7 @@ longer fits its own log. Methods that return a bool return whether the request w
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import astuple
 from typing import Any
 
@@ -184,12 +184,17 @@ class ClusterActions:
                 if await self.ask(node.node_id, 0, OperationCode.JOIN, orjson.dumps(members)):
                     self._joined[node.node_id] = wanted
 
-    async def tell_addresses(self) -> None:
-        """Send the nodes that answer each other's addresses. This needs no epoch."""
-        fresh = [node.node_id for node in self._view.fresh()]
-        body = orjson.dumps(self._view.members(without=self._view.nodes.keys() - fresh))
-        code = OperationCode.TELL_ADDRESSES
-        await asyncio.gather(*(self.ask(node_id, 0, code, body) for node_id in fresh))
+    async def tell_addresses(self, first_holders: Collection[str] = ()) -> None:
+        """Send the addresses that answer to the nodes that have replicas. This needs no epoch.
+
+        A new volume gets none, or gateways would trust its report that there are no tables.
+        """
+        view, code = self._view, OperationCode.TELL_ADDRESSES
+        fresh = [node.node_id for node in view.fresh()]
+        body = orjson.dumps(view.members(without=view.nodes.keys() - fresh))
+        held = (each for node in view.fresh() for each in node.replicas.values())
+        holders = set(first_holders).union(*(each.descriptor.node_ids for each in held))
+        await asyncio.gather(*(self.ask(it, 0, code, body) for it in fresh if it in holders))
 
     async def destroy(self, node_id: str, evidence: DeleteStray | ReplicaEmpty) -> bool:
         """Have a node destroy its replica of the partition, unless that has a greater id."""

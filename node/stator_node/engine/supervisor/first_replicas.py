@@ -58,7 +58,7 @@ async def create(
     if not creation.is_quorum(len(await _ask(view, [*promised], ballot, proposal)), nodes):
         return None
     actions = ClusterActions(view)
-    await actions.tell_addresses()
+    await actions.tell_addresses(proposal.node_ids)
     state = partition_state.to_json(records.first_state(proposal.node_ids))
     code = OperationCode.CREATE_PARTITION
     await asyncio.gather(

@@ -45,6 +45,15 @@ def test_a_pod_with_a_new_volume_is_no_second_zone():
     assert not know_every_table(nodes, {"a3", "c1"}, set())
 
 
+def test_listed_pods_that_were_never_met_are_silent():
+    met = {"a2", "b2", "c1"}
+    nodes = pods(met, MEMBERS)
+
+    assert not know_every_table(nodes, met, set())
+    assert know_every_table(nodes, met, {"a1"})
+    assert know_every_table(nodes | pods(["c1"], {it: MEMBERS[it] for it in met}), met, set())
+
+
 def test_the_only_zone_that_was_met_is_enough_only_if_it_lists_no_other():
     assert not know_every_table(pods(["c1"], MEMBERS), {"c1"}, set())
     assert know_every_table(pods(["c1"], {"c1": MEMBERS["c1"]}), {"c1"}, set())

@@ -24,7 +24,10 @@ class StaleView:
     def __init__(self):
         self.acceptors = dict.fromkeys(("n1", "n2", "n3"), Acceptor())
         report = {SUPERVISORS: {"acceptor": Acceptor().to_json()}}
-        self.nodes = {n: SimpleNamespace(node_id=n, zone=n, report=report) for n in self.acceptors}
+        self.nodes = {
+            n: SimpleNamespace(node_id=n, zone=n, report=report, replicas={})
+            for n in self.acceptors
+        }
         self.links, self.fresh = self, self.nodes.values
 
     def members(self, without):
