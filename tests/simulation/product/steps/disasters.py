@@ -289,7 +289,7 @@ class Disasters:
             elif (
                 region in old
                 and old[region].table_id
-                and not self._may_part(table, (first, region), found)
+                and not self._may_part(table, (first, region), found, names)
             ):
                 raise PromiseBroken(f"Regions are apart after a disaster: {found}")
         for each in members:
@@ -309,7 +309,7 @@ class Disasters:
         """Whether one Region has lost disks, and none was given up while it lived."""
         return len(self._regions) == 1 and not self.unreachable
 
-    def _may_part(self, table, regions, found):
+    def _may_part(self, table, regions, found, members):
         """Two Regions that were told to give each other up have nothing to report.
 
         Nor has a table that was given up, once a person has added a replica to it.
@@ -318,7 +318,10 @@ class Disasters:
             return re.search(WHY_APART, str(found[regions[-1]]))
         return (
             re.search(f"{WHY_APART}|{AFTER_GIVING_UP}", str([found[each] for each in regions]))
-            or all(each in self.unreachable for each in regions)
+            or (
+                regions[-1] in self.unreachable
+                and any(it.name in members for it in self.unreachable)
+            )
             or any(_is_made_from_given_up(it, found) for it in table.copies if it.region in found)
         )
 
