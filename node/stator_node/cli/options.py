@@ -289,7 +289,7 @@ def add_seeds(parser: argparse.ArgumentParser, *, required: bool) -> None:
         required=required,
         default=(),
         metavar="HOST:PORT,...",
-        help="where to find storage pods; every address of each host is tried",
+        help="where to find all storage pods; every address of each host is tried",
     )
 
 

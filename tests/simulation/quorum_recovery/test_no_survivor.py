@@ -57,14 +57,41 @@ def test_two_new_volumes_deny_no_table_while_the_survivor_is_down(follow):
     follow(story, 3)
 
 
+def interrupt_a_snapshot(node, name):
+    replica = next(it for it in node.replicas if it.state.descriptor.table_name == name)
+    node.node.loop.call_soon(node.engine.host.rebuild, replica)
+
+
+def test_an_emptied_index_is_not_read_while_its_table_lacks_a_partition(follow):
+    async def story(pool):
+        warm = {"ReadUnitsPerSecond": 12_000, "WriteUnitsPerSecond": 20_000}
+        await pool.create(**INDEXED, WarmThroughput=warm)
+        await asyncio.sleep(3)
+        *lost, survivor = pool.holders("Music")
+        lose(pool, lost)
+        for name in ("Music", "Music/by-g"):
+            interrupt_a_snapshot(survivor, name)
+
+        await pool.recover()
+
+        assert "the backfill of by-g begins again" in (await pool.notes())["Music"]
+        with pytest.raises(Refused, match=r"backfilling|does not have the specified index"):
+            await pool.keys(IndexName="by-g")
+        plan = await pool.ask("StatorDescribeQuorumLoss", AcceptEmpty=True)
+        await pool.ask("StatorRecoverQuorum", PlanId=plan["PlanId"], AcceptEmpty=True)
+        await pool.active("Music")
+        assert await pool.keys(IndexName="by-g") == await pool.keys() != []
+
+    follow(story, 3)
+
+
 def test_a_table_with_only_a_partial_replica_gets_a_note(follow):
     async def story(pool):
         await pool.create()
         await asyncio.sleep(3)
         *lost, survivor = pool.holders("Music")
         lose(pool, lost)
-        (replica,) = (it for it in survivor.replicas if it.state.descriptor.table_name == "Music")
-        survivor.node.loop.call_soon(survivor.engine.host.rebuild, replica)
+        interrupt_a_snapshot(survivor, "Music")
 
         assert await pool.recover() == {SYSTEM, "Music"}
 

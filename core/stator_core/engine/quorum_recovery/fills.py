@@ -42,11 +42,14 @@ def restarted(
     lost_since: dict[str, float],
     covered: Container[int],
     identifiers: Iterator[int],
+    *,
+    has_survivor: bool,
 ) -> Table:
     """Return the table with its fills at their beginning, and note them.
 
     `lost_since` has the time of each `TableLoss` by its name. `covered` are the identifiers of the
-    tables and indexes that have a whole replica for every hash.
+    tables and indexes that have a whole replica for every hash. `has_survivor` says that the table
+    has one for some.
     """
     name, has_partitions = table.name, table.identifier in covered
     if not rewind.concerns(name):
@@ -67,7 +70,8 @@ def restarted(
         since = lost_since.get(f"{name}/{index.name}") if index.identifier in covered else 0
         if index.status == "CREATING":
             return since is not None or name in rewind.lost_writes
-        return index.status != "DELETING" and since == 0 and has_partitions
+        # Without a survivor an empty index is right, and a backfill would prevent a deletion.
+        return index.status != "DELETING" and since == 0 and has_survivor
 
     if not (incomplete := [each.name for each in table.global_indexes if is_incomplete(each)]):
         return table

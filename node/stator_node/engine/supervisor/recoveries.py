@@ -19,7 +19,7 @@ from contextlib import suppress
 from itertools import count
 from typing import Any, Final, NamedTuple
 
-from stator_core.engine.partitions.descriptor import gaps_between
+from stator_core.engine.partitions.descriptor import HashRange, gaps_between
 from stator_core.engine.quorum_recovery import answers, fills
 from stator_core.engine.quorum_recovery.catalog import (
     Corrections,
@@ -204,7 +204,8 @@ def take_over(
             _end_vanished(found, gone)
     found.notes.merge(_content(store).get("notes", {}))
     events = [*dict.fromkeys(_unlogged(store) + found.events)]
-    covered = _covered(view)
+    held = _held_ranges(view)
+    covered = {key for key, ranges in held.items() if not any(gaps_between(sorted(ranges)))}
     new[-1] = new[-1].extended(losses=fills.without_survivor(found.tables.values(), covered))
     lost = earliest_times(loss for each in new for loss in each.by_identifier)
     new[-1] = new[-1].extended(losses=_under_present_names(found.tables.values(), lost))
@@ -213,7 +214,8 @@ def take_over(
     since = {each.name: each.since for each in losses}
     identifiers = count(first_free)
     tables = [
-        fills.restarted(it, rewind, since, covered, identifiers) for it in found.tables.values()
+        fills.restarted(it, rewind, since, covered, identifiers, has_survivor=it.identifier in held)
+        for it in found.tables.values()
     ]
     tables, deleted = (
         [fills.restarted_kept(it, rewind.notes, lost, covered, identifiers) for it in some]
@@ -399,13 +401,13 @@ def _replicas(view: ClusterView) -> list[ReportedReplica]:
     return [each for node in view.nodes.values() for each in node.replicas.values()]
 
 
-def _covered(view: ClusterView) -> set[int]:
-    """Return the identifiers that have a whole replica for every hash."""
+def _held_ranges(view: ClusterView) -> dict[int, list[HashRange]]:
+    """Return the ranges of the whole replicas, by the identifier of their table or index."""
     ranges = defaultdict(list)
     for each in _replicas(view):
         if not each.said.get("rebuilding"):
             ranges[each.descriptor.table_identifier].append(each.descriptor.range)
-    return {key for key, held in ranges.items() if not any(gaps_between(sorted(held)))}
+    return ranges
 
 
 def _last_epoch(entries: Sequence[Entry]) -> int:

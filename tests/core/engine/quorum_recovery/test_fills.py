@@ -19,7 +19,7 @@ TABLE, ITS_INDEX = ACTIVE.name, f"{ACTIVE.name}/{INDEX.name}"
 
 def after(table, lost, covered=(3, 4), **more):
     rewind = Rewind(includes_records=True, lost_writes=frozenset(lost), **more)
-    return restarted(table, rewind, lost, covered, count(50))
+    return restarted(table, rewind, lost, covered, count(50), has_survivor=3 in covered)
 
 
 @pytest.mark.parametrize(
@@ -48,7 +48,7 @@ def test_a_restored_table_keeps_its_items_and_is_protected_if_it_may_have_served
 
     assert (again.identifier, again.indexes[0].identifier, again.defers_indexes) == (3, 50, True)
     assert again.deletion_protection == bool(unconfirmed)
-    assert restarted(table, Rewind(), {}, (), count(50)) is table
+    assert restarted(table, Rewind(), {}, (), count(50), has_survivor=False) is table
 
 
 @pytest.mark.parametrize(
