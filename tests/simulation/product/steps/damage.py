@@ -43,6 +43,7 @@ def excuse_unreadable(run, recovery):
     held = [it.state.table for each in nodes for it in each.replicas if it.state]
     shared = {each.table for each in run.copies(lambda it: it.region is not pool)}
     copies = [it for table in run.tables if table not in shared for it in table.copies]
+    copies += [each for each in recovery.copies if each.table not in shared]
     for key, wrong in run.damage:
         if _has_valid_checksum(key, wrong) or set(_values(nodes, key)) - {None} != {wrong}:
             continue
