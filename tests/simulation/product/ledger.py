@@ -178,6 +178,12 @@ class Copy:
         client = self.region.run.client
         return client.call(self.region, operation, check=check, TableName=self.table.name, **body)
 
+    def part_from_source(self):
+        """Its fill has ended early, so it may lack the source's items and later settings."""
+        if self.source:
+            self.table.doubt_switches_of(self.source)
+        self.source = None
+
     def scan(self, **body):
         return self.region.run.client.items(self.region, "Scan", TableName=self.table.name, **body)
 

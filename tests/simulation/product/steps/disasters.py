@@ -99,7 +99,7 @@ class Disasters:
         trouble = shown.get("Trouble", {})
         if self._regions and copy.source and trouble.get("Reason") == "Incomplete":
             if copy.source.name in trouble["Message"]:
-                copy.source = None
+                copy.part_from_source()
 
     def note_loss(self, copy):
         if len(copy.table.copies) > 1 and not copy.table.is_strong:
@@ -176,7 +176,7 @@ class Disasters:
         for copy in [it for table in self._run.tables for it in table.copies]:
             if copy.table.name == name and not copy.serves:
                 self._shared[copy.table].append(copy.region)
-                copy.source = None
+                copy.part_from_source()
                 sound = [each.region for each in copy.table.copies if each.serves]
                 for write in (each for writes in copy.table.writes.values() for each in writes):
                     write.may_be_lost |= write.region not in sound
@@ -295,7 +295,7 @@ class Disasters:
         for each in members:
             each.is_leaving = False
             if "Incomplete" in str(found[each.region][1]):
-                each.source = None
+                each.part_from_source()
         dropped = [each for each in table.copies if each not in members]
         if dropped or self._shared[table]:
             self._excuse_losses(table, members)
