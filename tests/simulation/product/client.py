@@ -122,7 +122,8 @@ class Client:
             except Failed as error:
                 may_be_done |= isinstance(error, Unknown)
                 # With lost nodes in two zones, a table that is gone gets this 503 for good.
-                if UNHEARD not in str(error) or len({it.zone for it in region.dead}) < 2:
+                serves = self._run.copies(lambda it: it.table.name == body.get("TableName"))
+                if serves or UNHEARD not in str(error) or len({it.zone for it in region.dead}) < 2:
                     heard_at = self._run.now
                 elif self._run.now > heard_at + UNHEARD_SECONDS:
                     raise Refused(str(error)) from None
