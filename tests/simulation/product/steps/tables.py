@@ -99,7 +99,8 @@ async def open_to_clients(copy, *, stays=False):
     try:
         await note_stream(copy)
     finally:
-        copy.is_leaving &= not stays
+        if not asyncio.current_task().cancelling():  # Or it would pass for being deleted.
+            copy.is_leaving &= not stays
     run, table = copy.region.run, copy.table
     if table not in run.tables:
         run.tables.append(table)
