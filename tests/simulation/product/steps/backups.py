@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import gzip
 import re
+from functools import partial
 from math import inf
 
 import orjson
@@ -27,7 +28,14 @@ async def _set_recovery(copy, is_on):
     copy.has_recovery, copy.restorable_until, copy.export = False, -inf, None
     copy.recovery_switches += 1
     wanted = {"PointInTimeRecoveryEnabled": is_on}
-    await copy.call("UpdateContinuousBackups", PointInTimeRecoverySpecification=wanted)
+    send = partial(copy.call, "UpdateContinuousBackups", PointInTimeRecoverySpecification=wanted)
+    try:
+        await send()
+    except Refused as error:
+        if not ("TableNotFound" in str(error) and copy.serves and copy.region.run.faults):
+            raise
+        await tables.until_active(copy)  # Pods may have shown it as ACTIVE without a supervisor.
+        await send()
     copy.has_recovery = is_on
 
 
