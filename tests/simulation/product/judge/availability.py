@@ -17,6 +17,7 @@ STRONG_ELECTION_SECONDS = 3.0
 RECONNECT_SECONDS = 2.0  # until a broken or refused connection is made again
 WITNESS_SECONDS = 5.0  # instead, where a remaining replica may be receiving a snapshot
 UNDONE_MERGE_SECONDS = 3.0
+SLOW_DISK_SECONDS = 5.0  # until its node hands over its leads
 SUPERVISOR_SECONDS = 4.0  # more, until another supervisor leads
 # For how long a fault within one zone may disturb requests.
 OF_ONE_ZONE = {
@@ -124,6 +125,9 @@ def _explains(name, fault, request, victims, needs_regions):
             is_doubtful = "may or may not" in text and request.operation not in READS
             fits = status in (None, 200) or is_doubtful or needs_regions
             seconds_after = RECONNECT_SECONDS
+        case "slow_disk":
+            is_early = request.late_at < fault.began + SLOW_DISK_SECONDS
+            fits = victims and is_early and status == 200 and request.operation not in READS
         case "damaged leader":
             fits, seconds_after = victims and status == 500 and "may or may not" in text, 0.0
         case "unsupervised merge":
