@@ -109,12 +109,16 @@ class RemoteTables:
         loop = asyncio.get_running_loop()
         while True:
             answer = await self._asked(name, body, caller)
+            is_late = loop.time() >= deadline + 2 * self._links.grace_seconds
             if answer.status in AWAY_STATUSES and name in READS:
                 with suppress(ResourceNotFoundException):  # Maybe no pod has reported it yet.
-                    return await self._read_from_reports(name, body, caller)
+                    reported = await self._read_from_reports(name, body, caller)
+                    # The pods say ACTIVE first, so the supervisor might contradict them.
+                    if is_late or not self._describes_new_table(name, body):
+                        return reported
             elif answer.status is not Status.UNAVAILABLE:
                 break
-            if loop.time() >= deadline + 2 * self._links.grace_seconds:
+            if is_late:
                 raise ServiceUnavailable(IAM_AWAY if name.startswith(f"{IAM}:") else AWAY)
             await asyncio.sleep(AGAIN_SECONDS)
         if answer.status is Status.REFUSED:
@@ -133,11 +137,12 @@ class RemoteTables:
             return answer
         await self._look()  # A gateway gets the counts of items only when it asks for them.
         answer = self._reads[name](body, caller)
-        if self._reading.age_seconds(body) < NEW_TABLE_SECONDS:
-            # The pods say ACTIVE first. The other gateways need a poll to learn of it, and the
-            # supervisor records it after that.
-            await asyncio.sleep(NEWS_SECONDS + POLL_SECONDS)
+        if self._describes_new_table(name, body):
+            await asyncio.sleep(NEWS_SECONDS + POLL_SECONDS)  # until the other gateways know it
         return answer
+
+    def _describes_new_table(self, name: str, body: dict[str, Any]) -> bool:
+        return name == "DescribeTable" and self._reading.age_seconds(body) < NEW_TABLE_SECONDS
 
     async def ask(self, code: OperationCode, asked: bytes, seconds: float) -> Answer:
         """Send one request to the current supervisor. The answer is UNAVAILABLE without one."""

@@ -239,6 +239,21 @@ def test_a_new_table_is_active_only_when_all_gateways_have_polled(age, waits):
     assert (virtual_time.run(main()) > POLL_SECONDS) == waits
 
 
+def test_a_supervisor_that_is_found_in_time_describes_a_new_table():
+    away = [Answer(Status.UNAVAILABLE, b"")] * 3
+    links = AnsweringLinks(*away, Answer(Status.RESULT, b"CREATING"))
+    table = active(create_body(TableName="Music"))
+
+    async def main():
+        clock = ManualClock(table.created)
+        reading = TableReading(lambda: {"Music": table}, lambda _: NOTHING_COUNTED, clock, "")
+        remote = RemoteTables(links, lambda: asyncio.sleep(0), reading)
+        remote.joined(SUPERVISOR, ADDRESS)
+        return await remote.answer("DescribeTable", {"TableName": "Music"}, CALLER)
+
+    assert virtual_time.run(main()) == b"CREATING"
+
+
 def test_without_a_supervisor_the_counts_are_fetched_for_each_description():
     tables, counts = {"Music": active(create_body(TableName="Music"))}, [NOTHING_COUNTED]
 
