@@ -28,6 +28,7 @@ from simulation.product.workload import insist
 from simulation.promise import PromiseBroken
 
 EXPORT_SECONDS_MIN = 15 * 60
+SPLIT_SECONDS = 1.0  # until every replica has applied one
 STEP_SECONDS = 8  # after a step of the clocks, in which earlier times may be refused
 
 
@@ -118,12 +119,15 @@ async def _each_key_takes_a_write(copy):
 
 def _only_damage_is_repaired(run):
     """A repair would hide a fault from the other clauses, and one difference needs only one."""
-    found, damaged, is_spreading = [], 0, False
+    found, damaged, is_spreading, cut_at = [], 0, False, -inf
     for line in run.journal:
         if line.endswith("has damaged items"):
-            damaged, is_spreading = damaged + 1, True
-        elif is_spreading and ("gets a replica" in line or "is cut at" in line):
-            damaged += 1  # A snapshot may copy the damage, and a split divide it.
+            is_amid_split = float(line.split()[0]) < cut_at + SPLIT_SECONDS
+            damaged, is_spreading = damaged + 1 + is_amid_split, True
+        elif re.search(r"partition \d+ is cut ", line):  # A split may divide the damage.
+            damaged, cut_at = damaged + is_spreading, float(line.split()[0])
+        elif is_spreading and "gets a replica" in line:
+            damaged += 1  # A snapshot may copy it.
         elif line.endswith("differs from its other replicas"):
             found.append(line)
             is_spreading = False
