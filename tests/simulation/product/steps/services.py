@@ -133,6 +133,8 @@ async def raise_alarm(scene):
 async def use_session(scene):
     """Every gateway takes a role's sessions, keeps their policies, and then learns of a Deny."""
     copy, role = scene.copy(), {"RoleName": f"role{next(scene.run.numbers)}"}
+    if copy.region.generation and {"lose_region", "lose_two_copies"} & set(scene.run.under_way):
+        raise Refused("the pool's restore ends the sessions that were begun before it")
     call, account = partial(scene.client.call, copy.region), copy.arn.split(":")[4]
     trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": account}}
     made = await call("iam:CreateRole", **role, AssumeRolePolicyDocument=json.dumps(trust))
