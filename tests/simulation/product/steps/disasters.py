@@ -60,6 +60,7 @@ class Disasters:
         self._shared = defaultdict(list)  # by table: the Regions in which a replica was hit
         self._since = {}  # by pool and table name: from when on writes may be missing
         self.unreachable = []  # the Regions that are given up although they live
+        self._given_up = set()  # a table's name, the Region that was asked, and the other one
 
     @contextlib.asynccontextmanager
     async def hitting(self, scene, *regions):
@@ -162,6 +163,8 @@ class Disasters:
     async def _steer(self, region, shown, action, other):
         body = {"TableName": shown["TableName"], "RegionName": other, "Action": action}
         self._run.note(f"{region} is asked {body}")
+        if action == "GIVE_UP":
+            self._given_up.add((shown["TableName"], region.name, other))
         send = partial(self._run.client.call, region, "StatorUpdateReplication", **body)
         try:
             await send()
@@ -316,8 +319,10 @@ class Disasters:
         """
         if self._has_hit_one_for_good():
             return re.search(WHY_APART, str(found[regions[-1]]))
+        name, parted = table.name, regions[-1].name
         return (
-            re.search(f"{WHY_APART}|{AFTER_GIVING_UP}", str([found[each] for each in regions]))
+            any({(name, parted, it), (name, it, parted)} <= self._given_up for it in members)
+            or re.search(f"{WHY_APART}|{AFTER_GIVING_UP}", str([found[each] for each in regions]))
             or (
                 regions[-1] in self.unreachable
                 and any(it.name in members for it in self.unreachable)
