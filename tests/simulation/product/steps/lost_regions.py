@@ -397,7 +397,8 @@ async def _merge(scene, returned, values):
     for each in table.copies:
         each.source = None
     for key, write in held.items():
-        write.may_be_lost = False
+        # An item that expires in a plain table leaves no tombstone.
+        write.may_be_lost = write.expires_at is not None and write.expires_at < scene.run.now
         if all(each.value and each.expires_at is None for each in table.writes[key]):
             table.writes[key].remove(again[key])  # Without a deletion, later writes must win.
 
