@@ -144,6 +144,7 @@ async def _give_up(survivor, lost):
     except Refused as error:
         if "NotFound" in str(error) and survivor in table.copies and not survivor.serves:
             table.copies.remove(survivor)  # Its Region has never heard of it.
+            survivor.is_lost = True  # So the step that asks for it does not ask again.
         elif "--accept-loss" in str(error):
             earlier = [each for writes in table.writes.values() for each in writes]
             said = await survivor.call(
