@@ -67,11 +67,17 @@ async def until_settled(
 def _may_return_for_a_lock(view: ClusterView, catalog: Catalog, table: Table) -> bool:
     """Return whether a silent partition may return with a decision that a lock needs.
 
-    A kept table keeps its decisions. Another's are given up only if its nodes say that its key or a
-    majority of its copies is gone. Nodes that answer may just have hanging disks or cut links.
+    A kept table keeps its decisions.
     """
-    if table.is_kept or not _may_be_awaited(view, catalog, table):
-        return False
+    is_needed = not table.is_kept and _may_be_awaited(view, catalog, table)
+    return is_needed and _may_return(view, catalog, table)
+
+
+def _may_return(view: ClusterView, catalog: Catalog, table: Table) -> bool:
+    """Return whether it may serve again: unless its nodes say that its key or a majority is gone.
+
+    Nodes that answer may just have hanging disks or cut links.
+    """
     if len(view.fresh()) < len(view.nodes):
         return True
     whole = [it for it in view.replicas_of(table.identifier) if not it.said.get("rebuilding")]
@@ -131,6 +137,17 @@ async def is_settled(partition_calls: PartitionCalls, identifier: int) -> bool |
     return True if is_whole else None
 
 
+def _may_still_commit(view: ClusterView, catalog: Catalog, table: Table) -> bool:
+    """Return whether a partition may return that has not heard of the deletion.
+
+    Gateways still serve it, and it would commit a new transaction whose locks were released.
+    """
+    replicas = view.replicas_of(table.identifier)
+    told = {each.descriptor.partition_id for each in replicas if not each.table.is_served}
+    is_untold = any(each.descriptor.partition_id not in told for each in replicas)
+    return is_untold and _may_return(view, catalog, table)
+
+
 def announce_gone(view: ClusterView, catalog: Catalog, leaving: Container[int]) -> None:
     """Tell each node which of the tables that it cannot reach are deleted, or `leaving`."""
     for node in view.fresh():
@@ -139,6 +156,11 @@ def announce_gone(view: ClusterView, catalog: Catalog, leaving: Container[int]) 
             # This supervisor may have been replaced, unknown to it and to the node. An identifier
             # that it never stored is then that of a living table, which its successor has created.
             given = [each for each in missed if each < catalog.next_identifier]
-            if gone := [each for each in given if each not in living or each in leaving]:
+            ending = {
+                each.identifier
+                for each in catalog.tables.values()
+                if each.identifier in leaving and not _may_still_commit(view, catalog, each)
+            }
+            if gone := [each for each in given if each not in living or each in ending]:
                 code, body = OperationCode.TABLES_GONE, orjson.dumps(gone)
                 view.links.request(node.node_id, 0, code, 0, body, ANSWER_SECONDS)
