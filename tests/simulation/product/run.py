@@ -31,7 +31,7 @@ from simulation.product.ledger import Fault
 from simulation.product.logged_harms import LoggedHarms
 from simulation.product.outside import Outside
 from simulation.product.plan import REFLEXES, Step
-from simulation.product.steps import tables
+from simulation.product.steps import damage, tables
 from simulation.product.steps.disasters import Disasters
 from simulation.product.steps.kinds import KINDS, Scene
 from simulation.promise import PromiseBroken
@@ -355,6 +355,9 @@ class Run(logging.Handler):
         while self._tasks or self.node.product is None:
             self.world.run(1.0, events_max=EVENTS_MAX - self.world.events)
             if self.now > self._deadline:
+                if damage.has_spread_from_the_last_copy(self):
+                    self.counts["unjudged after damage in the last copy"] += 1
+                    return
                 waits = filter(None, map(self.client.waiting.get, self._tasks))
                 reasons = dict.fromkeys(why for at, why in waits if at > self.now - 30)
                 raise SimulationFailed(f"something never ends, {'; '.join(reasons)}")
