@@ -364,6 +364,9 @@ class Request:
             wanted = self._table.schema.key(self._some_key())["pk"]
             body = {"IndexName": index["IndexName"], "Select": "ALL_ATTRIBUTES"}
             found, is_whole = await self._query("pk", wanted, ["rank"], ConsistentRead=True, **body)
+            # A long page that fetches from the table may lack an item that moves meanwhile.
+            is_long = len(found) >= self._run.plan.limits.get("step_entries", inf)
+            is_whole &= not is_long or index["Projection"]["ProjectionType"] == "ALL"
             saw_entries(self._copy, index, found, self._began, wanted, is_one_moment=is_whole)
             for each in found:
                 self._saw("a local index", each["name"]["S"], each)
