@@ -32,7 +32,7 @@ def _may_stay_protected(run, name):
     """A job leaves its table protected if it is lost, fails, or begins again twice."""
     notes = [it for it in run.journal if f"recovery, {name} needs attention" in it]
     has_failed = any(f"table {name} has failed" in it for it in run.journal)
-    is_lost = any("control store lacked it" in it and "all its items" in it for it in notes)
+    is_lost = any("all its items" in it and "begins again" not in it for it in notes)
     return is_lost or has_failed or sum("begins again" in it for it in notes) > 1
 
 
