@@ -84,7 +84,7 @@ class ClusterTableWork:
         if not (leadership := self._supervisor.leadership).is_committed():
             await leadership.confirm()
         await asyncio.sleep(LOOK_SECONDS)
-        await self._supervisor.let_go(table)
+        await self._supervisor.let_go(table, partial(self._must_close_stream, table))
         lasting = lasting_identifiers(table)
         every = {table.identifier, *(index.identifier for index in table.global_indexes)}
         await self._until_gone(table, every - lasting)
@@ -97,17 +97,19 @@ class ClusterTableWork:
 
     async def _tell_of_deletion(self, deleted: Table) -> None:
         """Wait for the leaders, but for long only if they can close a stream. Rounds go on then."""
-        now, keys = asyncio.get_running_loop().time, self._catalog.missing_keys
-        deadline, has_stream = now() + LEADERS_SECONDS_MAX, deleted.latest_stream_label is not None
-
-        def cannot_close() -> bool:
-            # One locked replica suffices beside a node that is lost for good.
-            lacks_key = keys.is_locked(deleted) or keys.is_keyless(deleted)
-            return lacks_key or has_lasting_gap(self._view, deleted)
-
+        now = asyncio.get_running_loop().time
+        deadline = now() + LEADERS_SECONDS_MAX
         await self._tell_leaders(
-            deleted, lambda: now() > deadline and (not has_stream or cannot_close())
+            deleted, lambda: now() > deadline and not self._must_close_stream(deleted)
         )
+
+    def _must_close_stream(self, table: Table) -> bool:
+        """Return whether it has had a stream, and the key and the partitions to close that."""
+        keys = self._catalog.missing_keys
+        # One locked replica suffices beside a node that is lost for good.
+        lacks_key = keys.is_locked(table) or keys.is_keyless(table)
+        has_stream = table.latest_stream_label is not None
+        return has_stream and not (lacks_key or has_lasting_gap(self._view, table))
 
     def purge(self, table: Table) -> None:
         """Do nothing, because the supervisor's rounds follow the catalog."""

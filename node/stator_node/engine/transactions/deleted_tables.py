@@ -44,8 +44,19 @@ async def until_settled(
     table: Table,
     describe: Callable[[Table], Awaitable[bool]],
     catalog: Catalog,
+    must_close_stream: Callable[[], bool] = bool,
 ) -> None:
-    """Notify the partitions of a table that it is DELETING, and wait until no decision is open."""
+    """Notify the partitions of a table that it is DELETING, and wait until no decision is open.
+
+    A partition that must close a stream stays in any case, and serves until it is notified. So it
+    is waited for even if no lock needs it yet. A kept table keeps its decisions.
+    """
+
+    def may_return_for_a_lock() -> bool:
+        if table.is_kept or not (must_close_stream() or _may_be_awaited(view, catalog, table)):
+            return False
+        return _may_return(view, catalog, table)
+
     view, clock = partition_calls.view, partition_calls.clock
     heard_at, has_warned = clock.monotonic(), False
     while True:
@@ -56,21 +67,12 @@ async def until_settled(
             heard_at = clock.monotonic()
         patience = LOST_SECONDS_MAX if _is_lost(view, table.identifier) else AWAY_SECONDS_MAX
         is_overdue = clock.monotonic() - heard_at > patience
-        if settled or (is_overdue and not _may_return_for_a_lock(view, catalog, table)):
+        if settled or (is_overdue and not may_return_for_a_lock()):
             return
         if is_overdue and not has_warned:
             logger.warning("the deletion of table %s waits: %s", table.name, FOR_NODES)
         has_warned = is_overdue
         await asyncio.sleep(ANSWER_SECONDS if is_overdue else LOOK_SECONDS)
-
-
-def _may_return_for_a_lock(view: ClusterView, catalog: Catalog, table: Table) -> bool:
-    """Return whether a silent partition may return with a decision that a lock needs.
-
-    A kept table keeps its decisions.
-    """
-    is_needed = not table.is_kept and _may_be_awaited(view, catalog, table)
-    return is_needed and _may_return(view, catalog, table)
 
 
 def _may_return(view: ClusterView, catalog: Catalog, table: Table) -> bool:
@@ -137,19 +139,11 @@ async def is_settled(partition_calls: PartitionCalls, identifier: int) -> bool |
     return True if is_whole else None
 
 
-def _may_still_commit(view: ClusterView, catalog: Catalog, table: Table) -> bool:
-    """Return whether a partition may return that has not heard of the deletion.
-
-    Gateways still serve it, and it would commit a new transaction whose locks were released.
-    """
-    replicas = view.replicas_of(table.identifier)
-    told = {each.descriptor.partition_id for each in replicas if not each.table.is_served}
-    is_untold = any(each.descriptor.partition_id not in told for each in replicas)
-    return is_untold and _may_return(view, catalog, table)
-
-
 def announce_gone(view: ClusterView, catalog: Catalog, leaving: Container[int]) -> None:
-    """Tell each node which of the tables that it cannot reach are deleted, or `leaving`."""
+    """Tell each node which of the tables that it cannot reach are deleted, or `leaving` for good.
+
+    A partition that returns without having heard of the deletion could still commit a transaction.
+    """
     for node in view.fresh():
         if missed := node.report.get(TRANSACTIONS, {}).get("missed"):
             living = {table.identifier for table in (*catalog.tables.values(), *catalog.kept())}
@@ -159,7 +153,7 @@ def announce_gone(view: ClusterView, catalog: Catalog, leaving: Container[int]) 
             ending = {
                 each.identifier
                 for each in catalog.tables.values()
-                if each.identifier in leaving and not _may_still_commit(view, catalog, each)
+                if each.identifier in leaving and not _may_return(view, catalog, each)
             }
             if gone := [each for each in given if each not in living or each in ending]:
                 code, body = OperationCode.TABLES_GONE, orjson.dumps(gone)

@@ -91,7 +91,8 @@ def test_a_table_that_was_being_deleted_goes_on_being_deleted() -> None:
             await fill(cluster)
             leader = cluster.leader()
             table = cluster.catalog.tables["Music"]
-            cluster.supervisor.let_go = cluster.supervisor.descriptions.describe
+            describe = cluster.supervisor.descriptions.describe
+            cluster.supervisor.let_go = lambda table, _: describe(table)
             await cluster.execute("DeleteTable", TableName="Music")
             leaving = table.changed(
                 status="DELETING", deletion=cluster.catalog.tables["Music"].deletion

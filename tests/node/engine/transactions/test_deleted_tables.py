@@ -10,7 +10,7 @@ import pytest
 
 from stator_core.engine.partitions.state import place_key
 from stator_core.engine.transactions.messages import keys_body
-from stator_core.errors import DynamoDBError, ServiceUnavailable
+from stator_core.errors import ServiceUnavailable
 from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_core.model.formats.transaction_format import DECISION, LOCK
 from stator_core.model.keys.key_format import HASH_SPACE
@@ -78,29 +78,35 @@ async def test_a_primary_without_a_leader_keeps_its_commit_though_its_nodes_answ
     assert await cluster.count(AWAY) == 1
 
 
+@pytest.mark.parametrize("locked_seconds", [0.3, 2])
 @on_two_tables
-async def test_a_primary_that_has_missed_its_deletion_commits_no_half(cluster, monkeypatch):
-    """The deletion has stopped waiting for locks, but needs the partition to close its stream."""
+async def test_a_primary_that_has_missed_its_deletion_commits_no_half(
+    cluster, monkeypatch, locked_seconds
+):
+    """No lock needs it when the deletion's patience ends, but it stays to close its stream."""
     monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 1)
     stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
     await cluster.execute("UpdateTable", TableName=HOME, StreamSpecification=stream)
     await cluster.until(lambda: cluster.catalog.tables[HOME].status == "ACTIVE")
-    step = HostedReplica.step
-    with monkeypatch.context() as stall:
-        stall.setattr(
-            HostedReplica, "step", lambda it, sent: it.partition_id == 1 or step(it, sent)
-        )
-        await cluster.until(lambda: not cluster.has_leader(1))
-        await cluster.execute("DeleteTable", TableName=HOME)
-        await asyncio.sleep(20)
-        call = asyncio.ensure_future(cluster.write(*BOTH))
-        await asyncio.sleep(3)
+    step, stalled = HostedReplica.step, {1}
+    monkeypatch.setattr(
+        HostedReplica, "step", lambda it, sent: it.partition_id in stalled or step(it, sent)
+    )
+    await cluster.until(lambda: not cluster.has_leader(1))
+    await cluster.execute("DeleteTable", TableName=HOME)
+    await asyncio.sleep(20)
+    call = cluster.write(*BOTH)
+    await asyncio.sleep(locked_seconds)
+    stalled.add(2)
+    await cluster.until(lambda: not cluster.has_leader(2))
 
-        assert cluster.records(LOCK)
+    stalled.remove(1)
+    await call
+    await asyncio.sleep(2)
+    stalled.clear()
 
-    (outcome,) = await asyncio.gather(call, return_exceptions=True)
     await cluster.until(lambda: HOME not in cluster.catalog.tables)
-    assert await cluster.count(AWAY) == (0 if isinstance(outcome, DynamoDBError) else 1)
+    assert await cluster.count(AWAY) == 1
 
 
 @on_two_tables
@@ -180,15 +186,17 @@ async def test_a_table_is_settled_only_if_partitions_of_all_hashes_say_so(known,
     assert await is_settled(calls, 1) is verdict
 
 
-def test_a_table_that_only_does_not_answer_is_not_called_gone():
+@pytest.mark.parametrize("pods, gone", [(1, [2, 3]), (2, [3])])
+def test_a_table_that_only_does_not_answer_is_not_called_gone(pods, gone):
     node = SimpleNamespace(node_id="n1", report={TRANSACTIONS: {"missed": [1, 2, 3]}})
-    view = SimpleNamespace(fresh=lambda: [node], links=ScriptedLinks(), replicas_of=lambda _: [])
+    view = SimpleNamespace(fresh=lambda: [node], nodes=[node] * pods, links=ScriptedLinks())
+    view.replicas_of = lambda _: []
     catalog = SimpleNamespace(tables={"living": music(1), "leaving": music(2)}, next_identifier=4)
-    catalog.kept = list
+    catalog.kept, catalog.missing_keys = list, SimpleNamespace(is_locked=lambda _: True)
 
     announce_gone(view, catalog, {2})
 
-    assert [each.members for each in view.links.asked] == [[2, 3]]
+    assert [each.members for each in view.links.asked] == [gone]
 
 
 NO_OTHERS = SimpleNamespace(tables={})
