@@ -74,7 +74,10 @@ def test_an_emptied_index_is_not_read_while_its_table_lacks_a_partition(follow):
 
         await pool.recover()
 
-        assert "the backfill of by-g begins again" in (await pool.notes())["Music"]
+        assert (
+            "of by-g begins again; that cannot end, nor the table be deleted"
+            in (await pool.notes())["Music"]
+        )
         with pytest.raises(Refused, match=r"backfilling|does not have the specified index"):
             await pool.keys(IndexName="by-g")
         plan = await pool.ask("StatorDescribeQuorumLoss", AcceptEmpty=True)

@@ -76,6 +76,8 @@ def restarted(
     if not (incomplete := [each.name for each in table.global_indexes if is_incomplete(each)]):
         return table
     rewind.note(name, f"the backfill of {', '.join(incomplete)} begins again")
+    if not has_partitions:
+        rewind.note(name, "that cannot end, nor the table be deleted, before such a recovery")
     renewed = _with_new_indexes(table, incomplete, identifiers)
     return renewed if table.status == "CREATING" else renewed.changed(status="UPDATING")
 
