@@ -355,11 +355,12 @@ class Run(logging.Handler):
         while self._tasks or self.node.product is None:
             self.world.run(1.0, events_max=EVENTS_MAX - self.world.events)
             if self.now > self._deadline:
-                if damage.has_spread_from_the_last_copy(self):
-                    self.counts["unjudged after damage in the last copy"] += 1
-                    return
                 waits = filter(None, map(self.client.waiting.get, self._tasks))
                 reasons = dict.fromkeys(why for at, why in waits if at > self.now - 30)
+                damaged = set(damage.spread_from_the_last_copy(self))
+                if damaged.intersection(re.findall(r"table\d+", str(reasons))):
+                    self.counts["unjudged after damage in the last copy"] += 1
+                    return
                 raise SimulationFailed(f"something never ends, {'; '.join(reasons)}")
 
     def emit(self, record):

@@ -32,7 +32,8 @@ async def _set_recovery(copy, is_on):
     try:
         await send()
     except Refused as error:
-        if not ("TableNotFound" in str(error) and copy.serves and copy.region.run.faults):
+        hit = (each.command for _, period in copy.region.run.faults for each in period.victims)
+        if not ("TableNotFound" in str(error) and copy.serves and "supervisor" in hit):
             raise
         await tables.until_active(copy)  # Pods may have shown it as ACTIVE without a supervisor.
         await send()

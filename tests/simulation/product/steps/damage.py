@@ -56,19 +56,19 @@ def excuse_unreadable(run, recovery):
                 run.counts["unreadable item excused"] += 1
 
 
-def has_spread_from_the_last_copy(run):
-    """Whether a damaged replica that had no whole peer has sent an unreadable item to all others.
+def spread_from_the_last_copy(run):
+    """Yield the tables in which a replica without whole peers has sent them an unreadable item.
 
-    The manual then demands a restore of the table, which no step does.
+    The manual then demands a restore, which no step does. A recovery must give such items up.
     """
-    if not any("the repair waits until the other replicas" in line for line in run.journal):
-        return False
+    if run.recoveries or not any("the repair waits until" in line for line in run.journal):
+        return
     nodes = [it for each in run.regions for it in each.processes("node") if it.store]
     for key, wrong in run.damage:
         held = [each for each in _values(nodes, key) if each is not None]
         if len(held) > 1 and set(held) == {wrong} and not _has_valid_checksum(key, wrong):
-            return not run.recoveries  # A recovery must give such items up.
-    return False
+            tables = (it.state.table for each in nodes for it in each.replicas if it.state)
+            yield from (each.name for each in tables if each.identifier == identifier_of(key))
 
 
 def _values(nodes, key):
