@@ -107,7 +107,10 @@ def test_tombstones_that_cover_nothing_are_removed_before_a_scan_meets_them(stor
     assert (store.cursor("items", b"\2", b"\3").take(1), counted(store)) == ([], 0)
 
 
-def test_a_few_tombstones_are_removed_if_reads_keep_skipping_them(store):
+def test_a_few_tombstones_are_removed_if_reads_keep_skipping_them(store, monkeypatch):
+    # A fast CPU skips them all within the time that any read is allowed.
+    monkeypatch.setattr("stator_node.engine.storage.rocks_cursor.SEEK_SECONDS", 0)
+
     def poll_behind_a_stuck_job():
         put(store, 1, range(1_900))
         delete(store, 1, range(1, 1_899))
