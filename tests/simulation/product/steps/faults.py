@@ -272,9 +272,15 @@ def _is_spare(victim):
         (it.partition_id, each)
         for it in replicas
         if it.partition_id in numbers
-        for each in it.configuration.voters | it.configuration.voters_outgoing
+        for each in _possible_voters(it)
     }
     return voters <= whole and not _may_be_damaged(region)
+
+
+def _possible_voters(replica):
+    """An entry that is not applied yet may promote a learner."""
+    known, has_tail = replica.configuration, replica.log.applied < replica.raft.state.log.last_index
+    return known.voters | known.voters_outgoing | (known.learners if has_tail else set())
 
 
 def _may_be_damaged(pool):
