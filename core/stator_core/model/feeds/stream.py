@@ -36,7 +36,7 @@ from stator_core.limits import (
     SHARD_ITERATOR_SECONDS,
     STREAM_RETENTION_SECONDS,
 )
-from stator_core.model.feeds.stream_shards import Shard
+from stator_core.model.feeds.stream_shards import Shard, with_known_parents
 from stator_core.model.formats.change_format import Change, ChangeFlag
 from stator_core.model.keys import keys
 from stator_core.model.tables import arn
@@ -136,7 +136,7 @@ def streams_of(
             label,
             view_types[label],
             _status(table, label, is_current=label == current),
-            tuple(sorted(by_label[label], key=lambda shard: shard.shard_id)),
+            tuple(sorted(with_known_parents(by_label[label]), key=lambda shard: shard.shard_id)),
         )
         for label in sorted(by_label)
     ]

@@ -24,7 +24,7 @@ stream".
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any, Final
 
@@ -182,6 +182,26 @@ def split(shards: Shards, left_id: int, right_id: int, stamp: int) -> tuple[Shar
 def trimmed(shards: Shards, until: int) -> Shards:
     """Return the shards without those that ended by `until`, whose records are gone."""
     return tuple(each for each in shards if each.end is None or each.end > until)
+
+
+def with_known_parents(shards: Sequence[Shard]) -> Iterator[Shard]:
+    """Yield the shards of one stream, from all partitions, each with a parent that readers find.
+
+    A quorum recovery's survivor may have missed the shard that was split. Then the older records
+    are in that partition's last shard before the child. A trimmed parent has none, and stays named.
+    """
+    known = {each.shard_id for each in shards}
+    for shard in shards:
+        if shard.parent_id is None or shard.parent_id in known:
+            yield shard
+            continue
+        partition_id = partition_of(shard.parent_id)
+        earlier = [
+            each.shard_id
+            for each in shards
+            if each.start < shard.start and partition_of(each.shard_id) == partition_id
+        ]
+        yield replace(shard, parent_id=max(earlier)) if earlier else shard
 
 
 def is_due(shards: Shards, stamp: int) -> bool:

@@ -162,6 +162,40 @@ def test_shards_that_ended_before_the_horizon_are_gone_and_with_them_their_strea
     assert left(400) == []
 
 
+def lineage(shards, horizon=0):
+    """Return the start of each shard's parent, by the shard's partition and start."""
+    (found,) = streams_of(music("KEYS_ONLY"), shards, horizon, deleted=False)
+    starts = {each.shard_id: each.start for each in found.shards}
+    return {
+        (stream_shards.partition_of(each.shard_id), each.start): starts.get(each.parent_id)
+        for each in found.shards
+    }
+
+
+@pytest.mark.parametrize("is_dated", [False, True])
+def test_a_shard_whose_parent_a_recovery_has_lost_follows_the_last_one_before_it(is_dated):
+    """Partition 7 rolled at 300 and split at 400. Its survivor missed both, and goes on at 500."""
+    first = stream_shards.opened((), 7, LABEL, "KEYS_ONLY", 100, is_dated=is_dated)
+    survivor = stream_shards.rolled(first, 7, 200)
+    _, child = stream_shards.split(stream_shards.rolled(survivor, 7, 300), 7, 8, 400)
+    recovered = stream_shards.rolled(survivor, 7, 500)
+    assert lineage(recovered + child) == {
+        (7, 100): None,
+        (7, 200): 100,
+        (8, 400): 200,
+        (7, 500): 200,
+    }
+
+
+def test_a_shard_keeps_the_name_of_a_parent_that_is_trimmed():
+    left, right = stream_shards.split(
+        stream_shards.opened((), 7, LABEL, "KEYS_ONLY", 100), 7, 8, 200
+    )
+    for shards in (left + right, stream_shards.trimmed(left, 200) + right):
+        (found,) = streams_of(music("KEYS_ONLY"), shards, 200, deleted=False)
+        assert [each.parent_id for each in found.shards] == [left[0].shard_id] * 2
+
+
 @pytest.mark.parametrize(
     "members, deleted, status",
     [

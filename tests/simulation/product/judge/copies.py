@@ -147,11 +147,16 @@ async def streams_are_equal(run, copy, items):
         return found
 
     for stream in copy.streams.values():
-        records = by_key(await _read_stream(run, copy.region, stream.arn))
+        shards, all_records = await _read_stream(run, copy.region, stream.arn)
+        records = by_key(all_records)
+        whole_from = rewound.last_missed_split(shards) if stream.is_rewound else 0
         if any(_is_after(it, closed_at) for each in records.values() for it in each):
             raise PromiseBroken(f"a deleted table's stream goes on: {copy}, {stream}")
         for key in table.keys:
             kept = [it for it in records[key] if _is_after(it, rewound.emptied_at(copy, key))]
+            if kept != sorted(kept, key=_number_of):
+                raise NotYet(f"a stream's shards are out of order: {key} of {copy}, {shards}")
+            kept = [each for each in kept if _number_of(each) >= whole_from]
             changes = [_change_of(table.schema, stream.view, each) for each in kept]
             writes = _own_writes(copy, key)
             if wrong := fault_of_changes(changes, writes, stream.period, values.get(key, "")):
@@ -183,6 +188,10 @@ def _has_had(copy, key, value, since):
     writes = _own_writes(copy, key)
     is_own = len(copy.table.copies) == 1 and any(it.value == value for it in writes)
     return bool(value) and is_own and all(it.ended < since for it in writes)
+
+
+def _number_of(record):
+    return int(record["dynamodb"]["SequenceNumber"])
 
 
 def _is_after(record, moment):
@@ -248,7 +257,7 @@ def _summaries(records):
 
 
 async def _read_stream(run, region, arn):
-    """Return all records, those of each shard after those of its parent."""
+    """Return the shards and all records, those of each shard after those of its parent."""
     call, records = partial(run.client.call, region), []
     shown = (await call("DescribeStream", StreamArn=arn))["StreamDescription"]
     left = {each["ShardId"]: each for each in shown["Shards"]}
@@ -262,7 +271,7 @@ async def _read_stream(run, region, arn):
             records += page["Records"]
             goes_on = page["Records"] or "EndingSequenceNumber" in shard["SequenceNumberRange"]
             iterator = goes_on and page.get("NextShardIterator")
-    return records
+    return shown["Shards"], records
 
 
 def _change_of(schema, view, record):

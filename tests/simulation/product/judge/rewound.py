@@ -25,6 +25,21 @@ def emptied_at(copy, key):
     return max((it for it in times if it < copy.deleted_at), default=-inf)
 
 
+def last_missed_split(shards):
+    """Return the sequence number of the last split that its partition's survivor had missed, or 0.
+
+    The other half has the writes that came just before it, but nobody has their records. Its first
+    shard begins before its parent ends.
+    """
+    ranges = {each["ShardId"]: each["SequenceNumberRange"] for each in shards}
+    missed = [0]
+    for each in shards:
+        start = int(each["SequenceNumberRange"]["StartingSequenceNumber"])
+        if int(ranges.get(each.get("ParentShardId"), {}).get("EndingSequenceNumber", 0)) >= start:
+            missed.append(start)
+    return max(missed)
+
+
 def plans_since(region, moment):
     return [it.since for it in region.run.recoveries if it.pool is region and it.ended > moment]
 
