@@ -341,7 +341,7 @@ class Supervisor:
         self._take_on([action])
         return await self._execute(action)
 
-    async def let_go(self, table: Table, must_close_stream: Callable[[], bool]) -> None:
+    async def let_go(self, table: Table) -> None:
         """Wait until no lock needs a DELETING table. Unless it is kept, its partitions then go.
 
         They are notified of the deletion first, so that a rebuilt record knows of it
@@ -352,11 +352,7 @@ class Supervisor:
             partition_calls = PartitionCalls(self._view, self._clock, lambda: 0.5)
             await unless_locked(
                 deleted_tables.until_settled(
-                    partition_calls,
-                    table,
-                    self.descriptions.describe,
-                    self._catalog,
-                    must_close_stream,
+                    partition_calls, table, self.descriptions.describe, self._catalog
                 ),
                 partial(deleted_tables.is_locked_and_unneeded, self._view, self._catalog, table),
                 f"the partitions of table {table.name} are not told of its deletion",

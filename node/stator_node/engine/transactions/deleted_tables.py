@@ -10,10 +10,11 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import Awaitable, Callable, Container
+from collections.abc import Awaitable, Callable, Container, Sequence
 
 import orjson
 
+from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.partitions.state import place_key
 from stator_core.engine.transactions.messages import keys_body
 from stator_core.errors import DynamoDBError
@@ -34,9 +35,11 @@ FOR_NODES = (
 )
 ANSWER_SECONDS = 1.0
 LOOK_SECONDS = 0.05
-# How long to wait for a partition that cannot be asked. By then, each lock that needs it has asked.
+# How long to wait for a partition that may lack only its key or a rebuild, and for a kept table.
 AWAY_SECONDS_MAX = 300.0
 LOST_SECONDS_MAX = 2.0
+
+Partitions = Sequence[PartitionDescriptor]
 
 
 async def until_settled(
@@ -44,30 +47,34 @@ async def until_settled(
     table: Table,
     describe: Callable[[Table], Awaitable[bool]],
     catalog: Catalog,
-    must_close_stream: Callable[[], bool] = bool,
 ) -> None:
     """Notify the partitions of a table that it is DELETING, and wait until no decision is open.
 
-    A partition that must close a stream stays in any case, and serves until it is notified. So it
-    is waited for even if no lock needs it yet. A kept table keeps its decisions.
+    Gateways serve a partition until it is notified, so it is waited for even if no lock needs it
+    yet. It is given up only when all nodes answer, and show that it cannot serve again. Time alone
+    suffices for a kept table, which keeps its decisions.
     """
-
-    def may_return_for_a_lock() -> bool:
-        if table.is_kept or not (must_close_stream() or _may_be_awaited(view, catalog, table)):
-            return False
-        return _may_return(view, catalog, table)
-
     view, clock = partition_calls.view, partition_calls.clock
     heard_at, has_warned = clock.monotonic(), False
     while True:
-        settled: bool | None = await describe(table) or None
+        is_described = await describe(table)
+        partitions = view.partitions_of(table.identifier, 0, HASH_SPACE)
+        silent: Partitions | None = partitions
         if view.all_know_transactions():
-            settled = await is_settled(partition_calls, table.identifier)
-        if settled is not None:
-            heard_at = clock.monotonic()
-        patience = LOST_SECONDS_MAX if _is_lost(view, table.identifier) else AWAY_SECONDS_MAX
-        is_overdue = clock.monotonic() - heard_at > patience
-        if settled or (is_overdue and not may_return_for_a_lock()):
+            silent = await silent_of(partition_calls, partitions)
+        elif is_described:
+            return
+        if silent is None:
+            heard_at, silent = clock.monotonic(), partitions
+        elif not silent and cover_all_hashes(each.range for each in partitions):
+            return
+        waited = clock.monotonic() - heard_at
+        if waited > LOST_SECONDS_MAX and _are_lost(
+            view, silent, view.replicas_of(table.identifier)
+        ):
+            return
+        is_overdue = waited > AWAY_SECONDS_MAX
+        if is_overdue and (table.is_kept or _cannot_serve(view, catalog, table, silent)):
             return
         if is_overdue and not has_warned:
             logger.warning("the deletion of table %s waits: %s", table.name, FOR_NODES)
@@ -75,68 +82,57 @@ async def until_settled(
         await asyncio.sleep(ANSWER_SECONDS if is_overdue else LOOK_SECONDS)
 
 
-def _may_return(view: ClusterView, catalog: Catalog, table: Table) -> bool:
-    """Return whether it may serve again: unless its nodes say that its key or a majority is gone.
-
-    Nodes that answer may just have hanging disks or cut links.
-    """
-    if len(view.fresh()) < len(view.nodes):
-        return True
-    whole = [it for it in view.replicas_of(table.identifier) if not it.said.get("rebuilding")]
-    is_keyless = catalog.missing_keys.is_locked(table)
-    return not is_keyless and _have_majorities(view, table.identifier, whole)
-
-
-def _may_be_awaited(view: ClusterView, catalog: Catalog, table: Table) -> bool:
-    """Return whether another table may have a lock that waits. Only a leader reports one."""
-    others = (each for each in catalog.tables.values() if each.is_served)
-    return _is_missed(view, table) or not all(
-        cover_all_hashes(leader.descriptor.range for leader in view.leaders_of(each.identifier))
-        for each in others
-    )
-
-
-def _is_missed(view: ClusterView, table: Table) -> bool:
-    missed = (node.report.get(TRANSACTIONS, {}).get("missed", ()) for node in view.fresh())
-    return any(table.identifier in each for each in missed)
-
-
-def is_locked_and_unneeded(view: ClusterView, catalog: Catalog, table: Table) -> bool:
-    """Return whether a table cannot be asked without its key, and no node's lock waits for it."""
-    return catalog.missing_keys.is_locked(table) and not _is_missed(view, table)
-
-
-def _is_lost(view: ClusterView, identifier: int) -> bool:
-    """Return whether every node answers, and yet some partition has no majority left on them."""
-    is_held = _have_majorities(view, identifier, view.replicas_of(identifier))
-    return not is_held and len(view.fresh()) == len(view.nodes)
-
-
-def _have_majorities(view: ClusterView, identifier: int, replicas: list[ReportedReplica]) -> bool:
-    copies = Counter(each.descriptor.partition_id for each in replicas)
-    held = sum(
-        each.range.end - each.range.start
-        for each in view.partitions_of(identifier, 0, HASH_SPACE)
-        if 2 * copies[each.partition_id] > len(each.voters)
-    )
-    return held >= HASH_SPACE
-
-
-async def is_settled(partition_calls: PartitionCalls, identifier: int) -> bool | None:
-    """Return whether all partitions are DELETING with no open decision. None if one is silent."""
-    ranges = [each.range for each in partition_calls.view.partitions_of(identifier, 0, HASH_SPACE)]
-    is_whole = cover_all_hashes(ranges)
-    for held in ranges:
-        ends = [place_key(identifier, each) for each in (held.start, held.end - 1)]
+async def silent_of(partition_calls: PartitionCalls, partitions: Partitions) -> Partitions | None:
+    """Return those that do not answer. None if one is not DELETING yet, or has an open decision."""
+    silent = []
+    for partition in partitions:
+        hashes = (partition.range.start, partition.range.end - 1)
+        ends = [place_key(partition.table_identifier, each) for each in hashes]
         asked = fan_out.send(
             partition_calls, OperationCode.IS_SETTLED, ends, keys_body(ends), ANSWER_SECONDS
         )
         try:
             if not orjson.loads(await asked):
-                return False
+                return None
         except (DynamoDBError, Scattered):
-            is_whole = False
-    return True if is_whole else None
+            silent.append(partition)
+    return silent
+
+
+def _cannot_serve(view: ClusterView, catalog: Catalog, table: Table, silent: Partitions) -> bool:
+    """Return whether all nodes answer, and these partitions lack their key or whole copies.
+
+    Otherwise nodes that answer may just have hanging disks or cut links.
+    """
+    keys = catalog.missing_keys
+    # One locked replica suffices beside a node that has lost its copy.
+    lacks_key = keys.is_locked(table) or keys.is_keyless(table)
+    whole = [it for it in view.replicas_of(table.identifier) if not it.said.get("rebuilding")]
+    return _are_lost(view, silent, [] if lacks_key else whole)
+
+
+def _are_lost(view: ClusterView, partitions: Partitions, replicas: list[ReportedReplica]) -> bool:
+    """Return whether all nodes answer, and none of these partitions has a majority among them."""
+    copies = Counter(each.descriptor.partition_id for each in replicas)
+    return len(view.fresh()) == len(view.nodes) and all(
+        2 * copies[each.partition_id] <= len(each.voters) for each in partitions
+    )
+
+
+def is_locked_and_unneeded(view: ClusterView, catalog: Catalog, table: Table) -> bool:
+    """Return whether a table cannot be asked without its key, and no node's lock waits for it."""
+    missed = (node.report.get(TRANSACTIONS, {}).get("missed", ()) for node in view.fresh())
+    is_missed = any(table.identifier in each for each in missed)
+    return catalog.missing_keys.is_locked(table) and not is_missed
+
+
+def _was_given_up(view: ClusterView, catalog: Catalog, table: Table) -> bool:
+    """Return whether a part of a leaving table cannot serve again. The other parts are settled."""
+    partitions = view.partitions_of(table.identifier, 0, HASH_SPACE)
+    parts = [[each] for each in partitions]
+    if not cover_all_hashes(each.range for each in partitions):
+        parts.append([])  # a range of which no copy is known
+    return any(_cannot_serve(view, catalog, table, each) for each in parts)
 
 
 def announce_gone(view: ClusterView, catalog: Catalog, leaving: Container[int]) -> None:
@@ -153,7 +149,7 @@ def announce_gone(view: ClusterView, catalog: Catalog, leaving: Container[int]) 
             ending = {
                 each.identifier
                 for each in catalog.tables.values()
-                if each.identifier in leaving and not _may_return(view, catalog, each)
+                if each.identifier in leaving and _was_given_up(view, catalog, each)
             }
             if gone := [each for each in given if each not in living or each in ending]:
                 code, body = OperationCode.TABLES_GONE, orjson.dumps(gone)

@@ -22,20 +22,26 @@ from stator_node.engine.transactions import deleted_tables, recovery
 from stator_node.engine.transactions.deleted_tables import (
     LOST_SECONDS_MAX,
     announce_gone,
-    is_settled,
+    silent_of,
     until_settled,
 )
 from stator_node.engine.transactions.recovery import Recovery
 from stator_node.memory import MemoryItemStore
 from support.engine.scripted_calls import ScriptedCalls
 from support.engine.scripted_links import ScriptedLinks, music, partition
-from support.engine.two_tables import AWAY, BOTH, HOME, on_two_tables
+from support.engine.two_tables import AWAY, BOTH, HOME, TwoTables, on_two_tables
 from support.virtual_hosts import in_virtual_time
 
 
 async def delete(cluster, name):
     await cluster.execute("DeleteTable", TableName=name)
     await cluster.until(lambda: name not in cluster.catalog.tables)
+
+
+def lose_majority(cluster, partition_id):
+    for pod in cluster.pods[:2]:
+        order = SupervisorOrdered(1, pod.partitions[partition_id].replica_id)
+        pod.node.host.lifecycle.destroy(order, lambda: None)
 
 
 @on_two_tables
@@ -109,6 +115,56 @@ async def test_a_primary_that_has_missed_its_deletion_commits_no_half(
     assert await cluster.count(AWAY) == 1
 
 
+@in_virtual_time
+async def test_a_primary_whose_majority_is_away_is_not_deleted_before_it_returns(monkeypatch):
+    """Gateways serve it from its nodes' last reports, so a transaction may begin at any time."""
+    monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 3)
+    async with TwoTables(nodes=6) as cluster:
+        await cluster.create_table(HOME)
+        await cluster.create_table(AWAY)
+        await asyncio.sleep(1)
+        majority = [pod for pod in cluster.pods if set(pod.partitions) & {1, 2} == {1}][:2]
+        assert len(majority) == 2
+        for pod in majority:
+            await pod.kill()
+        await asyncio.sleep(3)
+        await cluster.execute("DeleteTable", TableName=HOME)
+        await asyncio.sleep(6)
+        call = cluster.write(*BOTH)
+        await asyncio.sleep(2)
+
+        for pod in majority:
+            await pod.start()
+        await call
+
+        await cluster.until(lambda: HOME not in cluster.catalog.tables)
+        assert await cluster.count(AWAY) == 1
+
+
+@on_two_tables
+async def test_a_lost_partition_takes_no_decision_of_a_sound_one_with_it(cluster, monkeypatch):
+    await cluster.split(HOME)
+    await asyncio.sleep(1)
+    step = HostedReplica.step
+    with monkeypatch.context() as stall:
+        with monkeypatch.context() as late:
+            late.setattr(Recovery, "_look", lambda *_: None)
+            await cluster.stop_before(OperationCode.FINISH, call := cluster.write(*BOTH))
+            await call
+            held = cluster.pods[0].partitions
+            (sound,) = (each for each in (1, 3) if held[each].commit.open.decisions)
+            stall.setattr(
+                HostedReplica, "step", lambda it, sent: it.partition_id == sound or step(it, sent)
+            )
+            await cluster.until(lambda: not cluster.has_leader(sound))
+        lose_majority(cluster, 3 if sound == 1 else 1)
+        await cluster.execute("DeleteTable", TableName=HOME)
+        await asyncio.sleep(LOST_SECONDS_MAX + 3)
+
+    await cluster.until(lambda: HOME not in cluster.catalog.tables)
+    assert await cluster.count(AWAY) == 1
+
+
 @on_two_tables
 async def test_a_lock_that_comes_when_its_primary_is_gone_is_released(cluster):
     call = await cluster.stop_before(OperationCode.PREPARE, cluster.write(*BOTH))
@@ -138,10 +194,7 @@ async def test_a_decision_does_not_wait_for_a_table_that_is_gone(cluster, monkey
 
 @on_two_tables
 async def test_a_table_that_has_lost_its_majority_is_deleted_all_the_same(cluster):
-    for pod in cluster.pods[:2]:
-        pod.node.host.lifecycle.destroy(
-            SupervisorOrdered(1, pod.partitions[1].replica_id), lambda: None
-        )
+    lose_majority(cluster, 1)
 
     await delete(cluster, HOME)
 
@@ -169,48 +222,23 @@ async def test_a_replaced_supervisor_does_not_call_its_successors_table_gone(clu
 LOWER, UPPER = partition(music(), 1, 0, 9), partition(music(), 2, 9, HASH_SPACE)
 
 
-@pytest.mark.parametrize(
-    "known, answer, verdict",
-    [
-        ([LOWER, UPPER], b"true", True),
-        ([LOWER, UPPER], b"false", False),
-        ([LOWER], b"true", None),
-        ([UPPER], b"true", None),
-    ],
-)
-@in_virtual_time
-async def test_a_table_is_settled_only_if_partitions_of_all_hashes_say_so(known, answer, verdict):
-    calls = ScriptedCalls(lambda *_: answer)
-    calls.view.partitions_of = lambda *_: known
-
-    assert await is_settled(calls, 1) is verdict
+def catalog_with(**missing):
+    """`missing` are the answers of its `missing_keys`, such as `is_locked=True`."""
+    catalog = Catalog(MemoryItemStore())
+    answers = {"is_locked": False, "is_keyless": False} | missing
+    catalog.missing_keys = SimpleNamespace(**{k: lambda _, v=v: v for k, v in answers.items()})
+    return catalog
 
 
-@pytest.mark.parametrize("pods, gone", [(1, [2, 3]), (2, [3])])
-def test_a_table_that_only_does_not_answer_is_not_called_gone(pods, gone):
-    node = SimpleNamespace(node_id="n1", report={TRANSACTIONS: {"missed": [1, 2, 3]}})
-    view = SimpleNamespace(fresh=lambda: [node], nodes=[node] * pods, links=ScriptedLinks())
-    view.replicas_of = lambda _: []
-    catalog = SimpleNamespace(tables={"living": music(1), "leaving": music(2)}, next_identifier=4)
-    catalog.kept, catalog.missing_keys = list, SimpleNamespace(is_locked=lambda _: True)
-
-    announce_gone(view, catalog, {2})
-
-    assert [each.members for each in view.links.asked] == [gone]
-
-
-NO_OTHERS = SimpleNamespace(tables={})
-
-
-def calls_to(partitions, answer, copies=3, heard=3):
+def calls_to(partitions, answer, copies=3, heard=3, **said):
     calls = ScriptedCalls(answer)
     calls.view.partitions_of = lambda _, start, end: [
         it for it in partitions if start < it.range.end
     ]
     calls.view.replicas_of = lambda _: (
-        [SimpleNamespace(descriptor=it, said={}) for it in partitions] * copies
+        [SimpleNamespace(descriptor=it, said=said) for it in partitions] * copies
     )
-    calls.view.nodes = [SimpleNamespace(report={}) for _ in range(3)]
+    calls.view.nodes = [SimpleNamespace(node_id=f"n{it}", report={}) for it in range(3)]
     calls.view.fresh = lambda: calls.view.nodes[:heard]
     return calls
 
@@ -219,24 +247,92 @@ def no_leader(*_):
     raise ServiceUnavailable("no leader")
 
 
+async def seconds_until_settled(calls, table=None, is_described=True, **missing):
+    """Return None if the deletion still waits after 20 seconds."""
+    waiting = until_settled(
+        calls, table or music(), lambda _: asyncio.sleep(0, is_described), catalog_with(**missing)
+    )
+    try:
+        await asyncio.wait_for(waiting, 20)
+    except TimeoutError:
+        return None
+    return pytest.approx(calls.clock.monotonic(), abs=0.2)
+
+
 @pytest.mark.parametrize(
-    "copies, heard, patience", [(2, 3, 3), (1, 2, 3), (1, 3, LOST_SECONDS_MAX)]
+    "known, answer, seconds",
+    [
+        ([LOWER, UPPER], b"true", 0),
+        ([LOWER, UPPER], b"false", None),
+        ([LOWER], b"true", None),
+        ([UPPER], b"true", None),
+        ([partition(music(), 3, 0, 1), partition(music(), 1, 2, 9), UPPER], b"true", None),
+    ],
 )
 @in_virtual_time
-async def test_a_silent_partition_is_given_up_early_only_if_its_majority_is_surely_lost(
-    monkeypatch, copies, heard, patience
+async def test_a_table_is_settled_only_if_partitions_of_all_hashes_say_so(known, answer, seconds):
+    assert await seconds_until_settled(calls_to(known, lambda *_: answer, heard=2)) == seconds
+
+
+@in_virtual_time
+async def test_each_partition_is_asked_for_its_whole_range():
+    calls = calls_to([], lambda *_: b"true")
+    assert await silent_of(calls, [partition(music(), 1, 2, 9)]) == []
+    assert calls.sent[0][2] == keys_body([place_key(1, 2), place_key(1, 8)])
+
+
+@pytest.mark.parametrize(
+    "known, copies, heard, gone",
+    [
+        ([LOWER, UPPER], 1, 3, [2, 3]),
+        ([LOWER], 3, 3, [2, 3]),
+        ([LOWER, UPPER], 3, 3, [3]),
+        ([LOWER, UPPER], 1, 2, [3]),
+    ],
+)
+@in_virtual_time
+async def test_a_table_that_only_does_not_answer_is_not_called_gone(known, copies, heard, gone):
+    view = calls_to(known, no_leader, copies, heard).view
+    view.nodes[0].report, view.links = {TRANSACTIONS: {"missed": [1, 2, 3]}}, ScriptedLinks()
+    catalog = SimpleNamespace(tables={"living": music(1), "leaving": music(2)}, next_identifier=4)
+    catalog.kept, catalog.missing_keys = list, catalog_with().missing_keys
+
+    announce_gone(view, catalog, {2})
+
+    assert [each.members for each in view.links.asked] == [gone]
+
+
+@pytest.mark.parametrize(
+    "copies, said, missing, patience",
+    [
+        (1, {}, {}, LOST_SECONDS_MAX),
+        (3, {"rebuilding": True}, {}, 3),
+        (3, {}, {"is_locked": True}, 3),
+        (2, {}, {"is_keyless": True}, 3),
+        (2, {}, {}, None),
+    ],
+)
+@pytest.mark.parametrize("heard", [2, 3])
+@in_virtual_time
+async def test_a_silent_partition_is_given_up_only_if_all_nodes_show_that_it_cannot_serve(
+    monkeypatch, caplog, heard, copies, said, missing, patience
 ):
+    def answer(*_):
+        return b"false" if calls.clock.monotonic() < 4 else no_leader()
+
     monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 3)
-    calls = calls_to(
-        [LOWER, UPPER],
-        lambda *_: b"false" if calls.clock.monotonic() < 4 else no_leader(),
-        copies,
-        heard,
-    )
-    await asyncio.wait_for(
-        until_settled(calls, music(), lambda _: asyncio.sleep(0, True), NO_OTHERS), 9
-    )
-    assert calls.clock.monotonic() == pytest.approx(4 + patience, abs=0.2)
+    calls = calls_to([LOWER, UPPER], answer, copies, heard, **said)
+    expected = 4 + patience if patience and heard == 3 else None
+
+    assert await seconds_until_settled(calls, **missing) == expected
+    assert caplog.text.count("stator recover") == (expected is None)
+
+
+@in_virtual_time
+async def test_a_kept_table_waits_only_for_a_time_because_it_keeps_its_decisions(monkeypatch):
+    monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 3)
+    kept = SimpleNamespace(identifier=1, is_kept=True)
+    assert await seconds_until_settled(calls_to([LOWER, UPPER], no_leader, heard=1), kept) == 3
 
 
 @pytest.mark.parametrize("is_described, seconds", [(True, 0), (False, LOST_SECONDS_MAX)])
@@ -246,72 +342,18 @@ async def test_beside_a_node_without_transactions_only_the_description_is_waited
 ):
     calls = calls_to([], no_leader)
     calls.view.all_know_transactions = lambda: False
-    await asyncio.wait_for(
-        until_settled(calls, music(), lambda _: asyncio.sleep(0, is_described), NO_OTHERS), 9
-    )
-    assert calls.clock.monotonic() == pytest.approx(seconds, abs=0.2)
-
-
-@in_virtual_time
-async def test_each_partition_is_asked_for_its_whole_range_and_an_early_gap_counts():
-    calls = calls_to(
-        [partition(music(), 3, 0, 1), partition(music(), 1, 2, 9), UPPER], lambda *_: b"true"
-    )
-    assert await is_settled(calls, 1) is None
-    assert calls.sent[1][2] == keys_body([place_key(1, 2), place_key(1, 8)])
+    assert await seconds_until_settled(calls, is_described=is_described) == seconds
 
 
 @pytest.mark.parametrize(
-    "partitions, copies",
-    [([UPPER], 3), ([replace(it, replicas=it.replicas[:2]) for it in (LOWER, UPPER)], 1)],
+    "partitions, answer, copies",
+    [
+        ([UPPER], lambda *_: b"true", 3),
+        ([replace(it, replicas=it.replicas[:2]) for it in (LOWER, UPPER)], no_leader, 1),
+    ],
 )
 @in_virtual_time
-async def test_a_table_is_lost_if_a_range_is_missing_or_has_only_half_of_its_voters(
-    partitions, copies
+async def test_a_range_is_lost_if_it_is_missing_or_has_only_half_of_its_voters(
+    partitions, answer, copies
 ):
-    calls = calls_to(partitions, no_leader, copies)
-    await asyncio.wait_for(
-        until_settled(calls, music(), lambda _: asyncio.sleep(0, True), NO_OTHERS), 3
-    )
-    assert calls.clock.monotonic() > LOST_SECONDS_MAX
-
-
-@pytest.mark.parametrize("missed, led", [([1], [LOWER, UPPER]), ([], [LOWER])])
-@in_virtual_time
-async def test_no_time_gives_up_a_decision_that_a_lock_may_need(monkeypatch, caplog, missed, led):
-    monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 1)
-    calls, catalog = calls_to([LOWER, UPPER], no_leader, heard=1), Catalog(MemoryItemStore())
-    catalog.tables["other"] = music(2).changed(status="ACTIVE")
-    calls.view.nodes[0].report = {TRANSACTIONS: {"missed": missed}}
-    calls.view.leaders_of = lambda _: [SimpleNamespace(descriptor=each) for each in led]
-    waiting = asyncio.create_task(
-        until_settled(calls, music(1), lambda _: asyncio.sleep(0, True), catalog)
-    )
-
-    await asyncio.sleep(20)
-    assert not waiting.done() and caplog.text.count("stator recover") == 1
-
-    calls.view.nodes[0].report, led = {}, [LOWER, UPPER]
-    await asyncio.wait_for(waiting, 3)
-
-
-@pytest.mark.parametrize("gone", ["key", "copies"])
-@in_virtual_time
-async def test_an_awaited_decision_is_given_up_if_its_nodes_cannot_read_it(monkeypatch, gone):
-    monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 1)
-    calls, catalog = calls_to([LOWER, UPPER], no_leader), Catalog(MemoryItemStore())
-    calls.view.nodes[0].report = {TRANSACTIONS: {"missed": [1]}}
-    replicas = calls.view.replicas_of(1)
-    calls.view.replicas_of = lambda _: replicas
-    waiting = asyncio.create_task(
-        until_settled(calls, music(1), lambda _: asyncio.sleep(0, True), catalog)
-    )
-    await asyncio.sleep(20)
-    assert not waiting.done()
-
-    if gone == "key":
-        catalog.missing_keys = SimpleNamespace(is_locked=lambda _: True)
-    else:
-        replicas[0].said["rebuilding"] = True  # The copies of one partition share this object.
-
-    await asyncio.wait_for(waiting, 3)
+    assert await seconds_until_settled(calls_to(partitions, answer, copies)) == LOST_SECONDS_MAX
