@@ -74,6 +74,7 @@ from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.missing_keys import unless_locked
 from stator_node.engine.transactions import deleted_tables
+from stator_node.engine.transactions.deleted_tables import Copies
 from stator_node.interfaces import Clock, StorageFailed
 
 logger = logging.getLogger(__name__)
@@ -230,7 +231,9 @@ class Supervisor:
         if not is_idle or self.descriptions.are_missing:
             self.descriptions.round()
         self.deleted_tables.round(self.gone, self._clock.now())
-        deleted_tables.announce_gone(self._view, self._catalog, self._record.leaving)
+        deleted_tables.announce_gone(
+            self._view, self._catalog, self._record.leaving, self._record.replaced
+        )
         self.membership.forget_emptied(lambda: made_before(self._catalog))
         self.lacking_copies.save()
         if is_idle:
@@ -341,7 +344,7 @@ class Supervisor:
         self._take_on([action])
         return await self._execute(action)
 
-    async def let_go(self, table: Table) -> None:
+    async def let_go(self, table: Table, must_close_stream: Callable[[], bool]) -> None:
         """Wait until no lock needs a DELETING table. Unless it is kept, its partitions then go.
 
         They are notified of the deletion first, so that a rebuilt record knows of it
@@ -352,7 +355,10 @@ class Supervisor:
             partition_calls = PartitionCalls(self._view, self._clock, lambda: 0.5)
             await unless_locked(
                 deleted_tables.until_settled(
-                    partition_calls, table, self.descriptions.describe, self._catalog
+                    partition_calls,
+                    lambda: Copies(self._view, self._catalog, table, record.replaced),
+                    partial(self.descriptions.describe, table),
+                    must_close_stream,
                 ),
                 partial(deleted_tables.is_locked_and_unneeded, self._view, self._catalog, table),
                 f"the partitions of table {table.name} are not told of its deletion",

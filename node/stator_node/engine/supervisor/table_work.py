@@ -84,7 +84,7 @@ class ClusterTableWork:
         if not (leadership := self._supervisor.leadership).is_committed():
             await leadership.confirm()
         await asyncio.sleep(LOOK_SECONDS)
-        await self._supervisor.let_go(table)
+        await self._supervisor.let_go(table, partial(self._must_close_stream, table))
         lasting = lasting_identifiers(table)
         every = {table.identifier, *(index.identifier for index in table.global_indexes)}
         await self._until_gone(table, every - lasting)

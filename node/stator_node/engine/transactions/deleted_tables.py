@@ -10,7 +10,8 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import Awaitable, Callable, Container, Sequence
+from collections.abc import Awaitable, Callable, Container, Sequence, Set
+from dataclasses import dataclass
 
 import orjson
 
@@ -31,34 +32,89 @@ logger = logging.getLogger(__name__)
 
 FOR_NODES = (
     "a partition without a leader may hold the outcome of a transaction that also wrote to another "
-    "table. Bring its nodes or disks back, or run `stator recover`"
+    "table. Bring its disks and all nodes back. If some are lost for good, run `stator recover`, "
+    "or `stator cluster remove` if there is nothing to recover"
 )
 ANSWER_SECONDS = 1.0
 LOOK_SECONDS = 0.05
-# How long to wait for a partition that may lack only its key or a rebuild, and for a kept table.
+# How long to wait for a partition that cannot be asked. By then, each lock that needs it has asked.
 AWAY_SECONDS_MAX = 300.0
 LOST_SECONDS_MAX = 2.0
 
 Partitions = Sequence[PartitionDescriptor]
 
 
+@dataclass(frozen=True, slots=True)
+class Copies:
+    """What the nodes report of a table's copies. `given_up` are the nodes that never return."""
+
+    view: ClusterView
+    catalog: Catalog
+    table: Table
+    given_up: Set[str]
+
+    @property
+    def partitions(self) -> Partitions:
+        return self.view.partitions_of(self.table.identifier, 0, HASH_SPACE)
+
+    def hears_all_nodes(self) -> bool:
+        return self.view.nodes.keys() - self.given_up <= {it.node_id for it in self.view.fresh()}
+
+    def are_lost(self, partitions: Partitions) -> bool:
+        """Return whether every node answers, and yet none of these has a majority left on them."""
+        return self.hears_all_nodes() and not self._with_majority(partitions, self._replicas())
+
+    def may_return(self, partitions: Partitions) -> Partitions:
+        """Return those that may serve again: unless the nodes say that a key or majority is gone.
+
+        Nodes that answer may just have hanging disks or cut links.
+        """
+        if not self.hears_all_nodes():
+            return partitions
+        if self.catalog.missing_keys.is_locked(self.table):
+            return ()
+        whole = [each for each in self._replicas() if not each.said.get("rebuilding")]
+        return self._with_majority(partitions, whole)
+
+    def may_return_whole(self) -> bool:
+        returning = (each.range for each in self.may_return(self.partitions))
+        return not self.hears_all_nodes() or cover_all_hashes(returning)
+
+    def _replicas(self) -> list[ReportedReplica]:
+        reported = self.view.replicas_of(self.table.identifier)
+        return [each for each in reported if each.node_id not in self.given_up]
+
+    def _with_majority(self, partitions: Partitions, replicas: list[ReportedReplica]) -> Partitions:
+        """A partition that is frozen for a merge also needs the one that can end its freeze."""
+        copies = Counter(each.descriptor.partition_id for each in replicas)
+        held = {
+            each.partition_id
+            for each in self.partitions
+            if 2 * copies[each.partition_id] > len(each.voters)
+        }
+        held -= {
+            each.descriptor.partition_id
+            for each in replicas
+            if (left := each.merged_by.frozen_for) and left.partition_id not in held
+        }
+        return [each for each in partitions if each.partition_id in held]
+
+
 async def until_settled(
     partition_calls: PartitionCalls,
-    table: Table,
-    describe: Callable[[Table], Awaitable[bool]],
-    catalog: Catalog,
+    copies: Callable[[], Copies],
+    describe: Callable[[], Awaitable[bool]],
+    must_close_stream: Callable[[], bool] = bool,
 ) -> None:
     """Notify the partitions of a table that it is DELETING, and wait until no decision is open.
 
-    Gateways serve a partition until it is notified, so it is waited for even if no lock needs it
-    yet. It is given up only when all nodes answer, and show that it cannot serve again. Time alone
-    suffices for a kept table, which keeps its decisions.
+    Each silent partition is judged by itself, since a lost one says nothing of the others.
     """
     view, clock = partition_calls.view, partition_calls.clock
     heard_at, has_warned = clock.monotonic(), False
     while True:
-        is_described = await describe(table)
-        partitions = view.partitions_of(table.identifier, 0, HASH_SPACE)
+        is_described = await describe()
+        partitions = copies().partitions
         silent: Partitions | None = partitions
         if view.all_know_transactions():
             silent = await silent_of(partition_calls, partitions)
@@ -68,16 +124,12 @@ async def until_settled(
             heard_at, silent = clock.monotonic(), partitions
         elif not silent and cover_all_hashes(each.range for each in partitions):
             return
-        waited = clock.monotonic() - heard_at
-        if waited > LOST_SECONDS_MAX and _are_lost(
-            view, silent, view.replicas_of(table.identifier)
-        ):
-            return
-        is_overdue = waited > AWAY_SECONDS_MAX
-        if is_overdue and (table.is_kept or _cannot_serve(view, catalog, table, silent)):
+        known, waited = copies(), clock.monotonic() - heard_at
+        is_overdue = waited > (LOST_SECONDS_MAX if known.are_lost(silent) else AWAY_SECONDS_MAX)
+        if is_overdue and not _may_be_needed(known, silent, must_close_stream()):
             return
         if is_overdue and not has_warned:
-            logger.warning("the deletion of table %s waits: %s", table.name, FOR_NODES)
+            logger.warning("the deletion of table %s waits: %s", known.table.name, FOR_NODES)
         has_warned = is_overdue
         await asyncio.sleep(ANSWER_SECONDS if is_overdue else LOOK_SECONDS)
 
@@ -99,43 +151,42 @@ async def silent_of(partition_calls: PartitionCalls, partitions: Partitions) -> 
     return silent
 
 
-def _cannot_serve(view: ClusterView, catalog: Catalog, table: Table, silent: Partitions) -> bool:
-    """Return whether all nodes answer, and these partitions lack their key or whole copies.
+def _may_be_needed(copies: Copies, silent: Partitions, must_close_stream: bool) -> bool:
+    """Return whether a silent partition may come back with a decision that a lock needs.
 
-    Otherwise nodes that answer may just have hanging disks or cut links.
+    One that cannot be destroyed now serves until it is notified, so it counts even if no lock needs
+    it yet. That is one on silent nodes, or with a stream. A kept table keeps its decisions.
     """
-    keys = catalog.missing_keys
-    # One locked replica suffices beside a node that has lost its copy.
-    lacks_key = keys.is_locked(table) or keys.is_keyless(table)
-    whole = [it for it in view.replicas_of(table.identifier) if not it.said.get("rebuilding")]
-    return _are_lost(view, silent, [] if lacks_key else whole)
+    if copies.table.is_kept:
+        return False
+    if not copies.hears_all_nodes():
+        return True
+    is_awaited = _may_be_awaited(copies.view, copies.catalog, copies.table)
+    return (must_close_stream or is_awaited) and bool(copies.may_return(silent))
 
 
-def _are_lost(view: ClusterView, partitions: Partitions, replicas: list[ReportedReplica]) -> bool:
-    """Return whether all nodes answer, and none of these partitions has a majority among them."""
-    copies = Counter(each.descriptor.partition_id for each in replicas)
-    return len(view.fresh()) == len(view.nodes) and all(
-        2 * copies[each.partition_id] <= len(each.voters) for each in partitions
+def _may_be_awaited(view: ClusterView, catalog: Catalog, table: Table) -> bool:
+    """Return whether another table may have a lock that waits. Only a leader reports one."""
+    others = (each for each in catalog.tables.values() if each.is_served)
+    return _is_missed(view, table) or not all(
+        cover_all_hashes(leader.descriptor.range for leader in view.leaders_of(each.identifier))
+        for each in others
     )
+
+
+def _is_missed(view: ClusterView, table: Table) -> bool:
+    missed = (node.report.get(TRANSACTIONS, {}).get("missed", ()) for node in view.fresh())
+    return any(table.identifier in each for each in missed)
 
 
 def is_locked_and_unneeded(view: ClusterView, catalog: Catalog, table: Table) -> bool:
     """Return whether a table cannot be asked without its key, and no node's lock waits for it."""
-    missed = (node.report.get(TRANSACTIONS, {}).get("missed", ()) for node in view.fresh())
-    is_missed = any(table.identifier in each for each in missed)
-    return catalog.missing_keys.is_locked(table) and not is_missed
+    return catalog.missing_keys.is_locked(table) and not _is_missed(view, table)
 
 
-def _was_given_up(view: ClusterView, catalog: Catalog, table: Table) -> bool:
-    """Return whether a part of a leaving table cannot serve again. The other parts are settled."""
-    partitions = view.partitions_of(table.identifier, 0, HASH_SPACE)
-    parts = [[each] for each in partitions]
-    if not cover_all_hashes(each.range for each in partitions):
-        parts.append([])  # a range of which no copy is known
-    return any(_cannot_serve(view, catalog, table, each) for each in parts)
-
-
-def announce_gone(view: ClusterView, catalog: Catalog, leaving: Container[int]) -> None:
+def announce_gone(
+    view: ClusterView, catalog: Catalog, leaving: Container[int], given_up: Set[str]
+) -> None:
     """Tell each node which of the tables that it cannot reach are deleted, or `leaving` for good.
 
     A partition that returns without having heard of the deletion could still commit a transaction.
@@ -149,7 +200,8 @@ def announce_gone(view: ClusterView, catalog: Catalog, leaving: Container[int]) 
             ending = {
                 each.identifier
                 for each in catalog.tables.values()
-                if each.identifier in leaving and _was_given_up(view, catalog, each)
+                if each.identifier in leaving
+                and not Copies(view, catalog, each, given_up).may_return_whole()
             }
             if gone := [each for each in given if each not in living or each in ending]:
                 code, body = OperationCode.TABLES_GONE, orjson.dumps(gone)

@@ -92,7 +92,7 @@ def test_a_table_that_was_being_deleted_goes_on_being_deleted() -> None:
             leader = cluster.leader()
             table = cluster.catalog.tables["Music"]
             describe = cluster.supervisor.descriptions.describe
-            cluster.supervisor.let_go = describe
+            cluster.supervisor.let_go = lambda table, _: describe(table)
             await cluster.execute("DeleteTable", TableName="Music")
             leaving = table.changed(
                 status="DELETING", deletion=cluster.catalog.tables["Music"].deletion

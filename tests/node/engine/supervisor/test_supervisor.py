@@ -265,7 +265,7 @@ def test_partitions_are_not_given_up_before_the_record_says_so(monkeypatch) -> N
             monkeypatch.setattr(supervisor.deleted_tables, "until_settled", settled)
             monkeypatch.setattr(cluster.store, "write", refuse)
             with pytest.raises(StorageFailed):
-                await cluster.supervisor.let_go(deleting)
+                await cluster.supervisor.let_go(deleting, bool)
             monkeypatch.undo()
 
             assert cluster.supervisor.specification() == before

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from stator_core.engine.partitions.state import place_key
+from stator_core.engine.placement.types import MergePartitions
 from stator_core.engine.transactions.messages import keys_body
 from stator_core.errors import ServiceUnavailable
 from stator_core.model.evidence.replicas import SupervisorOrdered
@@ -18,9 +19,11 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import TRANSACTIONS
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.missing_keys import MissingKeys
 from stator_node.engine.transactions import deleted_tables, recovery
 from stator_node.engine.transactions.deleted_tables import (
     LOST_SECONDS_MAX,
+    Copies,
     announce_gone,
     silent_of,
     until_settled,
@@ -201,6 +204,43 @@ async def test_a_table_that_has_lost_its_majority_is_deleted_all_the_same(cluste
     assert [1 in pod.partitions for pod in cluster.pods] == [False] * 3
 
 
+@in_virtual_time
+async def test_a_table_whose_nodes_were_all_removed_is_deleted():
+    async with TwoTables(nodes=6) as cluster:
+        await cluster.create_table(HOME)
+        await asyncio.sleep(1)
+        for pod in [each for each in cluster.pods if 1 in each.partitions]:
+            await pod.kill()
+            cluster.supervisor.membership.give_up(pod.node_id)
+
+        await delete(cluster, HOME)
+
+        await cluster.until(lambda: len(cluster.view.nodes) == 3)
+
+
+@on_two_tables
+async def test_a_table_is_deleted_though_a_partition_is_frozen_for_a_lost_one(cluster, monkeypatch):
+    await cluster.split(HOME)
+    await asyncio.sleep(1)
+    left, right = cluster.view.partitions_of(1, 0, HASH_SPACE)
+    request = cluster.links.request
+
+    def lose_left_at_freeze(node_id, partition_id, code, *rest, **options):
+        if code == OperationCode.FREEZE and 1 in cluster.pods[0].partitions:
+            lose_majority(cluster, 1)
+        return request(node_id, partition_id, code, *rest, **options)
+
+    monkeypatch.setattr(cluster.links, "request", lose_left_at_freeze)
+    merge = MergePartitions(1, 1, left.epochs, right.partition_id, right.epochs)
+    merging = asyncio.create_task(cluster.supervisor.carry_out(merge))
+    await cluster.until(lambda: cluster.pods[0].partitions[right.partition_id].state.frozen_for)
+
+    await delete(cluster, HOME)
+
+    assert not any(right.partition_id in pod.partitions for pod in cluster.pods)
+    await merging
+
+
 @on_two_tables
 async def test_a_replaced_supervisor_does_not_call_its_successors_table_gone(cluster):
     """It was paused before the tables were created, and the nodes have not seen a later epoch."""
@@ -210,7 +250,7 @@ async def test_a_replaced_supervisor_does_not_call_its_successors_table_gone(clu
     for node in cluster.view.fresh():
         node.report[TRANSACTIONS] = {"missed": [cluster.catalog.tables[HOME].identifier]}
 
-    announce_gone(cluster.view, outdated, ())
+    announce_gone(cluster.view, outdated, (), set())
 
     call = await cluster.stop_before(OperationCode.DECIDE, cluster.write(*BOTH))
     assert await cluster.count(AWAY) == 0  # The read meets the lock, and must leave it.
@@ -222,24 +262,17 @@ async def test_a_replaced_supervisor_does_not_call_its_successors_table_gone(clu
 LOWER, UPPER = partition(music(), 1, 0, 9), partition(music(), 2, 9, HASH_SPACE)
 
 
-def catalog_with(**missing):
-    """`missing` are the answers of its `missing_keys`, such as `is_locked=True`."""
-    catalog = Catalog(MemoryItemStore())
-    answers = {"is_locked": False, "is_keyless": False} | missing
-    catalog.missing_keys = SimpleNamespace(**{k: lambda _, v=v: v for k, v in answers.items()})
-    return catalog
-
-
 def calls_to(partitions, answer, copies=3, heard=3, **said):
-    calls = ScriptedCalls(answer)
-    calls.view.partitions_of = lambda _, start, end: [
-        it for it in partitions if start < it.range.end
+    calls, nodes = ScriptedCalls(answer), ("n0", "n1", "n2")
+    not_frozen = SimpleNamespace(frozen_for=None)
+    calls.view.partitions_of = lambda *_: partitions
+    calls.view.replicas_of = lambda _: [
+        SimpleNamespace(node_id=node, descriptor=it, said=said, merged_by=not_frozen)
+        for it in partitions
+        for node in nodes[-copies:]
     ]
-    calls.view.replicas_of = lambda _: (
-        [SimpleNamespace(descriptor=it, said=said) for it in partitions] * copies
-    )
-    calls.view.nodes = [SimpleNamespace(node_id=f"n{it}", report={}) for it in range(3)]
-    calls.view.fresh = lambda: calls.view.nodes[:heard]
+    calls.view.nodes = {it: SimpleNamespace(node_id=it, report={}) for it in nodes}
+    calls.view.fresh = lambda: list(calls.view.nodes.values())[:heard]
     return calls
 
 
@@ -247,11 +280,11 @@ def no_leader(*_):
     raise ServiceUnavailable("no leader")
 
 
-async def seconds_until_settled(calls, table=None, is_described=True, **missing):
+async def seconds_until_settled(calls, table=None, catalog=None, is_described=True, given_up=()):
     """Return None if the deletion still waits after 20 seconds."""
-    waiting = until_settled(
-        calls, table or music(), lambda _: asyncio.sleep(0, is_described), catalog_with(**missing)
-    )
+    catalog = catalog or Catalog(MemoryItemStore())
+    copies = Copies(calls.view, catalog, table or music(), set(given_up))
+    waiting = until_settled(calls, lambda: copies, lambda: asyncio.sleep(0, is_described))
     try:
         await asyncio.wait_for(waiting, 20)
     except TimeoutError:
@@ -293,39 +326,55 @@ async def test_each_partition_is_asked_for_its_whole_range():
 @in_virtual_time
 async def test_a_table_that_only_does_not_answer_is_not_called_gone(known, copies, heard, gone):
     view = calls_to(known, no_leader, copies, heard).view
-    view.nodes[0].report, view.links = {TRANSACTIONS: {"missed": [1, 2, 3]}}, ScriptedLinks()
+    view.nodes["n0"].report, view.links = {TRANSACTIONS: {"missed": [1, 2, 3]}}, ScriptedLinks()
     catalog = SimpleNamespace(tables={"living": music(1), "leaving": music(2)}, next_identifier=4)
-    catalog.kept, catalog.missing_keys = list, catalog_with().missing_keys
+    catalog.kept, catalog.missing_keys = list, MissingKeys()
 
-    announce_gone(view, catalog, {2})
+    announce_gone(view, catalog, {2}, set())
 
     assert [each.members for each in view.links.asked] == [gone]
 
 
 @pytest.mark.parametrize(
-    "copies, said, missing, patience",
+    "copies, heard, given_up, seconds",
     [
-        (1, {}, {}, LOST_SECONDS_MAX),
-        (3, {"rebuilding": True}, {}, 3),
-        (3, {}, {"is_locked": True}, 3),
-        (2, {}, {"is_keyless": True}, 3),
-        (2, {}, {}, None),
+        (2, 3, (), 7),
+        (1, 3, (), 4 + LOST_SECONDS_MAX),
+        (1, 2, (), None),
+        (3, 2, ["n2"], 7),
+        (2, 2, ["n2"], 4 + LOST_SECONDS_MAX),
     ],
 )
-@pytest.mark.parametrize("heard", [2, 3])
 @in_virtual_time
-async def test_a_silent_partition_is_given_up_only_if_all_nodes_show_that_it_cannot_serve(
-    monkeypatch, caplog, heard, copies, said, missing, patience
+async def test_a_silent_partition_is_given_up_only_if_all_nodes_answer_and_early_if_it_is_lost(
+    monkeypatch, copies, heard, given_up, seconds
 ):
     def answer(*_):
         return b"false" if calls.clock.monotonic() < 4 else no_leader()
 
     monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 3)
-    calls = calls_to([LOWER, UPPER], answer, copies, heard, **said)
-    expected = 4 + patience if patience and heard == 3 else None
+    calls = calls_to([LOWER, UPPER], answer, copies, heard)
+    assert await seconds_until_settled(calls, given_up=given_up) == seconds
 
-    assert await seconds_until_settled(calls, **missing) == expected
-    assert caplog.text.count("stator recover") == (expected is None)
+
+@pytest.mark.parametrize("missed, led", [([1], [LOWER, UPPER]), ([], [LOWER])])
+@pytest.mark.parametrize("gone", ["nothing", "key", "copies"])
+@in_virtual_time
+async def test_a_decision_that_a_lock_may_need_is_given_up_only_if_its_nodes_cannot_read_it(
+    monkeypatch, caplog, missed, led, gone
+):
+    monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 3)
+    calls = calls_to([LOWER, UPPER], no_leader, rebuilding=gone == "copies")
+    calls.view.nodes["n0"].report = {TRANSACTIONS: {"missed": missed}}
+    calls.view.leaders_of = lambda _: [SimpleNamespace(descriptor=each) for each in led]
+    catalog = Catalog(MemoryItemStore())
+    catalog.tables["other"] = music(2).changed(status="ACTIVE")
+    catalog.missing_keys = SimpleNamespace(is_locked=lambda _: gone == "key")
+
+    seconds = await seconds_until_settled(calls, music(1), catalog)
+
+    assert seconds == (None if gone == "nothing" else 3)
+    assert caplog.text.count("stator recover") == (gone == "nothing")
 
 
 @in_virtual_time
