@@ -32,7 +32,7 @@ ROUNDS = 12  # in a period
 LIFETIME_ROUNDS = 3
 SCRAPE_ROUNDS = 6
 TIMED_REQUESTS = 19  # of each kind, in a period
-REST_INTERVALS, REST_SECONDS = 10, 0.25  # Each interval has one round of the frequent timers.
+REST_SAMPLES, SAMPLES_A_SECOND = 10, 4
 STEP_SECONDS_MIN = 0.08  # of real time, or the clock would outrun maintenance that waits for a disk
 
 
@@ -146,13 +146,16 @@ class Soak:
         return figures
 
     def _time_rest(self) -> float:
-        """Return the rate in the quietest interval. In others, the last hour's work may go on."""
+        """Return the milliseconds of the quietest second. In others, the day's work may go on.
+
+        The frequent timers run once a second. A shorter time would only show how they are spread.
+        """
         times = [self._servers.cpu_seconds()]
-        for _ in range(REST_INTERVALS if self._plan.is_sped_up else 2 * REST_INTERVALS):
-            time.sleep(REST_SECONDS)
+        for _ in range(REST_SAMPLES if self._plan.is_sped_up else 2 * REST_SAMPLES):
+            time.sleep(1 / SAMPLES_A_SECOND)
             times.append(self._servers.cpu_seconds())
-        least = min(after - before for before, after in itertools.pairwise(times))
-        return 1000 * least / REST_SECONDS
+        seconds = zip(times, times[SAMPLES_A_SECOND:], strict=False)
+        return 1000 * min(after - before for before, after in seconds)
 
 
 def run(folder: Path, plan: Plan) -> Result:
