@@ -120,6 +120,29 @@ def lose(pool, nodes):
         pool.region.add("node", each.zone)
 
 
+@pytest.mark.parametrize("lost", [2, 3])
+def test_a_deletion_that_waits_for_lost_nodes_ends_as_its_status_advises(follow, lost):
+    async def story(pool):
+        await pool.create()
+        holders = pool.holders("Music")[:lost]
+        node_ids = [each.engine.host.node_id for each in holders]
+        lose(pool, holders)
+        await asyncio.sleep(6)
+        await pool.ask("DeleteTable", "Music")
+        await asyncio.sleep(25)
+        assert "its deletion waits" in str(await pool.client.command(pool.region, "status"))
+
+        if lost == 2:
+            assert await pool.recover()
+        else:
+            for each in node_ids:
+                await pool.client.command(pool.region, "remove", node=each)
+
+        await pool.until("'TableNames': []", "ListTables")
+
+    follow(story, 6, kept_seconds=0)
+
+
 async def begin_restore(pool):
     await pool.create()
     await pool.create("Other")  # The next table then shares only one node with the control store.

@@ -121,9 +121,9 @@ class Pool(Run):
 
 @pytest.fixture
 def follow(tmp_path):
-    def run(story, nodes):
+    def run(story, nodes, **further_limits):
         with limits.in_force(SMALL_STEPS), undisturbed():
-            pool = Pool(Plan(1, (nodes,), limits=SMALL_STEPS), tmp_path, False)
+            pool = Pool(Plan(1, (nodes,), limits=SMALL_STEPS | further_limits), tmp_path, False)
             pool.story = story
             outcome = outcome_of(pool)
         assert not outcome.failure, "\n".join([*outcome.journal, outcome.failure])

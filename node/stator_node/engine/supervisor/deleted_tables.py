@@ -22,6 +22,7 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.reports import holds_everywhere, identifiers_of
 from stator_node.engine.cluster_client.view import TRANSACTIONS, ClusterView
 from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.transactions.deleted_tables import WAITS_FOR_NODES
 
 logger = logging.getLogger(__name__)
 
@@ -186,13 +187,19 @@ def keyless_tables(catalog: Catalog) -> frozenset[int]:
     )
 
 
-def stalled_deletions(catalog: Catalog, view: ClusterView) -> Iterator[Reason]:
+def stalled_deletions(
+    catalog: Catalog, view: ClusterView, leaving: Container[int]
+) -> Iterator[Reason]:
     fresh = {each.node_id: each.report for each in view.fresh()}
     for table in catalog.tables.values():
-        if table.status == "DELETING" and deletion_needs_partitions(table):
-            held = (each for each in view.replicas_of(table.identifier) if each.node_id in fresh)
-            if any(gaps_between(sorted(each.descriptor.range for each in held))):
-                yield Reason(f"table {table.name}", NO_REPLICA)
+        if table.status != "DELETING":
+            continue
+        held = (each for each in view.replicas_of(table.identifier) if each.node_id in fresh)
+        has_gap = any(gaps_between(sorted(each.descriptor.range for each in held)))
+        if has_gap and deletion_needs_partitions(table):
+            yield Reason(f"table {table.name}", NO_REPLICA)
+        elif not (table.is_kept or table.identifier in leaving or is_led(view, table.identifier)):
+            yield Reason(f"table {table.name}", WAITS_FOR_NODES)
     missed = {it for each in fresh.values() for it in each.get(TRANSACTIONS, {}).get("missed", ())}
     for table in catalog.kept():
         if _is_undeleted(table, view):

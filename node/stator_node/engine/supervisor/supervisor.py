@@ -314,7 +314,8 @@ class Supervisor:
 
     def _follow(self, decision: Decision, began: float, *, may_idle: bool = True) -> None:
         before = self.reasons
-        self.reasons = (*decision.reasons, *stalled_deletions(self._catalog, self._view))
+        stalled = stalled_deletions(self._catalog, self._view, self._record.leaving)
+        self.reasons = (*decision.reasons, *stalled)
         if logger.isEnabledFor(logging.DEBUG):
             for reason in set(self.reasons).difference(before):
                 logger.debug("the planner waits: %s: %s", reason.subject, reason.text)

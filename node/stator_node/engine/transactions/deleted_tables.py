@@ -30,10 +30,10 @@ from stator_node.engine.transactions import fan_out
 
 logger = logging.getLogger(__name__)
 
-FOR_NODES = (
-    "a partition without a leader may hold the outcome of a transaction that also wrote to another "
-    "table. Bring its disks and all nodes back. If some are lost for good, run `stator recover`, "
-    "or `stator cluster remove` if there is nothing to recover"
+WAITS_FOR_NODES = (
+    "its deletion waits for a partition without a leader, which may hold the outcome of a "
+    "transaction on another table; bring all nodes and disks back. If some are lost for good, run "
+    "`stator recover`, and `stator cluster remove` only if there is nothing to recover"
 )
 ANSWER_SECONDS = 1.0
 LOOK_SECONDS = 0.05
@@ -67,37 +67,49 @@ class Copies:
     def may_return(self, partitions: Partitions) -> Partitions:
         """Return those that may serve again: unless the nodes say that a key or majority is gone.
 
-        Nodes that answer may just have hanging disks or cut links.
+        Nodes that answer may just have hanging disks or cut links. And a quorum recovery goes on
+        from the survivor of nodes that were given up.
         """
         if not self.hears_all_nodes():
             return partitions
         if self.catalog.missing_keys.is_locked(self.table):
             return ()
         whole = [each for each in self._replicas() if not each.said.get("rebuilding")]
-        return self._with_majority(partitions, whole)
+        held = self._with_majority(partitions, whole)
+        surviving = {each.descriptor.partition_id for each in whole}
+        return [
+            each
+            for each in partitions
+            if each in held or (each.partition_id in surviving and self._awaits_recovery(each))
+        ]
 
     def may_return_whole(self) -> bool:
         returning = (each.range for each in self.may_return(self.partitions))
         return not self.hears_all_nodes() or cover_all_hashes(returning)
+
+    def _awaits_recovery(self, partition: PartitionDescriptor) -> bool:
+        removed = sum(each.node_id in self.given_up for each in partition.voters)
+        return 2 * removed >= len(partition.voters)
 
     def _replicas(self) -> list[ReportedReplica]:
         reported = self.view.replicas_of(self.table.identifier)
         return [each for each in reported if each.node_id not in self.given_up]
 
     def _with_majority(self, partitions: Partitions, replicas: list[ReportedReplica]) -> Partitions:
-        """A partition that is frozen for a merge also needs the one that can end its freeze."""
-        copies = Counter(each.descriptor.partition_id for each in replicas)
-        held = {
-            each.partition_id
-            for each in self.partitions
-            if 2 * copies[each.partition_id] > len(each.voters)
-        }
-        held -= {
-            each.descriptor.partition_id
+        """A copy that is frozen for a merge counts only if the left partition can end that."""
+        held = _ids_with_majority(self.partitions, replicas)
+        usable = [
+            each
             for each in replicas
-            if (left := each.merged_by.frozen_for) and left.partition_id not in held
-        }
+            if (left := each.merged_by.frozen_for) is None or left.partition_id in held
+        ]
+        held = _ids_with_majority(partitions, usable)
         return [each for each in partitions if each.partition_id in held]
+
+
+def _ids_with_majority(partitions: Partitions, replicas: list[ReportedReplica]) -> set[int]:
+    copies = Counter(each.descriptor.partition_id for each in replicas)
+    return {it.partition_id for it in partitions if 2 * copies[it.partition_id] > len(it.voters)}
 
 
 async def until_settled(
@@ -129,7 +141,7 @@ async def until_settled(
         if is_overdue and not _may_be_needed(known, silent, must_close_stream()):
             return
         if is_overdue and not has_warned:
-            logger.warning("the deletion of table %s waits: %s", known.table.name, FOR_NODES)
+            logger.warning("table %s: %s", known.table.name, WAITS_FOR_NODES)
         has_warned = is_overdue
         await asyncio.sleep(ANSWER_SECONDS if is_overdue else LOOK_SECONDS)
 
@@ -155,12 +167,14 @@ def _may_be_needed(copies: Copies, silent: Partitions, must_close_stream: bool) 
     """Return whether a silent partition may come back with a decision that a lock needs.
 
     One that cannot be destroyed now serves until it is notified, so it counts even if no lock needs
-    it yet. That is one on silent nodes, or with a stream. A kept table keeps its decisions.
+    it yet. That is one on silent nodes, or with a stream. A kept table keeps its decisions, and one
+    that a job has not filled yet has none.
     """
     if copies.table.is_kept:
         return False
     if not copies.hears_all_nodes():
-        return True
+        deletion = copies.table.deletion
+        return must_close_stream or deletion is None or not deletion.is_unfinished
     is_awaited = _may_be_awaited(copies.view, copies.catalog, copies.table)
     return (must_close_stream or is_awaited) and bool(copies.may_return(silent))
 

@@ -9,12 +9,13 @@ from types import SimpleNamespace
 import pytest
 
 from stator_core.engine.partitions.state import place_key
-from stator_core.engine.placement.types import MergePartitions
+from stator_core.engine.placement.types import MergePartitions, Reason
 from stator_core.engine.transactions.messages import keys_body
 from stator_core.errors import ServiceUnavailable
 from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_core.model.formats.transaction_format import DECISION, LOCK
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.deletion import Deletion
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import TRANSACTIONS
 from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -23,6 +24,7 @@ from stator_node.engine.tables.missing_keys import MissingKeys
 from stator_node.engine.transactions import deleted_tables, recovery
 from stator_node.engine.transactions.deleted_tables import (
     LOST_SECONDS_MAX,
+    WAITS_FOR_NODES,
     Copies,
     announce_gone,
     silent_of,
@@ -118,6 +120,15 @@ async def test_a_primary_that_has_missed_its_deletion_commits_no_half(
     assert await cluster.count(AWAY) == 1
 
 
+async def kill_majority_of_home(cluster):
+    majority = [pod for pod in cluster.pods if set(pod.partitions) & {1, 2} == {1}][:2]
+    assert len(majority) == 2
+    for pod in majority:
+        await pod.kill()
+    await asyncio.sleep(6)
+    return majority
+
+
 @in_virtual_time
 async def test_a_primary_whose_majority_is_away_is_not_deleted_before_it_returns(monkeypatch):
     """Gateways serve it from its nodes' last reports, so a transaction may begin at any time."""
@@ -126,13 +137,10 @@ async def test_a_primary_whose_majority_is_away_is_not_deleted_before_it_returns
         await cluster.create_table(HOME)
         await cluster.create_table(AWAY)
         await asyncio.sleep(1)
-        majority = [pod for pod in cluster.pods if set(pod.partitions) & {1, 2} == {1}][:2]
-        assert len(majority) == 2
-        for pod in majority:
-            await pod.kill()
-        await asyncio.sleep(3)
+        majority = await kill_majority_of_home(cluster)
         await cluster.execute("DeleteTable", TableName=HOME)
         await asyncio.sleep(6)
+        assert Reason(f"table {HOME}", WAITS_FOR_NODES) in cluster.supervisor.reasons
         call = cluster.write(*BOTH)
         await asyncio.sleep(2)
 
@@ -142,6 +150,29 @@ async def test_a_primary_whose_majority_is_away_is_not_deleted_before_it_returns
 
         await cluster.until(lambda: HOME not in cluster.catalog.tables)
         assert await cluster.count(AWAY) == 1
+
+
+@in_virtual_time
+async def test_the_survivor_of_removed_nodes_keeps_a_decision_for_a_recovery(monkeypatch):
+    monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 3)
+    async with TwoTables(nodes=6) as cluster:
+        await cluster.create_table(HOME)
+        await cluster.create_table(AWAY)
+        await asyncio.sleep(1)
+        with monkeypatch.context() as late:
+            late.setattr(Recovery, "_look", lambda *_: None)
+            await cluster.stop_before(OperationCode.FINISH, call := cluster.write(*BOTH))
+            await call
+            majority = await kill_majority_of_home(cluster)
+        for pod in majority:
+            cluster.supervisor.membership.give_up(pod.node_id)
+        await asyncio.sleep(5)
+
+        await cluster.execute("DeleteTable", TableName=HOME)
+        await asyncio.sleep(10)
+
+        assert any(1 in pod.partitions for pod in cluster.pods if pod not in majority)
+        assert Reason(f"table {HOME}", WAITS_FOR_NODES) in cluster.supervisor.reasons
 
 
 @on_two_tables
@@ -377,11 +408,24 @@ async def test_a_decision_that_a_lock_may_need_is_given_up_only_if_its_nodes_can
     assert caplog.text.count("stator recover") == (gone == "nothing")
 
 
+@pytest.mark.parametrize("is_kept", [True, False])
 @in_virtual_time
-async def test_a_kept_table_waits_only_for_a_time_because_it_keeps_its_decisions(monkeypatch):
+async def test_a_table_that_is_kept_or_has_never_served_waits_only_for_a_time(monkeypatch, is_kept):
     monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 3)
-    kept = SimpleNamespace(identifier=1, is_kept=True)
-    assert await seconds_until_settled(calls_to([LOWER, UPPER], no_leader, heard=1), kept) == 3
+    deletion = Deletion(0, "JOB_ENDED", "", 9 if is_kept else None, is_unfinished=not is_kept)
+    table = music().changed(status="DELETING", deletion=deletion)
+    assert await seconds_until_settled(calls_to([LOWER, UPPER], no_leader, heard=1), table) == 3
+
+
+@pytest.mark.parametrize("frozen, is_lost", [(1, False), (2, True)])
+@in_virtual_time
+async def test_one_copy_that_still_reports_an_old_freeze_loses_no_partition(frozen, is_lost):
+    view = calls_to([UPPER], no_leader).view
+    replicas = view.replicas_of(1)
+    view.replicas_of = lambda _: replicas
+    for each in replicas[:frozen]:
+        each.merged_by = SimpleNamespace(frozen_for=LOWER.generation)
+    assert Copies(view, None, music(), set()).are_lost([UPPER]) is is_lost
 
 
 @pytest.mark.parametrize("is_described, seconds", [(True, 0), (False, LOST_SECONDS_MAX)])
