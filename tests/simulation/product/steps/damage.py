@@ -44,15 +44,17 @@ def excuse_unreadable(run, recovery):
     shared = {each.table for each in run.copies(lambda it: it.region is not pool)}
     copies = [it for table in run.tables if table not in shared for it in table.copies]
     copies += [each for each in recovery.copies if each.table not in shared]
+    ends = [(each, each.deleted_at) for each in copies]
+    ends += [(it.copy, min(it.copy.deleted_at, it.deletion.ended)) for it in run.kept]
     for key, wrong in run.damage:
         if _has_valid_checksum(key, wrong) or set(_values(nodes, key)) - {None} != {wrong}:
             continue
         ids = {each.table_id for each in held if each.identifier == identifier_of(key)}
         name = orjson.loads(wrong[item_format.HEADER_BYTES :]).get("name", {}).get("S")
         recovery.unreadable |= {(each, name) for each in ids}
-        for copy in copies + [each.copy for each in run.kept]:
+        for copy, deleted_at in ends:
             if copy.region is pool and copy.table_id in ids and name:
-                copy.table.writes[name].append(Write("", pool, min(run.now, copy.deleted_at)))
+                copy.table.writes[name].append(Write("", pool, min(run.now, deleted_at)))
                 run.counts["unreadable item excused"] += 1
 
 
