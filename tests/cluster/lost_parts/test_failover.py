@@ -4,6 +4,7 @@ import itertools
 import shutil
 import signal
 import threading
+import time
 from contextlib import ExitStack, closing, suppress
 
 import boto3
@@ -12,6 +13,7 @@ from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 
 from cluster.zones import ZONES, Zones
+from stator_core.features.global_tables.region_health import BEHIND_SECONDS
 from support.blackbox import ROOT, Connection, Server, Stator, free_port, surely, wait_for
 from support.global_tables.two_regions import HERE, THERE, Client
 from support.linked_regions import regions_flag
@@ -119,6 +121,7 @@ def test_clients_go_on_in_the_other_region_and_return_with_every_write(tmp_path)
         load.goes_on()
         assert is_answered_by(THERE)
         while_away = set(load.acknowledged)
+        time.sleep(BEHIND_SECONDS)  # Younger writes may arrive after the clients.
 
         first.start()
         wait_for(lambda: is_answered_by(HERE), "the clients' return")
