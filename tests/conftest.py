@@ -10,6 +10,7 @@ from __future__ import annotations
 import functools
 import gc
 import itertools
+import logging
 import os
 import random
 import re
@@ -125,6 +126,11 @@ def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None):
         if nextitem is None or nextitem.path != item.path:
             gc.collect()
             gc.freeze()
+
+
+def pytest_runtest_setup() -> None:
+    """Some commands disable logging in the process that runs them, which would empty `caplog`."""
+    logging.disable(logging.NOTSET)
 
 
 @pytest.fixture(scope="session")

@@ -25,7 +25,6 @@ OWN = logging.getLogger("stator_node.some")
 def own_log_level():
     """Afterwards the loggers are as they were."""
     before, level = logging.getLogger().level, LogLevel()
-    logging.disable(logging.NOTSET)  # `stator cluster` disables logs in the process that runs it.
     try:
         yield level
     finally:

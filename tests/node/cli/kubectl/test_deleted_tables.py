@@ -2,7 +2,6 @@
 
 import io
 import json
-import logging
 import os
 import urllib.request
 from contextlib import closing, redirect_stderr, redirect_stdout, suppress
@@ -59,7 +58,6 @@ class AnnsKubectl(Kubectl):
     def execute(self, _pod, _container, _program, *words):
         with redirect_stdout(io.StringIO()) as out, redirect_stderr(out):
             code = commands.run([*words])
-        logging.disable(logging.NOTSET)
         if code:
             raise KubectlFailed(out.getvalue())
         return out.getvalue()

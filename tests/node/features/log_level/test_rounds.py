@@ -1,7 +1,6 @@
 """A round reaches every real process of a pool, and the command names one that hangs."""
 
 import json
-import logging
 import signal
 
 import pytest
@@ -51,4 +50,3 @@ def test_gateways_nodes_and_both_supervisors_follow(tmp_path, capsys):
         wait_for(lambda: '"requestParameters":{"level":"error"' in leader.written or None, "audit")
     finally:
         pods.end()
-        logging.disable(logging.NOTSET)  # `stator cluster` has disabled them.
