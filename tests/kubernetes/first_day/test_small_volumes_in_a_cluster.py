@@ -23,9 +23,10 @@ def test_too_small_volumes_are_refused_and_a_larger_size_cures_the_pool(
         request.addfinalizer(lambda: print(operator.says()[-5_000:]))
         pool = Pool(own_cluster, namespace)
         pool.make(volume={"size": "1Gi"})
-        are_refused = lambda: len(pool.events("ProvisioningFailed")) >= len(ZONES) or None
-        wait_for(are_refused, "each claim is refused")
-        assert len(pool.events("ProvisioningFailed")) == len(ZONES)
+        # Kubernetes gives the same reason when its own update of a claim meets a conflict.
+        refusals = lambda: sum("smaller than" in it for it in pool.events("ProvisioningFailed"))
+        wait_for(lambda: refusals() >= len(ZONES) or None, "each claim is refused")
+        assert refusals() == len(ZONES)
         assert {each["status"]["phase"] for each in pool.storage("pvc").values()} == {"Pending"}
 
         pool.change(volume={"size": SIZE_MIN})
