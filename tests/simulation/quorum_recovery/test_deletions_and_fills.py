@@ -8,9 +8,12 @@ import pytest
 from simulation.quorum_recovery import test_reconciliation
 from simulation.quorum_recovery.recovery_world import INDEX, STREAM, item_of
 from simulation.quorum_recovery.test_reconciliation import DEFINED, KEYS, SYSTEM
+from stator_node.engine.quorum_recovery.coordinator import Coordinator
+from stator_node.engine.transactions import fan_out
 
 pytestmark = pytest.mark.long
 follow = test_reconciliation.follow
+LOCKED = {"pk": {"S": "locked"}}
 
 
 async def until(is_so):
@@ -139,6 +142,46 @@ def test_a_deletion_that_waits_for_lost_nodes_ends_as_its_status_advises(follow,
                 await pool.client.command(pool.region, "remove", node=each)
 
         await pool.until("'TableNames': []", "ListTables")
+
+    follow(story, 6, kept_seconds=0)
+
+
+async def lose_majority_amid_a_commit(pool, monkeypatch):
+    """Commit to two tables, and lose two copies of the decision before the other has its write."""
+
+    async def finish_none(_, finishes, *__, **___):
+        return list(finishes)
+
+    await pool.create()
+    await pool.create("Other")
+    await asyncio.sleep(2)
+    puts = [{"Put": {"TableName": name, "Item": LOCKED}} for name in ("Music", "Other")]
+    with monkeypatch.context() as late:
+        late.setattr(fan_out, "finish", finish_none)
+        await pool.ask("TransactWriteItems", TransactItems=puts)
+        await asyncio.sleep(0.3)
+        lose(pool, [it for it in pool.holders("Music") if it not in pool.holders("Other")][:2])
+    await asyncio.sleep(6)
+
+
+def test_a_deletion_leaves_a_decision_to_an_interrupted_recovery(follow, monkeypatch):
+    async def story(pool):
+        await lose_majority_amid_a_commit(pool, monkeypatch)
+        await pool.ask("DeleteTable", "Music")
+        await asyncio.sleep(25)
+        plan = {"PlanId": (await pool.ask("StatorDescribeQuorumLoss"))["PlanId"]}
+        with monkeypatch.context() as stopped:
+            stopped.setattr(Coordinator, "_take", lambda *_: asyncio.Future())
+            command = asyncio.create_task(pool.ask("StatorRecoverQuorum", **plan))
+            await until(lambda: list(pool.holders("Music")[0].engine.links.hello.excluded))
+            command.cancel()
+            with pool.region.processes("gateway")[0].down():
+                await asyncio.sleep(6)
+
+        await pool.recover()
+
+        await pool.until("'TableNames': ['Other']", "ListTables")
+        assert "Item" in await pool.ask("GetItem", "Other", Key=LOCKED, ConsistentRead=True)
 
     follow(story, 6, kept_seconds=0)
 

@@ -88,8 +88,9 @@ class Copies:
         return not self.hears_all_nodes() or cover_all_hashes(returning)
 
     def _awaits_recovery(self, partition: PartitionDescriptor) -> bool:
-        removed = sum(each.node_id in self.given_up for each in partition.voters)
-        return 2 * removed >= len(partition.voters)
+        """A recovery drops the nodes that it excludes from the view before they are `given_up`."""
+        staying = self.view.nodes.keys() - self.given_up
+        return 2 * sum(it.node_id in staying for it in partition.voters) <= len(partition.voters)
 
     def _replicas(self) -> list[ReportedReplica]:
         reported = self.view.replicas_of(self.table.identifier)

@@ -33,7 +33,7 @@ from stator_node.engine.transactions.deleted_tables import (
 from stator_node.engine.transactions.recovery import Recovery
 from stator_node.memory import MemoryItemStore
 from support.engine.scripted_calls import ScriptedCalls
-from support.engine.scripted_links import ScriptedLinks, music, partition
+from support.engine.scripted_links import NODES, ScriptedLinks, music, partition
 from support.engine.two_tables import AWAY, BOTH, HOME, TwoTables, on_two_tables
 from support.virtual_hosts import in_virtual_time
 
@@ -294,15 +294,15 @@ LOWER, UPPER = partition(music(), 1, 0, 9), partition(music(), 2, 9, HASH_SPACE)
 
 
 def calls_to(partitions, answer, copies=3, heard=3, **said):
-    calls, nodes = ScriptedCalls(answer), ("n0", "n1", "n2")
+    calls = ScriptedCalls(answer)
     not_frozen = SimpleNamespace(frozen_for=None)
     calls.view.partitions_of = lambda *_: partitions
     calls.view.replicas_of = lambda _: [
         SimpleNamespace(node_id=node, descriptor=it, said=said, merged_by=not_frozen)
         for it in partitions
-        for node in nodes[-copies:]
+        for node in NODES[-copies:]
     ]
-    calls.view.nodes = {it: SimpleNamespace(node_id=it, report={}) for it in nodes}
+    calls.view.nodes = {it: SimpleNamespace(node_id=it, report={}) for it in NODES}
     calls.view.fresh = lambda: list(calls.view.nodes.values())[:heard]
     return calls
 
@@ -357,7 +357,7 @@ async def test_each_partition_is_asked_for_its_whole_range():
 @in_virtual_time
 async def test_a_table_that_only_does_not_answer_is_not_called_gone(known, copies, heard, gone):
     view = calls_to(known, no_leader, copies, heard).view
-    view.nodes["n0"].report, view.links = {TRANSACTIONS: {"missed": [1, 2, 3]}}, ScriptedLinks()
+    view.nodes["n1"].report, view.links = {TRANSACTIONS: {"missed": [1, 2, 3]}}, ScriptedLinks()
     catalog = SimpleNamespace(tables={"living": music(1), "leaving": music(2)}, next_identifier=4)
     catalog.kept, catalog.missing_keys = list, MissingKeys()
 
@@ -372,8 +372,8 @@ async def test_a_table_that_only_does_not_answer_is_not_called_gone(known, copie
         (2, 3, (), 7),
         (1, 3, (), 4 + LOST_SECONDS_MAX),
         (1, 2, (), None),
-        (3, 2, ["n2"], 7),
-        (2, 2, ["n2"], 4 + LOST_SECONDS_MAX),
+        (3, 2, ["n3"], 7),
+        (2, 2, ["n3"], 4 + LOST_SECONDS_MAX),
     ],
 )
 @in_virtual_time
@@ -396,7 +396,7 @@ async def test_a_decision_that_a_lock_may_need_is_given_up_only_if_its_nodes_can
 ):
     monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 3)
     calls = calls_to([LOWER, UPPER], no_leader, rebuilding=gone == "copies")
-    calls.view.nodes["n0"].report = {TRANSACTIONS: {"missed": missed}}
+    calls.view.nodes["n1"].report = {TRANSACTIONS: {"missed": missed}}
     calls.view.leaders_of = lambda _: [SimpleNamespace(descriptor=each) for each in led]
     catalog = Catalog(MemoryItemStore())
     catalog.tables["other"] = music(2).changed(status="ACTIVE")
