@@ -24,6 +24,7 @@ stream".
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any, Final
@@ -39,6 +40,7 @@ DATED_IDS_FORMAT_LEVEL: Final = 3
 _SHARD_ID: Final = re.compile(
     r"shardId-(?P<time>[0-9]{20})-(?P<counter>[0-9a-f]{4})?(?P<partition>[0-9a-f]{16})"
 )
+_PARTITION_IN_ID: Final = slice(-16, None)  # Faster than `partition_of`, for each read of a stream.
 
 Shards = tuple["Shard", ...]
 
@@ -191,16 +193,15 @@ def with_known_parents(shards: Sequence[Shard]) -> Iterator[Shard]:
     are in that partition's last shard before the child. A trimmed parent has none, and stays named.
     """
     known = {each.shard_id for each in shards}
+    by_partition = defaultdict(list)
+    for shard in shards:
+        by_partition[shard.shard_id[_PARTITION_IN_ID]].append(shard)
     for shard in shards:
         if shard.parent_id is None or shard.parent_id in known:
             yield shard
             continue
-        partition_id = partition_of(shard.parent_id)
-        earlier = [
-            each.shard_id
-            for each in shards
-            if each.start < shard.start and partition_of(each.shard_id) == partition_id
-        ]
+        candidates = by_partition[shard.parent_id[_PARTITION_IN_ID]]
+        earlier = [each.shard_id for each in candidates if each.start < shard.start]
         yield replace(shard, parent_id=max(earlier)) if earlier else shard
 
 

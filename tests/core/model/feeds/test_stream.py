@@ -187,6 +187,25 @@ def test_a_shard_whose_parent_a_recovery_has_lost_follows_the_last_one_before_it
     }
 
 
+def test_trimmed_parents_cost_no_search_through_other_partitions():
+    """Every read of a stream lists its shards, and after a day each partition has such a parent."""
+
+    class Counted(list):
+        walks = 0
+
+        def __iter__(self):
+            self.walks += 1
+            return super().__iter__()
+
+    shards = Counted()
+    for each in range(1, 101):
+        first = stream_shards.opened((), each, LABEL, "KEYS_ONLY", each)
+        shards += stream_shards.trimmed(stream_shards.rolled(first, each, 200 + each), 400)
+
+    assert list(stream_shards.with_known_parents(shards)) == shards
+    assert shards.walks <= 3
+
+
 def test_a_shard_keeps_the_name_of_a_parent_that_is_trimmed():
     left, right = stream_shards.split(
         stream_shards.opened((), 7, LABEL, "KEYS_ONLY", 100), 7, 8, 200
