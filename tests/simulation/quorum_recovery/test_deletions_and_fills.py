@@ -146,7 +146,7 @@ def test_a_deletion_that_waits_for_lost_nodes_ends_as_its_status_advises(follow,
     follow(story, 6, kept_seconds=0)
 
 
-async def lose_majority_amid_a_commit(pool, monkeypatch):
+async def lose_majority_amid_a_commit(pool, monkeypatch, misses_a_move):
     """Commit to two tables, and lose two copies of the decision before the other has its write."""
 
     async def finish_none(_, finishes, *__, **___):
@@ -160,13 +160,20 @@ async def lose_majority_amid_a_commit(pool, monkeypatch):
         late.setattr(fan_out, "finish", finish_none)
         await pool.ask("TransactWriteItems", TransactItems=puts)
         await asyncio.sleep(0.3)
-        lose(pool, [it for it in pool.holders("Music") if it not in pool.holders("Other")][:2])
+        with pool.missed_by_the_survivor_of("Music"):
+            if misses_a_move:
+                left = pool.holders("Music")[0]
+                await pool.client.command(pool.region, "drain", node=left.engine.host.node_id)
+                await until(lambda: left not in pool.holders("Music"))
     await asyncio.sleep(6)
 
 
-def test_a_deletion_leaves_a_decision_to_an_interrupted_recovery(follow, monkeypatch):
+@pytest.mark.parametrize("misses_a_move", [False, True])
+def test_a_deletion_leaves_a_decision_to_an_interrupted_recovery(
+    follow, monkeypatch, misses_a_move
+):
     async def story(pool):
-        await lose_majority_amid_a_commit(pool, monkeypatch)
+        await lose_majority_amid_a_commit(pool, monkeypatch, misses_a_move)
         await pool.ask("DeleteTable", "Music")
         await asyncio.sleep(25)
         plan = {"PlanId": (await pool.ask("StatorDescribeQuorumLoss"))["PlanId"]}
@@ -183,7 +190,7 @@ def test_a_deletion_leaves_a_decision_to_an_interrupted_recovery(follow, monkeyp
         await pool.until("'TableNames': ['Other']", "ListTables")
         assert "Item" in await pool.ask("GetItem", "Other", Key=LOCKED, ConsistentRead=True)
 
-    follow(story, 6, kept_seconds=0)
+    follow(story, 9, kept_seconds=0)
 
 
 async def begin_restore(pool):

@@ -58,7 +58,9 @@ class Copies:
         return self.view.partitions_of(self.table.identifier, 0, HASH_SPACE)
 
     def hears_all_nodes(self) -> bool:
-        return self.view.nodes.keys() - self.given_up <= {it.node_id for it in self.view.fresh()}
+        """A node that a recovery excludes counts as silent until the recovery has ended."""
+        known = {*self.view.nodes, *self.view.links.hello.excluded}
+        return known - self.given_up <= {each.node_id for each in self.view.fresh()}
 
     def are_lost(self, partitions: Partitions) -> bool:
         """Return whether every node answers, and yet none of these has a majority left on them."""
@@ -88,9 +90,8 @@ class Copies:
         return not self.hears_all_nodes() or cover_all_hashes(returning)
 
     def _awaits_recovery(self, partition: PartitionDescriptor) -> bool:
-        """A recovery drops the nodes that it excludes from the view before they are `given_up`."""
-        staying = self.view.nodes.keys() - self.given_up
-        return 2 * sum(it.node_id in staying for it in partition.voters) <= len(partition.voters)
+        removed = sum(each.node_id in self.given_up for each in partition.voters)
+        return 2 * removed >= len(partition.voters)
 
     def _replicas(self) -> list[ReportedReplica]:
         reported = self.view.replicas_of(self.table.identifier)

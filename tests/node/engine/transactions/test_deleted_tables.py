@@ -302,6 +302,7 @@ def calls_to(partitions, answer, copies=3, heard=3, **said):
         for it in partitions
         for node in NODES[-copies:]
     ]
+    calls.view.links = ScriptedLinks()
     calls.view.nodes = {it: SimpleNamespace(node_id=it, report={}) for it in NODES}
     calls.view.fresh = lambda: list(calls.view.nodes.values())[:heard]
     return calls
@@ -357,7 +358,7 @@ async def test_each_partition_is_asked_for_its_whole_range():
 @in_virtual_time
 async def test_a_table_that_only_does_not_answer_is_not_called_gone(known, copies, heard, gone):
     view = calls_to(known, no_leader, copies, heard).view
-    view.nodes["n1"].report, view.links = {TRANSACTIONS: {"missed": [1, 2, 3]}}, ScriptedLinks()
+    view.nodes["n1"].report = {TRANSACTIONS: {"missed": [1, 2, 3]}}
     catalog = SimpleNamespace(tables={"living": music(1), "leaving": music(2)}, next_identifier=4)
     catalog.kept, catalog.missing_keys = list, MissingKeys()
 
