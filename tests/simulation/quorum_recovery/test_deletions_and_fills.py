@@ -193,6 +193,39 @@ def test_a_deletion_leaves_a_decision_to_an_interrupted_recovery(
     follow(story, 9, kept_seconds=0)
 
 
+def test_a_deletion_does_not_wait_for_the_recovery_of_an_earlier_pool(follow):
+    """A gateway that outlives a pool tells the next one which nodes were excluded."""
+
+    async def story(pool):
+        await pool.create("Earlier")
+        with pool.missed_by_the_survivor_of(SYSTEM):
+            await asyncio.sleep(1)
+        await pool.recover()
+        await asyncio.sleep(10)
+        for each in pool.region.processes("supervisor"):
+            each.lose()
+        lose(pool, pool.region.processes("node"))
+        pool.region.add("supervisor", "zone-1")
+        await asyncio.sleep(30)
+        assert list(pool.holders(SYSTEM)[0].engine.links.hello.excluded)
+        with pool.region.processes("gateway")[0].down():  # It then finds the new supervisor.
+            await asyncio.sleep(1)
+        pool.allow_time()
+        await pool.create()
+        holders = pool.holders("Music")
+        node_ids = [each.engine.host.node_id for each in holders]
+        lose(pool, holders)
+        await asyncio.sleep(6)
+
+        await pool.ask("DeleteTable", "Music")
+        for each in node_ids:
+            await pool.client.command(pool.region, "remove", node=each)
+
+        await pool.until("'TableNames': []", "ListTables")
+
+    follow(story, 6, kept_seconds=0)
+
+
 async def begin_restore(pool):
     await pool.create()
     await pool.create("Other")  # The next table then shares only one node with the control store.

@@ -197,6 +197,9 @@ async def is_under_way(view: ClusterView) -> bool:
     """Return whether a recovery has begun, and no supervisor has taken over since its end.
 
     No fill may end then, because its progress may count items that a promoted survivor lacks.
+    Nor may a deletion give up a survivor. So it also counts as under way if no node answers.
     """
-    recoveries = (await stored_recoveries(view))[0] if view.links.hello.excluded else ()
-    return any(each.epoch >= view.epoch for each in recoveries)
+    if not view.links.hello.excluded:
+        return False
+    recoveries, answered = await stored_recoveries(view)
+    return not answered or any(each.epoch >= view.epoch for each in recoveries)

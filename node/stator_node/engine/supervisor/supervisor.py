@@ -52,6 +52,7 @@ from stator_node.engine.cluster_client.action_text import describe_action
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.reports import identifiers_of
 from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.quorum_recovery import coordinator
 from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.cluster_level import ClusterLevel, first_level
@@ -359,6 +360,7 @@ class Supervisor:
                     partition_calls,
                     lambda: Copies(self._view, self._catalog, table, record.replaced),
                     partial(self.descriptions.describe, table),
+                    partial(coordinator.is_under_way, self._view),
                     must_close_stream,
                 ),
                 partial(deleted_tables.is_locked_and_unneeded, self._view, self._catalog, table),

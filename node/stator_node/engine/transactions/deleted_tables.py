@@ -58,9 +58,7 @@ class Copies:
         return self.view.partitions_of(self.table.identifier, 0, HASH_SPACE)
 
     def hears_all_nodes(self) -> bool:
-        """A node that a recovery excludes counts as silent until the recovery has ended."""
-        known = {*self.view.nodes, *self.view.links.hello.excluded}
-        return known - self.given_up <= {each.node_id for each in self.view.fresh()}
+        return self.view.nodes.keys() - self.given_up <= {it.node_id for it in self.view.fresh()}
 
     def are_lost(self, partitions: Partitions) -> bool:
         """Return whether every node answers, and yet none of these has a majority left on them."""
@@ -118,6 +116,7 @@ async def until_settled(
     partition_calls: PartitionCalls,
     copies: Callable[[], Copies],
     describe: Callable[[], Awaitable[bool]],
+    is_recovering: Callable[[], Awaitable[bool]],
     must_close_stream: Callable[[], bool] = bool,
 ) -> None:
     """Notify the partitions of a table that it is DELETING, and wait until no decision is open.
@@ -140,7 +139,9 @@ async def until_settled(
             return
         known, waited = copies(), clock.monotonic() - heard_at
         is_overdue = waited > (LOST_SECONDS_MAX if known.are_lost(silent) else AWAY_SECONDS_MAX)
-        if is_overdue and not _may_be_needed(known, silent, must_close_stream()):
+        is_unneeded = is_overdue and not _may_be_needed(known, silent, must_close_stream())
+        # A recovery takes the lost nodes out of the view before it promotes their survivor.
+        if is_unneeded and (known.table.is_kept or not await is_recovering()):
             return
         if is_overdue and not has_warned:
             logger.warning("table %s: %s", known.table.name, WAITS_FOR_NODES)

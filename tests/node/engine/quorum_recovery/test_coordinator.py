@@ -3,6 +3,7 @@
 import pytest
 
 from simulation.quorum_recovery.recovery_world import pool_of
+from stator_node.engine.quorum_recovery import coordinator
 from stator_node.engine.supervisor import recoveries
 
 RECOVER = "StatorRecoverQuorum"
@@ -46,6 +47,10 @@ def test_the_same_confirmation_continues_after_a_crash_and_a_second_loss_is_reco
         assert pool.leader is None
         stored = pool.do("c1", lambda gateway: recoveries.on_nodes(gateway.view))
         assert recoveries.unfinished(pool.node("c1").view, stored)
+        pool.stop("n1")
+        assert pool.do("c1", lambda gateway: coordinator.is_under_way(gateway.view))
+        pool.start("n1")
+        pool.run(9)
 
         assert (
             pool.ask(RECOVER, PlanId=shown)["Tables"] == pool.ask(RECOVER, PlanId=shown)["Tables"]

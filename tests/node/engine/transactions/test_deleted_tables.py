@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -312,11 +313,14 @@ def no_leader(*_):
     raise ServiceUnavailable("no leader")
 
 
-async def seconds_until_settled(calls, table=None, catalog=None, is_described=True, given_up=()):
+async def seconds_until_settled(
+    calls, table=None, catalog=None, is_described=True, given_up=(), is_recovering=False
+):
     """Return None if the deletion still waits after 20 seconds."""
     catalog = catalog or Catalog(MemoryItemStore())
     copies = Copies(calls.view, catalog, table or music(), set(given_up))
-    waiting = until_settled(calls, lambda: copies, lambda: asyncio.sleep(0, is_described))
+    answers = (partial(asyncio.sleep, 0, each) for each in (is_described, is_recovering))
+    waiting = until_settled(calls, lambda: copies, *answers)
     try:
         await asyncio.wait_for(waiting, 20)
     except TimeoutError:
@@ -416,6 +420,14 @@ async def test_a_table_that_is_kept_or_has_never_served_waits_only_for_a_time(mo
     deletion = Deletion(0, "JOB_ENDED", "", 9 if is_kept else None, is_unfinished=not is_kept)
     table = music().changed(status="DELETING", deletion=deletion)
     assert await seconds_until_settled(calls_to([LOWER, UPPER], no_leader, heard=1), table) == 3
+
+
+@pytest.mark.parametrize("kept_until, seconds", [(None, None), (9, LOST_SECONDS_MAX)])
+@in_virtual_time
+async def test_no_survivor_is_given_up_during_a_recovery(kept_until, seconds):
+    table = music().changed(status="DELETING", deletion=Deletion(0, "REQUESTED", "", kept_until))
+    calls = calls_to([LOWER, UPPER], no_leader, copies=1)
+    assert await seconds_until_settled(calls, table, is_recovering=True) == seconds
 
 
 @pytest.mark.parametrize("frozen, is_lost", [(1, False), (2, True)])
