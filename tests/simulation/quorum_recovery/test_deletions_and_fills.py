@@ -168,27 +168,60 @@ async def lose_majority_amid_a_commit(pool, monkeypatch, misses_a_move):
     await asyncio.sleep(6)
 
 
+async def delete_and_interrupt_recovery(pool, monkeypatch, is_sent, first):
+    """Stop the command once the node `first` has excluded the lost ones."""
+
+    async def ask(coordinator, node_id, question, *rest):
+        if not is_sent(node_id, question):
+            await asyncio.Future()
+        return await send(coordinator, node_id, question, *rest)
+
+    await pool.ask("DeleteTable", "Music")
+    await asyncio.sleep(25)
+    plan, send = await pool.ask("StatorDescribeQuorumLoss"), Coordinator._ask
+    with monkeypatch.context() as stopped:
+        stopped.setattr(Coordinator, "_ask", ask)
+        command = asyncio.create_task(pool.ask("StatorRecoverQuorum", PlanId=plan["PlanId"]))
+        await until(lambda: list(first.engine.links.hello.excluded))
+        command.cancel()
+        with pool.region.processes("gateway")[0].down():
+            await asyncio.sleep(6)
+
+
+async def check_that_recovery_completes_the_commit(pool):
+    await pool.recover()
+    await pool.until("'TableNames': ['Other']", "ListTables")
+    assert "Item" in await pool.ask("GetItem", "Other", Key=LOCKED, ConsistentRead=True)
+
+
 @pytest.mark.parametrize("misses_a_move", [False, True])
 def test_a_deletion_leaves_a_decision_to_an_interrupted_recovery(
     follow, monkeypatch, misses_a_move
 ):
     async def story(pool):
         await lose_majority_amid_a_commit(pool, monkeypatch, misses_a_move)
-        await pool.ask("DeleteTable", "Music")
-        await asyncio.sleep(25)
-        plan = {"PlanId": (await pool.ask("StatorDescribeQuorumLoss"))["PlanId"]}
-        with monkeypatch.context() as stopped:
-            stopped.setattr(Coordinator, "_take", lambda *_: asyncio.Future())
-            command = asyncio.create_task(pool.ask("StatorRecoverQuorum", **plan))
-            await until(lambda: list(pool.holders("Music")[0].engine.links.hello.excluded))
-            command.cancel()
-            with pool.region.processes("gateway")[0].down():
-                await asyncio.sleep(6)
+        await delete_and_interrupt_recovery(
+            pool, monkeypatch, lambda _, question: question != "step", pool.holders("Music")[0]
+        )
+        await check_that_recovery_completes_the_commit(pool)
 
-        await pool.recover()
+    follow(story, 9, kept_seconds=0)
 
-        await pool.until("'TableNames': ['Other']", "ListTables")
-        assert "Item" in await pool.ask("GetItem", "Other", Key=LOCKED, ConsistentRead=True)
+
+@pytest.mark.parametrize("seconds_away", [3, 8])
+def test_a_deletion_waits_while_the_only_node_that_knows_of_a_recovery_is_away(
+    follow, monkeypatch, seconds_away
+):
+    async def story(pool):
+        await lose_majority_amid_a_commit(pool, monkeypatch, misses_a_move=False)
+        only = next(each for each in pool.region.processes("node") if not each.replicas)
+        only_id = only.engine.host.node_id
+        await delete_and_interrupt_recovery(
+            pool, monkeypatch, lambda to, question: question != "store" or to == only_id, only
+        )
+        with only.down():
+            await asyncio.sleep(seconds_away)
+        await check_that_recovery_completes_the_commit(pool)
 
     follow(story, 9, kept_seconds=0)
 

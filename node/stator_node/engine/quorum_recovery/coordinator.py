@@ -197,9 +197,11 @@ async def is_under_way(view: ClusterView) -> bool:
     """Return whether a recovery has begun, and no supervisor has taken over since its end.
 
     No fill may end then, because its progress may count items that a promoted survivor lacks.
-    Nor may a deletion give up a survivor. So it also counts as under way if no node answers.
+    Nor may a deletion give up a survivor. A node that has just gone silent may alone know of it.
     """
     if not view.links.hello.excluded:
         return False
+    expected = {each.node_id for each in view.fresh()}
     recoveries, answered = await stored_recoveries(view)
-    return not answered or any(each.epoch >= view.epoch for each in recoveries)
+    is_known = bool(answered) and expected <= answered
+    return not is_known or any(each.epoch >= view.epoch for each in recoveries)
