@@ -9,6 +9,7 @@ from simulation.quorum_recovery import test_reconciliation
 from simulation.quorum_recovery.recovery_world import INDEX, STREAM, item_of
 from simulation.quorum_recovery.test_reconciliation import DEFINED, KEYS, SYSTEM
 from stator_node.engine.quorum_recovery.coordinator import Coordinator
+from stator_node.engine.quorum_recovery.requests import RecoveryRequests
 from stator_node.engine.transactions import fan_out
 
 pytestmark = pytest.mark.long
@@ -208,19 +209,54 @@ def test_a_deletion_leaves_a_decision_to_an_interrupted_recovery(
     follow(story, 9, kept_seconds=0)
 
 
+async def tell_one_node_of_a_recovery(pool, monkeypatch):
+    only = next(each for each in pool.region.processes("node") if not each.replicas)
+    only_id = only.engine.host.node_id
+    await delete_and_interrupt_recovery(
+        pool, monkeypatch, lambda to, question: question != "store" or to == only_id, only
+    )
+    return only
+
+
 @pytest.mark.parametrize("seconds_away", [3, 8])
 def test_a_deletion_waits_while_the_only_node_that_knows_of_a_recovery_is_away(
     follow, monkeypatch, seconds_away
 ):
     async def story(pool):
         await lose_majority_amid_a_commit(pool, monkeypatch, misses_a_move=False)
-        only = next(each for each in pool.region.processes("node") if not each.replicas)
-        only_id = only.engine.host.node_id
-        await delete_and_interrupt_recovery(
-            pool, monkeypatch, lambda to, question: question != "store" or to == only_id, only
-        )
+        only = await tell_one_node_of_a_recovery(pool, monkeypatch)
         with only.down():
             await asyncio.sleep(seconds_away)
+        await check_that_recovery_completes_the_commit(pool)
+
+    follow(story, 9, kept_seconds=0)
+
+
+@pytest.mark.parametrize("misses_a_move", [False, True])
+@pytest.mark.parametrize("loss", ["power", "node"])
+def test_a_deletion_waits_for_a_second_recovery_if_the_record_of_the_first_is_lost(
+    follow, monkeypatch, misses_a_move, loss
+):
+    """The other processes have learned who is excluded, but not that a recovery has begun."""
+
+    async def story(pool):
+        await lose_majority_amid_a_commit(pool, monkeypatch, misses_a_move)
+        with monkeypatch.context() as slow_disk:
+            if loss == "power":
+                slow_disk.setattr(RecoveryRequests, "_write", lambda _: None)
+            only = await tell_one_node_of_a_recovery(pool, monkeypatch)
+        pool.allow_time()
+        if loss == "power":
+            with only.down(power=True):
+                await asyncio.sleep(3)
+        else:
+            only_id = only.engine.host.node_id
+            lose(pool, [only])
+            await asyncio.sleep(8)
+            await pool.client.command(pool.region, "remove", node=only_id)
+        await asyncio.sleep(20)
+
+        assert "its deletion waits" in str(await pool.client.command(pool.region, "status"))
         await check_that_recovery_completes_the_commit(pool)
 
     follow(story, 9, kept_seconds=0)

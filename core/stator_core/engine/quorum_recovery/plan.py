@@ -97,7 +97,9 @@ class Result(NamedTuple):
 class Plan:
     """The plan of a recovery.
 
-    `lost_nodes` are silent and not excluded yet. `orphans` discard blanks of unknown origin.
+    `lost_nodes` are silent and not excluded yet. An exclusion counts only if a node has the record
+    of its recovery: that may be lost before all nodes were told. `orphans` discard blanks of
+    unknown origin.
 
     `stalled` names the new tables and indexes that lack a partition. They need no step, because the
     supervisor creates it anew once the lost nodes are excluded.
@@ -155,10 +157,14 @@ class _Planner:
             partition_id: max((it.descriptor for it in held), key=lambda it: it.seniority)
             for partition_id, held in self._by_partition.items()
         }
-        self._lost = tuple(it for it in self._silent() if it.node_id not in excluded)
+        self._recoveries = record.merged(it for each in surveys for it in each.recoveries)
+        recorded = {it.node_id for each in self._recoveries for it in each.lost_nodes}
+        settled = recorded.intersection(excluded)
+        self._lost = tuple(it for it in self._silent() if it.node_id not in settled)
         self._rewound = {each.node_id for each in surveys if each.rewound_to is not None}
+        away = {*excluded, *(each.node_id for each in self._lost)}
         # With fewer, whatever else looks like a loss is a partition that is being destroyed.
-        self._are_two_lost = len(self._lost) + len(excluded) + len(self._rewound) >= 2
+        self._are_two_lost = len(away) + len(self._rewound) >= 2
         self._intact = {key for key, each in self._newest.items() if self._is_intact(each)}
         used = [key for each in surveys for key in (*each.tombstones, *each.blanks)]
         self._new_ids = count(max([0, *used, *self._newest]) + MARGIN, PARTITION_ID_STRIDE)
@@ -182,8 +188,7 @@ class _Planner:
             for partition_id, replica_id in survey.blanks.items()
             if partition_id not in self._intact
         )
-        recoveries = record.merged(it for each in self._surveys.values() for it in each.recoveries)
-        losses, stalled = tuple(self._losses), tuple(self._stalled)
+        losses, recoveries, stalled = tuple(self._losses), self._recoveries, tuple(self._stalled)
         return Plan(self._lost, losses, tuple(steps), orphans, self._epoch, recoveries, stalled)
 
     def _silent(self) -> list[LostNode]:

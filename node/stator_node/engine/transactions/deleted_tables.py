@@ -88,8 +88,10 @@ class Copies:
         return not self.hears_all_nodes() or cover_all_hashes(returning)
 
     def _awaits_recovery(self, partition: PartitionDescriptor) -> bool:
-        removed = sum(each.node_id in self.given_up for each in partition.voters)
-        return 2 * removed >= len(partition.voters)
+        """Only a recovery's end gives up the nodes that it excludes, and its record may be lost."""
+        voters = {each.node_id for each in partition.voters}
+        is_begun = any(each in self.view.links.hello.excluded for each in voters - self.given_up)
+        return is_begun or 2 * len(voters & self.given_up) >= len(voters)
 
     def _replicas(self) -> list[ReportedReplica]:
         reported = self.view.replicas_of(self.table.identifier)
