@@ -118,6 +118,8 @@ async def replicas_are_equal(run, region):
 
 async def nothing_is_left_over(run, region):
     for process in region.processes("node"):
+        if process.store is None:
+            raise NotYet(f"a node has not opened its store: {process}")
         if files := MemoryKeptFiles(process.store).names:
             raise NotYet(f"files are left over: {process}: {sorted(files)}")
         states = [each.state for each in process.replicas if each.state]
