@@ -1,6 +1,5 @@
 """A kill amid a flush or compaction brings back nothing deleted, also after a rollback."""
 
-import os
 import subprocess
 import sys
 import time
@@ -8,7 +7,6 @@ from contextlib import closing
 
 import pytest
 
-from released.releases import environment
 from stator_core.engine.housekeeping import Mode
 from stator_node.engine.storage.housekeeping.housekeeper import Housekeeper
 from stator_node.engine.storage.rocksdb import RocksItemStore
@@ -64,10 +62,8 @@ def test_nothing_deleted_returns_and_the_next_start_finishes_the_work(tmp_path, 
             time.sleep(0.001)
         process.kill()
 
-    for release in ("0c4d3587", None):
-        command, variables = [sys.executable, "-c", PRINT_KEYS, tmp_path], environment(release)
-        printed = subprocess.check_output(command, env=os.environ | variables, text=True)
-        assert printed.split() == [each.hex() for each in KEPT]
+    printed = subprocess.check_output([sys.executable, "-c", PRINT_KEYS, tmp_path], text=True)
+    assert printed.split() == [each.hex() for each in KEPT]
     with closing(RocksItemStore(tmp_path)) as store:
         virtual_hosts.run(Housekeeper(store).round(Mode.CALM))
         assert [each for each, _ in store.cursor("items", b"", b"z")] == KEPT

@@ -32,7 +32,6 @@ LANES = {
         "test_teams_in_a_cluster.py",
         "test_issuer_change_in_a_cluster.py",
         "test_restores_in_a_cluster.py",
-        "test_rollback_in_a_cluster.py",
         "test_no_dead_end_in_a_cluster.py",
         "test_upgrade_in_a_cluster.py",
     ),

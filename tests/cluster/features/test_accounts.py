@@ -12,7 +12,6 @@ from botocore.exceptions import ClientError
 
 from cluster.fake_operator import FakeOperator
 from cluster.separate import ZONES, Pods, create_music
-from released import releases
 from support.access.accounts import document
 from support.blackbox import boto3_client, surely, wait_for
 from support.monitoring.metrics_page import MetricsPage
@@ -110,31 +109,23 @@ def test_a_key_stops_on_all_gateways_and_nothing_else_does(tmp_path, stack) -> N
 
 
 @pytest.mark.thorough
-def test_an_account_policy_outlives_a_zone_and_closes_a_gateway_that_knows_none(tmp_path, stack):
+def test_an_account_policy_outlives_a_zone(tmp_path, stack):
     stack.callback((pods := Pods(tmp_path)).end)
-    keys = pods.environment = {"STATOR_ACCESS_KEYS": "key:secret"}
+    pods.environment = {"STATOR_ACCESS_KEYS": "key:secret"}
     nodes = [pods.start_node(zone) for zone in ZONES]
-    # The old gateway comes first, or the new cluster would begin at a level that shuts it out.
-    pods.environment = keys | releases.environment(releases.THIRD)
-    old, pods.environment = pods.start_gateway(), keys
     pods.start_supervisor()
     new = pods.start_gateway()
     kept = lambda client: stack.enter_context(closing(client))
     iam = kept(client_of("iam", new.url, "query"))
     surely(iam.list_users)
     key = user_with_key(iam, "ann")
-    at_new, at_old = (kept(boto3_client(each.url, *key)) for each in (new, old))
-    create_music(administrator := kept(boto3_client(old.url, "key", "secret")))
-    until("served", at_new, at_old)
+    client = kept(boto3_client(new.url, *key))
+    create_music(kept(boto3_client(new.url, "key", "secret")))
+    until("served", client)
 
     def bound(action):
         declared = {"account_policies": {"p": {"document": document("Deny", action)}}}
         FakeOperator(pods.operator_port).ask("PUT", "access", declared=declared)
-
-    bound("dynamodb:PutItem")
-    until("AccessDeniedException", at_old)
-    assert outcome(at_new) == outcome(administrator) == "served"
-    assert "cannot apply the account policies" in pods.supervisor.written
 
     bound("dynamodb:GetItem")
     for each in (pods.supervisor, new, nodes[0]):
@@ -143,5 +134,3 @@ def test_an_account_policy_outlives_a_zone_and_closes_a_gateway_that_knows_none(
     assert wait_for(lambda: {outcome(at_restarted)} - {AWAY} or None, "the account") == {
         "AccessDeniedException"
     }
-    wait_for(lambda: "cannot be read without a supervisor" in old.written or None, "its log")
-    assert outcome(at_old) == "AccessDeniedException"

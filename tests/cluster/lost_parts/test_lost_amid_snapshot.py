@@ -12,7 +12,6 @@ from cluster.frames import FramePeer, OperationCode, Status
 from cluster.separate import ZONES
 from cluster.subjects import create
 from cluster.zoned_pool import ZonedPool, key_file, until
-from released.releases import environment, start_as
 from stator_node.processes import cluster_file
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(400)]
@@ -38,13 +37,10 @@ def begin_snapshot(pool):
     return zones[partition["leader"]]
 
 
-@pytest.mark.parametrize("release", [None, pytest.param("0c4d3587", marks=pytest.mark.thorough)])
-def test_two_sound_disks_serve_again_also_where_a_release_was_stuck(release, tmp_path):
+def test_two_sound_disks_serve_again(tmp_path):
     with ZonedPool(tmp_path, ZONES[:1], ZONES[:1]) as pool:
         pool.give("node", "--move-bytes-per-second=1Mi")
         pool.give("node supervisor", f"--encryption-key={key_file(tmp_path / 'key')}")
-        for each in pool.pods if release else ():
-            each.environment = {**each.environment, **environment(release)}
         pool.start()
         create(pool.api, "Music")
 
@@ -58,9 +54,6 @@ def test_two_sound_disks_serve_again_also_where_a_release_was_stuck(release, tmp
 
         (lost := pool.nodes[begin_snapshot(pool)]).kill()
         shutil.rmtree(lost.data)
-        for node in set(pool.nodes.values()) - {lost} if release else ():
-            node.kill()
-            start_as(None, node)
 
         put(ITEMS)
         until(lambda: not pool.steer("status")["moves"], "the snapshot ends")

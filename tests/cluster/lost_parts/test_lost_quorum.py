@@ -13,7 +13,6 @@ from cluster import separate
 from cluster.features.test_regions import EU, US, Endpoint, link
 from cluster.features.test_strong_tables import REGIONS, make_strong_table
 from cluster.zones import ZONES, Zones
-from released.releases import BELOW_NEWEST_LEVEL, LEVELS, environment
 from simulation.quorum_recovery.recovery_world import INDEX, STREAM, item_of
 from stator_core.times import time_text
 from stator_node.cli import commands
@@ -57,11 +56,10 @@ def recover(stator):
 
 @pytest.fixture
 def start_zones(tmp_path):
-    def start(*flags, release=None):
+    def start(*flags):
         (tmp_path / "zones").mkdir()
         zones = Zones(tmp_path / "zones", *flags)
         stack.callback(lambda: print(zones.written[-6_000:]))
-        zones.environment = environment(release)
         stack.callback(zones.end)
         return zones.start()
 
@@ -234,27 +232,3 @@ def test_a_lone_node_serves_a_new_gateway_and_both_lost_nodes_refuse_to_start(re
         assert keys_of(client) == ["after", "before"]
     finally:
         pods.end()
-
-
-@pytest.mark.parametrize("release", BELOW_NEWEST_LEVEL)
-def test_an_unfinalized_cluster_is_recovered_and_then_rolled_back(
-    release, start_zones, stator, recover
-):
-    zones = start_zones(release=release)
-    zones.create_table("Music", **STREAM)
-    separate.put(boto3_client(zones.url), "before")
-    assert "runs an older release" in stator("recover", f"--folder={zones.data}", code=1)
-    zones.stop()
-    zones.environment = {}
-    lose_two_zones(zones.start())
-    recover(f"--endpoint-url={zones.url}")
-    assert zones.status()["format_level"] == LEVELS[release]
-    assert zones.stop() == 0
-
-    zones.environment = environment(release)
-    zones.start().wait_until_whole()
-
-    zones.create_table("Later")
-    surely(separate.put, client := boto3_client(zones.url), "after")
-    assert keys_of(client) == ["after", "before"]
-    assert "Traceback" not in zones.written

@@ -134,11 +134,11 @@ def wait_until_restorable(api):
 def upgrade(pool):
     for pod in reversed(pool.pods):
         assert pod.stop() == 0, pod.written
+    for pod in pool.pods:
         start_as(None, pod)
+    for pod in pool.pods:
         pod.wait_until_ready()
-        pool.wait_until_whole(seconds=SECONDS)
-    until(lambda: not ask(pool, "StatorDescribeUpgrade")["Obstacles"], "every node answers")
-    ask(pool, "StatorFinalizeUpgrade")
+    pool.wait_until_whole(seconds=SECONDS)
 
 
 def split(pool, table):

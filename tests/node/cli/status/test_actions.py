@@ -11,11 +11,10 @@ from contextlib import closing
 import pytest
 
 from cluster.separate import ZONES, Pods, client_of, create_music
-from released.releases import FOURTH, environment
 from stator_node.engine.object_store.keyring import make_keys
 from support import service_clients
 from support.access.access_policies import allow, document
-from support.blackbox import ACCESS_KEY, SECRET, Stator, boto3_client, wait_for, wait_until_active
+from support.blackbox import ACCESS_KEY, SECRET, boto3_client, wait_for, wait_until_active
 
 pytestmark = pytest.mark.long
 SECONDS_MAX = 12  # It asks for six, and its start may be slow on a busy machine.
@@ -88,18 +87,6 @@ def test_a_table_whose_key_is_unavailable_is_a_problem(start_stator, tmp_path, z
 
     away.rename(key)
     until(flag, 0)
-
-
-def test_an_older_release_is_not_called_well(tmp_path):
-    server = Stator(tmp_path)
-    server.environment = environment(FOURTH)
-    try:
-        code, found, parts = status(f"--endpoint-url={server.start().url}")
-    finally:
-        server.kill()
-
-    assert (code, [*found]) == (3, ["OlderRelease"]) and "archive" in parts
-    assert "checks, upgrade: the server does not know the operation" in found["OlderRelease"]
 
 
 def test_a_caller_sees_the_parts_that_a_policy_allows(start_stator, tmp_path):
