@@ -23,6 +23,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
+from stator_node.migrations.converters import install_converters
 from support import blackbox, json_guard
 
 # Examples are the same on every run, so that a failure is the change's own. To look for new ones:
@@ -42,6 +43,7 @@ if PROFILE == "repeatable":
     # Hypothesis also draws the constants of whatever source is imported, and has no setting for it.
     pytest.MonkeyPatch().setattr(providers, "is_local_module_file", lambda _: False)
 
+install_converters()
 orjson.dumps = json_guard.dumps
 gc.set_threshold(50_000, 20, 100)  # as in a server: few of the product's objects are in cycles
 

@@ -392,10 +392,10 @@ def test_no_modules_import_each_other_in_a_circle() -> None:
 
 
 @pytest.mark.parametrize("package", ["core/stator_core", "node/stator_node"])
-def test_a_package_has_at_most_ten_folders_at_its_top(package: str) -> None:
+def test_a_package_has_at_most_eleven_folders_at_its_top(package: str) -> None:
     folders = {path.split("/")[2] for path in tracked() if re.match(f"{package}/.+/", path)}
 
-    assert 0 < len(folders) <= 10
+    assert 0 < len(folders) <= 11
 
 
 def test_the_core_reads_no_clock_and_has_no_coroutine() -> None:

@@ -2,3 +2,7 @@
 
 Begin with `commands.py`, which names the module that runs each command.
 """
+
+from stator_node.migrations.converters import install_converters
+
+install_converters()

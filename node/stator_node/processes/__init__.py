@@ -8,3 +8,7 @@ supervisor.py              control
 Every gateway role is served by `serving.py`, and a cluster's control role is made by `control.py`.
 Only this package decides between one process and a cluster (`roles/feature.py`).
 """
+
+from stator_node.migrations.converters import install_converters
+
+install_converters()

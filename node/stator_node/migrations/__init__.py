@@ -1,0 +1,5 @@
+"""Reads what earlier releases have stored, and hands the engine today's types.
+
+Only `processes/` and `cli/` import this package, so nothing else knows of an earlier format.
+`converters.py` lists the functions for records that cannot be rewritten in place.
+"""

@@ -1,0 +1,18 @@
+"""The converters of old records, by kind and version: see `stator_core/converters.py`."""
+
+from __future__ import annotations
+
+import functools
+
+from stator_core import converters
+
+
+def install_converters() -> None:
+    """Let this process read the records of all releases."""
+    converters.install(_load)
+
+
+@functools.cache
+def _load() -> converters.Converters:
+    """Import each converter in here, because most processes never meet an old record."""
+    return {}
