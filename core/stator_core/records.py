@@ -33,7 +33,7 @@ _Step = Callable[[Any], Any]
 
 def to_json(record: Record) -> Json:
     """Return a record's members. Fields that are plain JSON are shared with it, not copied."""
-    layout = _layout(type(record))
+    layout = _layouts.get(type(record)) or _new_layout(type(record))
     members = {name: getattr(record, name) for name in layout.names}
     for name, codec in layout.codecs:
         if (value := members[name]) is not None:
@@ -45,7 +45,7 @@ def to_json(record: Record) -> Json:
 
 def from_json(kind: type[R], stored: Json) -> R:
     """Read what `to_json` wrote. An absent member gets its default. Raises ValueError."""
-    layout = _layout(kind)
+    layout = _layouts.get(kind) or _new_layout(kind)
     try:
         members = dict(stored)
         if not members.keys() <= layout.names.keys():
@@ -69,12 +69,15 @@ class _Layout(NamedTuple):
     codecs: tuple[tuple[str, _Codec], ...]  # of the fields that are not plain JSON
 
 
-@functools.cache
-def _layout(kind: type[Record]) -> _Layout:
+_layouts: dict[type[Record], _Layout] = {}
+
+
+def _new_layout(kind: type[Record]) -> _Layout:
     hints = get_type_hints(kind)
     names = [member.name for member in fields(kind) if member.init and member.name != "_unknown"]
     codecs = [(name, codec) for name in names if (codec := _codec(hints[name]))]
-    return _Layout(dict.fromkeys(names), tuple(codecs))
+    layout = _layouts[kind] = _Layout(dict.fromkeys(names), tuple(codecs))
+    return layout
 
 
 def _codec(hint: Any) -> _Codec | None:
@@ -115,12 +118,13 @@ def _optional(choices: tuple[Any, ...]) -> _Codec | None:
 
 
 def _fixed_tuple(codecs: list[_Codec]) -> _Codec:
-    return _Codec(
-        lambda values: [codec.write(value) for codec, value in zip(codecs, values, strict=True)],
-        lambda values: tuple(
-            codec.read(value) for codec, value in zip(codecs, values, strict=True)
-        ),
-    )
+    def write(values: Any) -> list[Any]:
+        return [codec.write(value) for codec, value in zip(codecs, values, strict=True)]
+
+    def read(values: Any) -> tuple[Any, ...]:
+        return tuple(codec.read(value) for codec, value in zip(codecs, values, strict=True))
+
+    return _Codec(write, read)
 
 
 def _sequence(container: Any, codec: _Codec | None) -> _Codec:

@@ -23,7 +23,7 @@ def test_a_record_of_a_lower_version_passes_its_converter():
 
 
 @pytest.mark.parametrize(
-    ("version", "said"),
+    "version, said",
     [(3, "version 3, and this code reads 2: use the newer"), (0, "no converter"), (None, "no v")],
 )
 def test_any_other_version_is_refused(version, said):

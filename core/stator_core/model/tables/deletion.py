@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final, Literal
 
+from stator_core.records import Record
+
 KEPT_TABLES_FORMAT_LEVEL: Final = 3  # Below it, no descriptor has either record.
 FORMER_TABLES_MAX: Final = 16  # Every replica reports them with its table.
 
@@ -12,7 +14,7 @@ Cause = Literal["REQUESTED", "JOB_ENDED", "REPLICA_LEFT", "SCRATCH"]
 
 
 @dataclass(frozen=True, slots=True)
-class Deletion:
+class Deletion(Record):
     """When and why a table was deleted. `reason` is a sentence for people."""
 
     time: float
@@ -28,7 +30,7 @@ class Deletion:
 
 
 @dataclass(frozen=True, slots=True)
-class FormerTable:
+class FormerTable(Record):
     """What an undeleted table was before. Its streams, up to this label, keep the old ARN."""
 
     name: str
@@ -38,7 +40,7 @@ class FormerTable:
 
 
 @dataclass(frozen=True, slots=True)
-class Undeletion:
+class Undeletion(Record):
     """A table's undeletions.
 
     `count` orders its descriptions. Partitions know the table by `first_table_id`.

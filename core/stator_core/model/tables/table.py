@@ -14,7 +14,8 @@ from typing import Any, Literal
 
 import orjson
 
-from stator_core.model.tables.deletion import Deletion, FormerTable, Undeletion
+from stator_core import records
+from stator_core.model.tables.deletion import Deletion, Undeletion
 from stator_core.model.tables.guard import DEAD_LETTERS_SUFFIX, GUARDED
 from stator_core.model.tables.replication import UNCONFIRMED, Replication, Strong, replication_of
 from stator_core.model.tables.storage_quota import OVER_QUOTA
@@ -530,9 +531,9 @@ def from_json(stored: dict[str, Any]) -> Table:
     if triggers := by_key.pop(TRIGGERS_TAG, None):
         members["triggers"] = tuple(TableTrigger(**each) for each in orjson.loads(triggers))
     if deletion := by_key.pop(DELETION_TAG, None):
-        members["deletion"] = Deletion(**orjson.loads(deletion))
+        members["deletion"] = records.from_json(Deletion, orjson.loads(deletion))
     if undeletion := by_key.pop(UNDELETION_TAG, None):
-        members["undeletion"] = _undeletion(orjson.loads(undeletion))
+        members["undeletion"] = records.from_json(Undeletion, orjson.loads(undeletion))
     if revised := _WITH_REVISION.fullmatch(stored.get("resource_policy") or ""):
         members["access_revision"], members["resource_policy"] = int(revised[1]), revised[2]
     tags = [each for each in stored["tags"] if each[0] in by_key]  # those that clients set
@@ -541,11 +542,6 @@ def from_json(stored: dict[str, Any]) -> Table:
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)
     )
     return Table(**members)
-
-
-def _undeletion(stored: dict[str, Any]) -> Undeletion:
-    former = tuple(FormerTable(**each) for each in stored["former"])
-    return Undeletion(stored["count"], stored["first_table_id"], former, stored["name_order"])
 
 
 def _attributes(stored: list[dict[str, Any]]) -> tuple[KeyAttribute, ...]:
