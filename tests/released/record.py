@@ -249,7 +249,7 @@ def main(release):
     for file, (recorded, name, write) in STORIES.items():
         if release in recorded and not (target := folder / f"{file}.tar.gz").exists():
             record_story(release, name, write, target)
-    if not (target := folder / "surface.json").exists():
+    if release == releases.LATEST and not (target := folder / "surface.json").exists():
         lines = (f"{json.dumps(k)}: {json.dumps(v)}" for k, v in surface.of(release).items())
         target.write_text("{\n" + ",\n".join(lines) + "\n}\n")
 

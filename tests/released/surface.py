@@ -240,9 +240,8 @@ def _modules():
             # Of what a module imports, only errors that callers find in no public module.
             if not name.startswith("_") and (is_own or (is_error and home not in PUBLIC_MODULES)):
                 yield from of_python(f"python {module.__name__}.{name}", thing)
-    with contextlib.suppress(ModuleNotFoundError):  # The first releases have no fixture.
-        fixture = pkgutil.resolve_name("stator_node.testing.servers:Stator")
-        yield from of_python("python stator_node.testing.servers.Stator", fixture)
+    fixture = pkgutil.resolve_name("stator_node.testing.servers:Stator")
+    yield from of_python("python stator_node.testing.servers.Stator", fixture)
 
 
 def of_metrics(page):
@@ -262,11 +261,8 @@ def _operator_metrics():
     metrics.wrote("Table")
     metrics.watched("Table")
     metrics.said("Table", "a", "b", [{"type": "Ready", "status": "True"}])
-    if hasattr(metrics, "certificate_ends"):  # up to 0.4.0
-        metrics.certificate_ends("a", "b", 1.0)
-    else:
-        metrics.pools["a", "b"] = module.PoolMetrics(1.0, 1.0, ("c",))
-        metrics.said("StoragePool", "a", "b", [{"type": "Ready", "status": "True", "reason": "d"}])
+    metrics.pools["a", "b"] = module.PoolMetrics(1.0, 1.0, ("c",))
+    metrics.said("StoragePool", "a", "b", [{"type": "Ready", "status": "True", "reason": "d"}])
     metrics.watch_ages["Table"], metrics.watches_behind["Table"] = 1.0, False
     return of_metrics(metrics.text())
 
@@ -284,8 +280,8 @@ def _pod_metrics(scratch):
 
 def _documented_metrics(tree):
     """Most figures have a series only while their feature is in use. The page names all."""
-    pages = tree.glob("docs/*/metrics.md")  # its folder differs between releases
-    names = re.findall(r"`((?:stator|aws)_\w+)`", "".join(page.read_text() for page in pages))
+    page = (tree / "docs/monitoring/metrics.md").read_text()
+    names = re.findall(r"`((?:stator|aws)_\w+)`", page)
     return [(f"documented metric {name}", {}) for name in names]
 
 

@@ -10,7 +10,7 @@ import pytest
 from released import surface
 from released.answers import cut_to
 from released.narrowings import narrowings
-from released.releases import HERE
+from released.releases import HERE, LATEST
 
 
 def flag(*names, **how):
@@ -94,7 +94,7 @@ def test_another_meaning_fails_both_ways(one, other):
     ],
 )
 def test_what_is_taken_from_a_real_surface_is_named(thing, fact):
-    then = {thing: json.loads((HERE / "e30f333/surface.json").read_text())[thing]}
+    then = {thing: json.loads((HERE / LATEST / "surface.json").read_text())[thing]}
     less = {thing: {name: value for name, value in then[thing].items() if name != fact}}
 
     assert list(narrowings(then, {})) == [thing]

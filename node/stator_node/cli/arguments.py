@@ -382,7 +382,7 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
 def cluster_settings(
     parser: argparse.ArgumentParser, parsed: argparse.Namespace
 ) -> ClusterSettings:
-    """A cluster in ./data comes before the environment's endpoint, as earlier releases have it."""
+    """A cluster in ./data comes before the environment's endpoint."""
     if parsed.action not in BY_ENDPOINT:
         if parsed.endpoint_url is not None:
             parser.error(_without_endpoint(parsed.action))

@@ -166,8 +166,8 @@ def status_tables(status: Any, place: str = "ADDRESS") -> str:
 
 
 def _problems(status: Any) -> str:
-    """Empty without any. An older supervisor reports none."""
-    problems = [PartProblem.from_json(each) for each in status.get("problems", ())]
+    """Empty without any."""
+    problems = [PartProblem.from_json(each) for each in status["problems"]]
     lines = "".join(f"  {each.headline}: {each.detail}\n" for each in problems)
     return lines and f"NOT HEALTHY\n{lines}"
 
@@ -183,7 +183,7 @@ def _nodes(status: Any, place: str) -> str:
             replicas += " (+ the control store)"
         if state in ("SUSPECT", "DEAD") and node["silent_seconds"] is not None:
             state += f" {node['silent_seconds']:.0f} s"
-        for each in status.get("problems", ()):
+        for each in status["problems"]:
             if each["node_id"] == node["node_id"]:
                 state += f", {each['cause']}"
         nodes.append(
@@ -202,7 +202,7 @@ def _nodes(status: Any, place: str) -> str:
 
 
 def _system(status: Any) -> str:
-    """Where the control store is; empty while it is in the supervisor's directory."""
+    """Where the control store is; empty for a status through an endpoint, which lacks it."""
     if (system := status.get("system")) is None:
         return ""
     zones = {node["node_id"]: node["zone"] for node in status["nodes"]}
@@ -212,7 +212,7 @@ def _system(status: Any) -> str:
 
 
 def _format_level(status: Any) -> str:
-    """Empty for an older supervisor, which reports none."""
+    """Empty for a status through an endpoint, which lacks it."""
     if "format_level" not in status:
         return ""
     return summary(status["format_level"], status["newest_format_level"]) + "\n"
@@ -233,7 +233,7 @@ def _lost_quorum(status: Any) -> str:
 
 
 def _moves(status: Any) -> str:
-    """How far each copy is; empty without any. An older supervisor reports none."""
+    """How far each copy is; empty without any."""
     rows = [
         (
             move["table"] or "the control store",
@@ -242,7 +242,7 @@ def _moves(status: Any) -> str:
             move["to_node_id"],
             *_progress(move),
         )
-        for move in status.get("moves", ())
+        for move in status["moves"]
     ]
     headings = ("MOVE OF", "PARTITION", "FROM", "TO", "COPIED", "RATE", "TIME LEFT")
     return aligned([headings, *rows]) if rows else ""

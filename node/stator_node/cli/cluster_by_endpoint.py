@@ -40,11 +40,11 @@ def _status(call: Call) -> Json:
     tables = [each["TableName"] for each in _listed(call, "Tables", {})]
     partitions = (it for name in tables for it in _listed(call, "Partitions", {"TableName": name}))
     return {
-        "problems": [problem_of(each).to_json() for each in pool.get("Problems", ())],
+        "problems": [problem_of(each).to_json() for each in pool["Problems"]],
         "nodes": sorted(map(_node, pool["Nodes"]), key=lambda it: (it["zone"], it["node_id"])),
         "partitions": [_partition(each) for each in partitions],
-        "moves": [_move(each) for each in pool.get("Moves", ())],
-        "under_replicated_seconds": pool.get("UnderReplicatedSeconds"),
+        "moves": [_move(each) for each in pool["Moves"]],
+        "under_replicated_seconds": pool["UnderReplicatedSeconds"],
         "reasons": pool["Reasons"],
     }
 

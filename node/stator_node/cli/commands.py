@@ -15,8 +15,8 @@ from dataclasses import replace
 
 from stator_node import build
 from stator_node.cli import arguments, dynamodb_local
-from stator_node.cli.abbreviations import Parser
 from stator_node.cli.command import Command, run_of, unchecked
+from stator_node.cli.parser import Parser
 from stator_node.cli.settings import DrainSettings, VerifySettings
 from stator_node.features.encryption.opening import key_source
 from stator_node.roles.settings import LocalSettings

@@ -117,7 +117,7 @@ def _read(flags: Sequence[str]) -> tuple[str, str]:
     for flag in flags:
         if (name := flag.partition("=")[0]) in OWN_FLAGS:
             raise StatorFailed(f"The fixture chooses {name} itself: leave it out of the flags.")
-    parser = argparse.ArgumentParser(add_help=False)
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("--zones", nargs="?", default="1")
     parser.add_argument("--region", nargs="?")
     found, _ = parser.parse_known_args([each for each in flags if each != "--"])

@@ -25,9 +25,8 @@ MOVE = {"table": "", "partition_id": 1, "from_node_id": None, "to_node_id": "n2"
 
 
 def shown(**members):
-    """The members that are always there are those that the supervisor of a release tells."""
-    status = {"cluster_id": "c", "nodes": [NODE], "partitions": [], "reasons": []} | members
-    return " ".join(status_tables(status).split())
+    status = {"cluster_id": "c", "nodes": [NODE], "partitions": [], "reasons": []}
+    return " ".join(status_tables(status | {"problems": [], "moves": []} | members).split())
 
 
 @pytest.mark.parametrize(

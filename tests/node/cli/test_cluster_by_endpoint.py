@@ -19,6 +19,7 @@ def test_the_status_has_the_partitions_of_every_page():
         partition = {"PartitionId": offset, "Name": table, "FromHash": f"{offset:016x}"} | SIZES
         page = {"Tables": [{"TableName": f"T{offset}"}], "Partitions": [partition]}
         pool = POOL | {"Nodes": [], "Reasons": [], "Problems": [problem("DiskSlow")]}
+        pool |= {"Moves": [], "UnderReplicatedSeconds": None}
         return pool | page | ({} if offset else {"NextOffset": 50})
 
     status = asked("status", call)

@@ -29,7 +29,6 @@ def test_the_flag_comes_before_the_variables_and_those_before_the_default(
     monkeypatch.setenv("AWS_ENDPOINT_URL_DYNAMODB", "http://specific")
     assert endpoint_of(command) == "http://specific"
     assert endpoint_of(f"{command} --endpoint-url http://given") == "http://given"
-    assert endpoint_of(f"{command} --endpoint-u=http://given") == "http://given"
 
 
 def test_a_wrong_url_is_not_repeated_because_it_may_have_a_password(capsys):
@@ -40,10 +39,10 @@ def test_a_wrong_url_is_not_repeated_because_it_may_have_a_password(capsys):
     assert "this is no endpoint" in said and "hunter2" not in said
 
 
-def test_stator_cluster_prefers_a_cluster_in_the_default_folder_as_it_did(monkeypatch, tmp_path):
+def test_stator_cluster_prefers_a_cluster_in_the_default_folder(monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("AWS_ENDPOINT_URL_DYNAMODB", "http://elsewhere")
-    assert parse(["cluster", "status", "--f=data"]).endpoint_url is None
+    assert parse(["cluster", "status", "--folder=data"]).endpoint_url is None
     assert parse(["cluster", "purge", "Music"]).endpoint_url is None
 
     (tmp_path / "data" / "control").mkdir(parents=True)

@@ -18,7 +18,6 @@ from stator_core.json_types import Json
 from stator_core.times import time_text
 from stator_node.cli.checks.arguments import CheckSettings
 from stator_node.cli.endpoint import OWN_REGION, Endpoint, Refused, Unanswered
-from stator_node.cli.upgrade.actions import HINTS
 from stator_node.pending import doubling_pauses
 from stator_node.printing import counted, table_text
 
@@ -37,7 +36,7 @@ def run(settings: CheckSettings) -> int:
         else:
             answer = follow(endpoint.call("StatorCheckTable", body), describe, Unanswered)
     except Refused as error:
-        print(f"{error}\n{HINTS.get(error.error_name, '')}".rstrip(), file=sys.stderr)
+        print(error, file=sys.stderr)
         return 1
     return show(answer, settings.output, sys.stdout, is_status=settings.status)
 

@@ -15,7 +15,6 @@ from stator_core.json_types import Json
 from stator_node.cli.deleted_tables.arguments import DeletedTableSettings
 from stator_node.cli.deleted_tables.listing import answer_text
 from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Refused, Unanswered
-from stator_node.cli.upgrade.actions import HINTS
 from stator_node.pending import doubling_pauses
 
 if TYPE_CHECKING:
@@ -36,7 +35,7 @@ def run(settings: DeletedTableSettings) -> int:
     try:
         DeletedTables(endpoint.call).carry_out(settings, sys.stdout)
     except Refused as error:
-        print(f"{error}\n{HINTS.get(error.error_name, '')}".rstrip(), file=sys.stderr)
+        print(error, file=sys.stderr)
         return 1
     return 0
 

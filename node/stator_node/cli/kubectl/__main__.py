@@ -47,7 +47,6 @@ from stator_node.printing import escape_what_cannot_be_printed
 
 REPLACE_ANNOTATION = "stator.dev/replace"
 STATUS_CALL_SECONDS = 15.0  # A command in a pod gives up sooner, and says why.
-AUDITING_LEVEL = 3  # Releases from before this format level refuse `finalize --audit`.
 
 
 def main() -> None:
@@ -86,7 +85,7 @@ def run(settings: PluginSettings, out: TextIO) -> int:
 
 
 def _status(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
-    """The verdict does not change the exit code, because scripts of earlier releases rely on 0."""
+    """As with `kubectl get`, the exit code says that the pools were read, and not how they are."""
     kubectl = kubectl.within(STATUS_CALL_SECONDS)
 
     def judged(found: PoolView) -> tuple[PoolView, Verdict]:
@@ -189,11 +188,7 @@ def _transfer(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
 
 def _finalize(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
     view = find_pool(kubectl, settings.pool)
-    flags = audit_flags(kubectl, view)
-    if flags and ask(kubectl, view, "status").get("newest_format_level", 1) < AUDITING_LEVEL:
-        print("kubectl stator: this pool's release does not audit finalizing", file=sys.stderr)
-        flags = []
-    out.write(finalized(ask(kubectl, view, "finalize", *flags)))
+    out.write(finalized(ask(kubectl, view, "finalize", *audit_flags(kubectl, view))))
 
 
 def _report(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:

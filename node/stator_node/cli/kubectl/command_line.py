@@ -11,7 +11,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from stator_node.cli import console_flags
-from stator_node.cli.abbreviations import Parser
 from stator_node.cli.checks.arguments import CHECK_PURPOSE, add_check, require_table
 from stator_node.cli.deleted_tables.arguments import (
     PURGE_PURPOSE,
@@ -21,6 +20,7 @@ from stator_node.cli.deleted_tables.arguments import (
     check_choice,
 )
 from stator_node.cli.log_level.arguments import LOG_LEVEL_PURPOSE, add_log_level, check_log_level
+from stator_node.cli.parser import Parser
 from stator_node.cli.quorum_recovery.arguments import RECOVER_PURPOSE, add_confirmation
 from stator_node.cli.upgrade.arguments import FINALIZE_PURPOSE
 from stator_node.cli.usage.arguments import (

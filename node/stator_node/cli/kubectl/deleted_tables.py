@@ -6,7 +6,6 @@ from dataclasses import replace
 from typing import TextIO
 
 from stator_core.json_types import Json
-from stator_core.model.tables.deletion import KEPT_TABLES_FORMAT_LEVEL
 from stator_node.cli.deleted_tables.actions import DeletedTables
 from stator_node.cli.endpoint import Refused, Unanswered
 from stator_node.cli.kubectl.command_line import PluginSettings
@@ -21,11 +20,6 @@ def undelete_or_purge(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -
     view = with_cluster(kubectl, find_pool(kubectl, settings.pool))
     if view.cluster is None:
         raise KubectlFailed(f"no supervisor of pool {view.name} answers: {view.reason}")
-    if view.cluster.get("newest_format_level", 1) < KEPT_TABLES_FORMAT_LEVEL:
-        raise KubectlFailed(
-            f"pool {view.name} runs an older release, which keeps no deleted tables: upgrade it "
-            "and finalize. `kubectl stator backups` lists what can be restored"
-        )
 
     def call(operation: str, body: Json) -> Json:
         nonlocal view

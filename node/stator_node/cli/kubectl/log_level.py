@@ -6,7 +6,7 @@ import json
 from typing import TextIO
 
 from stator_node.cli.kubectl.command_line import PluginSettings
-from stator_node.cli.kubectl.kubectl import Kubectl, KubectlFailed
+from stator_node.cli.kubectl.kubectl import Kubectl
 from stator_node.cli.kubectl.pools import ask, audit_flags, find_pool
 from stator_node.cli.log_level.actions import levels_listing
 
@@ -19,13 +19,7 @@ def log_level(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> int:
     words = [settings.level, *audit_flags(kubectl, view)] if settings.level else []
     if settings.minutes is not None:
         words.append(f"--minutes={settings.minutes}")
-    try:
-        answer = ask(kubectl, view, "log-level", *words)
-    except KubectlFailed as error:
-        if "invalid choice" not in str(error):
-            raise
-        older = f"pool {view.name} runs an older version, which has no debug logs: upgrade it"
-        raise KubectlFailed(older) from None
+    answer = ask(kubectl, view, "log-level", *words)
     # The supervisor cannot know a pod that has no link to any storage node, but Kubernetes does.
     hosts = {each["Host"] for each in answer["Processes"]}
     for pod in view.pods:

@@ -52,11 +52,7 @@ def _of_supervisor(kubectl: Kubectl, view: PoolView) -> Verdict:
     try:
         return Verdict.from_json(json.loads(printed))
     except (KeyError, TypeError, ValueError):
-        if "invalid choice" in reason:
-            lacking = finding("OlderRelease", "the pool's release has no `stator status`")
-        else:
-            lacking = finding("SupervisorSilent", f"{view.leader}: {reason}")
-        return Verdict("", {}, (lacking,))
+        return Verdict("", {}, (finding("SupervisorSilent", f"{view.leader}: {reason}"),))
 
 
 def _of_conditions(conditions: dict[str, dict[str, str]], *, is_told: bool) -> Iterator[Finding]:

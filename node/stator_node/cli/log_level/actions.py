@@ -12,11 +12,9 @@ from stator_node.cli.log_level.arguments import LogLevelSettings
 from stator_node.printing import duration, printable, table_text
 
 ANSWER_SECONDS_MAX = 15.0
-HINTS = {
-    "UnknownOperationException": "This server runs an older version, which has no debug logs.",
-    "ServiceUnavailable": "The command needs a leading supervisor of this version. Without one, "
-    "restart a process with STATOR_LOG_LEVEL.",
-}
+WITHOUT_SUPERVISOR = (
+    "The command needs a leading supervisor. Without one, restart a process with STATOR_LOG_LEVEL."
+)
 
 
 def run(settings: LogLevelSettings) -> int:
@@ -30,7 +28,9 @@ def run(settings: LogLevelSettings) -> int:
             members = {"Level": settings.level, "Minutes": settings.minutes}
             answer = endpoint.call("StatorUpdateLogLevel", members)
     except Refused as error:
-        print(f"{error}\n{HINTS.get(error.error_name, '')}".rstrip(), file=sys.stderr)
+        print(error, file=sys.stderr)
+        if error.error_name == "ServiceUnavailable":
+            print(WITHOUT_SUPERVISOR, file=sys.stderr)
         return 1
     print(json.dumps(answer) if settings.output == "json" else levels_listing(answer).rstrip())
     return 1 if answer["NotReached"] else 0

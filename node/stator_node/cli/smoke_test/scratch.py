@@ -51,7 +51,7 @@ def _removals(call: Call) -> Iterator[tuple[str, str, Json]]:
         with suppress(Refused):  # Only a table that is being restored needs this.
             call("StatorCancelRestore", {"TableName": name})
         yield f"table {name}", "DeleteTable", {"TableName": name}
-    for each in _kept_tables(call):
+    for each in call("StatorListDeletedTables", {})["DeletedTables"]:
         if is_scratch(name := each["TableName"]):
             named = {"TableName": name, "TableId": each["TableId"]}
             yield f"deleted table {name}", "StatorPurgeTable", named
@@ -69,12 +69,3 @@ def _listed(call: Call, operation: str, member: str, key: str) -> list[Any]:
         page = call(operation, {f"ExclusiveStart{key}": last})
         found += page[member]
     return found
-
-
-def _kept_tables(call: Call) -> list[Json]:
-    try:
-        return list(call("StatorListDeletedTables", {})["DeletedTables"])
-    except Refused as error:
-        if error.error_name != "UnknownOperationException":
-            raise
-        return []  # Releases up to 0.4.0 keep none.

@@ -33,7 +33,7 @@ class Steps:
         pool = self._ask("StatorDescribePool", {"Timings": True})
         lines = [f"Zones: {', '.join(_zones(pool))}"]
         lines += sorted(_node_line(each) for each in pool["Nodes"] if each["Answers"])
-        lines += (f"Warning: {it['Cause']}: {it['Detail']}" for it in pool.get("Problems", ()))
+        lines += (f"Warning: {it['Cause']}: {it['Detail']}" for it in pool["Problems"])
         return "\n".join(lines)
 
     def create_table(self) -> str:

@@ -56,8 +56,6 @@ def _ask(call: Call, operation: str) -> Json | Refused:
 def _missing(error: Refused, *, is_reached: bool) -> Missing:
     if isinstance(error, Unanswered):
         return Missing("SupervisorSilent" if is_reached else "Unreachable", str(error))
-    if error.error_name == "UnknownOperationException":
-        return Missing("OlderRelease", "the server does not know the operation")
     return Missing("Denied" if error.error_name in DENIALS else "Refused", str(error))
 
 

@@ -65,9 +65,7 @@ def _zones(pool: Json) -> set[str]:
 
 
 def _of_storage(pool: Json) -> Iterator[Finding]:
-    if "Problems" not in pool:
-        yield finding("OlderRelease", "storage: this release does not report its problems")
-    for each in map(problem_of, pool.get("Problems", ())):
+    for each in map(problem_of, pool["Problems"]):
         place = f"{each.where}: " if pool["Replicated"] else ""
         yield finding(each.cause, place + each.detail)
     for table in pool.get("InaccessibleTables", ()):

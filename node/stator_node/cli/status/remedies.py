@@ -95,10 +95,6 @@ _MISSING: Final = {
         "operations. `stator access explain` says why a policy refuses one.",
         "docs/reference/cli.md#stator-status",
     ),
-    "OlderRelease": Remedy(
-        "Upgrade the server. Until then, its log and its metrics show what is missing here.",
-        "docs/production/upgrade.md",
-    ),
     "Refused": Remedy(
         "Fix what the message names, and check that the address is Stator's.", FINDING_THE_SERVER
     ),

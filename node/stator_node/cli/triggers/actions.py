@@ -99,7 +99,7 @@ def _notes(trigger: Json) -> Iterator[str]:
     if trigger.get("LastError") not in (None, trigger.get("WaitsFor")):
         yield f"last error, at {time_text(trigger['LastFailedAt'])}: {trigger['LastError']}"
     for name, said in _LOST.items():
-        if count := trigger["Counts"].get(name):  # An earlier release lacks some.
+        if count := trigger["Counts"][name]:
             yield f"{counted(count, 'record')} {said}"
 
 

@@ -12,11 +12,6 @@ from stator_node.cli.endpoint import OWN_REGION, Endpoint, Refused
 from stator_node.cli.upgrade.arguments import UpgradeSettings
 
 OPERATIONS = {"status": "StatorDescribeUpgrade", "finalize": "StatorFinalizeUpgrade"}
-# Processes of 0.3.0 know neither operation, and cannot say so themselves.
-HINTS = {
-    "UnknownOperationException": "This server runs an older release: upgrade it first.",
-    "ServiceUnavailable": "If the leading supervisor runs an older release, upgrade it first.",
-}
 
 
 def run(settings: UpgradeSettings) -> int:
@@ -25,7 +20,7 @@ def run(settings: UpgradeSettings) -> int:
     try:
         answer = endpoint.call(OPERATIONS[settings.action], {})
     except Refused as error:
-        print(f"{error}\n{HINTS.get(error.error_name, '')}".rstrip(), file=sys.stderr)
+        print(error, file=sys.stderr)
         return 1
     listing = finalized if settings.action == "finalize" else _status
     print(json.dumps(answer) if settings.output == "json" else listing(answer).rstrip())

@@ -9,7 +9,6 @@ import sys
 from stator_core.features.backups.archive import schedule
 from stator_core.features.capacity.cost.estimate import MONTH_HOURS
 from stator_core.json_types import Json
-from stator_core.limits import RECOVERY_DAYS_MAX
 from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Refused
 from stator_node.cli.usage.arguments import CallersSettings, CostSettings, RankingSettings
 from stator_node.cli.usage.listing import callers_listing, cost_listing, hot_listing
@@ -54,23 +53,23 @@ def all_costs(settings: CostSettings, call: Call) -> Json:
 
 def _archive_cost(answer: Json) -> Json:
     """Estimate the archive's requests. Tables share them, so no single page can state them."""
-    if "StorageNodes" not in answer:  # The server is of an older version.
-        return {}
     loads = [
         schedule.ArchivedLoad(
             table["ArchivedPartitions"],
             table["UnitsPerSecond"][0]["Write"]["Mean"],
             table_bytes=table["BilledBytes"],
-            days=table.get("RecoveryPeriodInDays", RECOVERY_DAYS_MAX),
+            days=table["RecoveryPeriodInDays"],
         )
         for table in answer["Tables"]
         if "ArchivedPartitions" in table
     ]
-    interval = answer.get("ArchiveIntervalSeconds", schedule.INTERVAL_SECONDS)
+    if not loads:
+        return {}
+    interval = answer["ArchiveIntervalSeconds"]
     requests = schedule.requests_per_day(loads, answer["StorageNodes"], interval)
     probes = schedule.probes_per_day(answer["StorageNodes"])
     daily = requests * answer["DollarsPerMillionArchiveRequests"] / 1e6
-    daily += probes * answer.get("DollarsPerMillionArchiveReads", 0) / 1e6
+    daily += probes * answer["DollarsPerMillionArchiveReads"] / 1e6
     dollars = round(daily * MONTH_HOURS / 24, 6)
     cost = {"RequestsPerDay": requests + probes, "DollarsPerMonth": dollars}
-    return {"Archive": cost} if loads else {}
+    return {"Archive": cost}

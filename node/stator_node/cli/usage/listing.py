@@ -50,7 +50,7 @@ def callers_listing(answer: Json) -> str:
         total = len(unanswered) + answer["AnsweredGatewayCount"]
         text += (
             f"{len(unanswered)} of {total} gateways did not answer, so their requests are missing. "
-            "They have stopped, are too busy, or run an older version:\n"
+            "They have stopped, or are too busy:\n"
         )
         text += "".join(f"  {printable(name)}\n" for name in unanswered)
     return text
@@ -159,7 +159,7 @@ def cost_listing(answer: Json) -> str:
 
 
 def _extras(tables: list[Json]) -> str:
-    """List the tables that have extra costs. A server of an older version reports none."""
+    """List the tables that have extra costs."""
     bills = [(table["TableName"], table.get("ExtraDollarsPerMonth", {})) for table in tables]
     amounts = [(name, [bill[it] for it in EXTRAS]) for name, bill in bills if any(bill.values())]
     if not amounts:

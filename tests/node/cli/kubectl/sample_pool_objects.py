@@ -48,6 +48,8 @@ def cluster() -> Object:
     """What `stator cluster status --output=json` prints."""
     return {
         "cluster_id": "u-1",
+        "problems": [],
+        "moves": [],
         "nodes": [
             {
                 "node_id": f"node-{zone}",

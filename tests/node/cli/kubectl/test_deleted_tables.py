@@ -10,7 +10,6 @@ import pytest
 
 from cluster.separate import ZONES, Pods, client_of
 from node.cli.kubectl import sample_pool_objects as sample
-from node.cli.kubectl.scripted_kubectl import ScriptedKubectl
 from stator_node.cli import commands
 from stator_node.cli.kubectl.command_line import parse
 from stator_node.cli.kubectl.deleted_tables import undelete_or_purge
@@ -30,16 +29,6 @@ ITEM = {"pk": {"S": "one"}, "a": {"S": "x"}}
 def plugin(kubectl, *words):
     undelete_or_purge(kubectl, parse([*words]), out := io.StringIO())
     return out.getvalue()
-
-
-def test_an_older_pool_is_told_to_upgrade(tmp_path):
-    told = ScriptedKubectl(tmp_path)
-    told.tell_items("storagepools.stator.dev", sample.pool())
-    told.tell_items("pods", *sample.pods())
-    told.tell(["exec", "status"], json.dumps(sample.cluster() | {"newest_format_level": 2}))
-
-    with pytest.raises(KubectlFailed, match="older release, which keeps no deleted tables"):
-        plugin(Kubectl((), str(told.program)), "undelete", "Music")
 
 
 class AnnsKubectl(Kubectl):

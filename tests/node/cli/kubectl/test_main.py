@@ -107,22 +107,19 @@ def test_an_upgrade_is_finalized_in_the_supervisor(told: ScriptedKubectl) -> Non
 
 
 @pytest.mark.parametrize(
-    "audit, newest, flags",
+    "audit, flags",
     [
-        ({}, 3, ["--audit=-", "--user=ann"]),
-        ({"table": "trail"}, 3, ["--audit=table:trail", "--user=ann"]),
-        ({"table": "trail"}, 2, []),
+        ({}, ["--audit=-", "--user=ann"]),
+        ({"table": "trail"}, ["--audit=table:trail", "--user=ann"]),
     ],
 )
-def test_finalizing_names_the_audit_to_a_release_that_takes_it(
-    told, tmp_path, audit, newest, flags
-):
+def test_finalizing_names_the_audit(told, tmp_path, audit, flags):
     told = ScriptedKubectl(tmp_path)
     told.tell_items("storagepools.stator.dev", sample.pool() | {"spec": {"audit": audit}})
     told.tell_items("pods", *sample.pods())
-    told.tell(["exec", "status"], json.dumps({"newest_format_level": newest}))
+    told.tell(["exec", "status"], json.dumps(sample.cluster()))
     told.tell(["auth", "whoami"], "ann")
-    told.tell(["exec", "finalize"], json.dumps({"FormatLevel": newest}))
+    told.tell(["exec", "finalize"], json.dumps({"FormatLevel": 4}))
 
     assert say("finalize")[0] == 0
     assert [it for it in told.calls()[-1] if it.startswith(("--audit", "--user"))] == flags

@@ -62,11 +62,11 @@ def test_conditions_add_what_the_supervisor_cannot_know(condition, found, tmp_pa
     assert names(verdict_of(kubectl, view(condition))) == found
 
 
-def test_conditions_stand_in_for_an_older_release_and_for_a_missing_supervisor(tmp_path):
-    older = ending(tmp_path, 2, complaint="argument COMMAND: invalid choice: 'status'")
+def test_conditions_stand_in_for_a_silent_or_missing_supervisor(tmp_path):
+    failing = ending(tmp_path, 137, complaint="command terminated")
 
-    assert names(verdict_of(older, view(UNHEALTHY))) == ["DiskSlow", "OlderRelease"]
-    assert names(verdict_of(older, view(UNHEALTHY, leader=None))) == [
+    assert names(verdict_of(failing, view(UNHEALTHY))) == ["DiskSlow", "SupervisorSilent"]
+    assert names(verdict_of(failing, view(UNHEALTHY, leader=None))) == [
         "DiskSlow",
         "SupervisorSilent",
     ]

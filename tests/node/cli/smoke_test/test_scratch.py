@@ -14,7 +14,7 @@ def test_a_name_that_only_looks_like_one_is_not_ours():
     assert not any(map(is_scratch, [PREFIX, f"{name}-copy", f"a{name}", name[:-12] + "0" * 12]))
 
 
-def test_an_earlier_release_is_searched_to_its_last_page_and_a_refusal_is_reported():
+def test_a_server_is_searched_to_its_last_page_and_a_refusal_is_reported():
     name = new_name()
 
     def call(operation, members):
@@ -25,6 +25,8 @@ def test_an_earlier_release_is_searched_to_its_last_page_and_a_refusal_is_report
                 return {"TableNames": ["Music"], "LastEvaluatedTableName": "Music"}
             case "StatorDescribeArchive", _:
                 return {"Configured": False}
+            case "StatorListDeletedTables", _:
+                return {"DeletedTables": []}
             case "DeleteTable", _:
                 raise Refused("it is protected", "ValidationException")
         raise Refused("unknown", "UnknownOperationException")

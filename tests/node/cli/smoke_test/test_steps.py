@@ -47,7 +47,7 @@ def test_failures(step, answers, said):
         step(steps(**answers))
 
 
-def test_an_earlier_release_has_no_timings_and_a_problem_is_a_warning():
+def test_timings_may_be_unknown_and_a_problem_is_a_warning():
     problems = {"Problems": [{"Cause": "DiskSlow", "Detail": "It is slow."}]}
 
     report = steps(StatorDescribePool=pool() | problems).check_zones()

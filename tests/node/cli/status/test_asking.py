@@ -13,7 +13,7 @@ from stator_node.cli.status.asking import ask_all
     "error, name",
     [
         (Refused("", "AccessDeniedException"), "Denied"),
-        (Refused("", "UnknownOperationException"), "OlderRelease"),
+        (Refused("", "UnknownOperationException"), "Refused"),
         (Refused("it answers 404"), "Refused"),
         (Unanswered("", "ServiceUnavailable"), "SupervisorSilent"),
     ],

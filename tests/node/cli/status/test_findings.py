@@ -91,7 +91,6 @@ def test_a_removed_node_is_no_finding():
     "answers, words",
     [
         (dict.fromkeys(("archive", "upgrade"), Missing("Denied", "no")), "archive, upgrade: no"),
-        ({"storage": {"Replicated": False}}, "storage: this release does not report its problems"),
         ({"checks": {"Tables": 7}}, "checks: the answer does not have the form of Stator's"),
     ],
 )
