@@ -31,7 +31,7 @@ from typing import NamedTuple
 from cluster_events import TABLE, Zones
 from features import access, backups
 from harness.clusters import NO_HOT_SPLITS, stator_single, stator_zones
-from harness.commits import COMPILED, tree_of
+from harness.commits import COMPILED, compiled_of, tree_of
 from harness.comparison import Run, on_generator_core, processes_of
 from harness.load import Connections, Signer
 from harness.partitions import split_evenly
@@ -89,7 +89,7 @@ def main() -> None:
     parser.add_argument("commit", help="what to compare with")
     which = parser.add_mutually_exclusive_group()
     which.add_argument("--of", metavar="COMMIT", help="measure this one, not the working tree")
-    which.add_argument("--compiled", action="store_true", help="measure the compiled build")
+    which.add_argument("--compiled", action="store_true", help="compare the compiled builds")
     parser.add_argument("--case", action="append", choices=CASES, help="may be repeated")
     parser.add_argument("--request", action="append", choices=REQUESTS, help="may be repeated")
     parser.add_argument("--seconds", type=float, default=12.0, help="for each row and start (12)")
@@ -97,7 +97,8 @@ def main() -> None:
     parser.add_argument("--python", default=sys.executable, help="of the measured side")
     options = parser.parse_args()
     own = COMPILED if options.compiled else tree_of(options.of)
-    trees = (own, options.python), (tree_of(options.commit), sys.executable)
+    other = compiled_of(options.commit) if options.compiled else tree_of(options.commit)
+    trees = (own, options.python), (other, sys.executable)
     print(row("case", "request", *COLUMNS), flush=True)
     for case in options.case or CASES:
         results: dict[str, list[Round]] = {name: [] for name in options.request or REQUESTS}

@@ -19,10 +19,10 @@ bench-all: setup compiled $(DYNOXIDE) etcd ## write docs/performance.md and the 
 bench-smoke: setup compiled $(DYNOXIDE) etcd ## the same with tiny durations, written into .bench/
 	$(BIN)/python benchmarks/page_run.py --smoke $(OPTIONS)
 
-bench-parts: setup compiled $(if $(filter speed no-sync,$(PARTS)),$(DYNOXIDE)) $(if $(filter speed partitions-100,$(PARTS)),etcd) ## measure some parts into those pages, and keep the others: PARTS="release overload"
+bench-parts: setup compiled $(if $(filter speed no-sync,$(PARTS)),$(DYNOXIDE)) $(if $(filter speed partitions-100,$(PARTS)),etcd) ## measure some parts into those pages, and keep the others: PARTS="latencies overload"
 	$(BIN)/python benchmarks/page_run.py --only $(PARTS) $(OPTIONS)
 
-bench-bill: setup compiled ## write the monthly bill of this tree and of the last release into the sizing page, in ten minutes
+bench-bill: setup compiled ## write the monthly bill into the sizing page, in ten minutes
 	$(BIN)/python benchmarks/page_run.py --only bill $(OPTIONS)
 
 bench-bill-quick: setup compiled ## print this tree's bill, in three minutes
@@ -109,8 +109,8 @@ bench-console: setup ## pages of a million items and of 2,500 tables; needs Chro
 bench-fixture: setup ## what a test waits for the pytest fixture
 	$(BIN)/python benchmarks/fixture.py
 
-bench-start: setup ## the CPU time of a start, compared with a release's
-	$(BIN)/python benchmarks/fixture.py --starts
+bench-start: setup ## the CPU time of a start, over that in COMMIT=...
+	$(BIN)/python benchmarks/fixture.py --starts $(or $(COMMIT),$(error say what to compare with: COMMIT=...))
 
 bench-migrate: setup ## the copy compared with BatchWriteItem alone, and its memory at two sizes
 	PYTHONPATH=benchmarks $(BIN)/python -m features.migrate

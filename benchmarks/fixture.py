@@ -1,7 +1,6 @@
 """`make bench-fixture`: what a test waits for the pytest fixture, beside starting a server itself.
 
-`make bench-start` (`--starts`) compares the CPU time of a start with that of a release
-instead.
+`make bench-start` (`--starts COMMIT`) compares the CPU time of a start with that in another commit.
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from harness.clusters import stator_single
-from harness.commits import RELEASE, tree_of
+from harness.commits import tree_of
 from harness.load import ask
 from harness.processor_time import given_nanoseconds, of_tree
 from harness.servers import SIGNER
@@ -27,11 +26,11 @@ from stator_node.testing.servers import Servers
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="What a test waits for a server")
-    parser.add_argument("--starts", action="store_true", help=f"the start beside {RELEASE}")
+    parser.add_argument("--starts", metavar="COMMIT", help="compare a start with that commit's")
     parser.add_argument("--rounds", type=int, default=9, help="of those starts")
     options = parser.parse_args()
     if options.starts:
-        print(*starts(options.rounds), sep="\n")
+        print(*starts(options.starts, options.rounds), sep="\n")
     else:
         print(fixture_table(figures(5)))
 
@@ -49,9 +48,9 @@ def figures(rounds: int) -> dict[str, list[float]]:
         return {name: timed(case, tries) for name, tries, case in cases}
 
 
-def starts(rounds: int) -> list[str]:
+def starts(commit: str, rounds: int) -> list[str]:
     """The two take turns, so that a busy machine slows both. The first round writes bytecode."""
-    trees = {RELEASE: tree_of(RELEASE), "this version": tree_of(None)}
+    trees = {commit: tree_of(commit), "this tree": tree_of(None)}
     times: dict[str, list[float]] = {name: [] for name in trees}
     with tempfile.TemporaryDirectory() as made:
         for _ in range(1 + rounds):
@@ -68,7 +67,7 @@ def starts(rounds: int) -> list[str]:
     ]
     said = (
         "Milliseconds of processor from the start of `stator local` to its first answer. In the "
-        f"middle of {rounds} rounds, this version takes {ratio:.2f} of the release's:"
+        f"middle of {rounds} rounds, this tree takes {ratio:.2f} of that of {commit}:"
     )
     return [said, *table(("", "least", "middle"), rows)]
 

@@ -33,7 +33,7 @@ import cluster_events
 import fixture
 import headline
 import headline_cases
-import last_release
+import latencies
 import moves
 import overload
 import write_pages
@@ -41,7 +41,7 @@ import ycsb
 from bill import measuring
 from features import large_restore
 from harness.clusters import Etcd
-from harness.commits import COMPILED, PACKAGES, RELEASE, RELEASE_NAME, compiled_of, git
+from harness.commits import COMPILED, PACKAGES, git
 from harness.comparison import Line, Run
 from harness.servers import ROOT
 from pages import bill_tables
@@ -50,7 +50,7 @@ from pages.performance_page import RATIOS, row
 WHOLE = {"clients": 64, "rounds": 5, "seconds": 1.5, "items": 300_000, "megabytes": 500}
 SMOKE = {"clients": 64, "rounds": 1, "seconds": 0.1, "items": 2_000, "megabytes": 20}
 PART_SECONDS_MAX = 900
-WITH_ETCD, WITH_RELEASE = {"speed", "partitions-100"}, {"bill", "release"}
+WITH_ETCD = {"speed", "partitions-100"}
 
 Part = Callable[[Run], object]
 
@@ -64,8 +64,6 @@ def main() -> None:
     wanted = options.only or [*names]
     if WITH_ETCD.intersection(wanted) and (why := Etcd.missing()):
         sys.exit(why)
-    if WITH_RELEASE.intersection(wanted):
-        compiled_of(RELEASE)
     os.environ["PYTHONPATH"] = str(COMPILED)  # for the servers
     sizes: dict[str, Any] = SMOKE if options.smoke else WHOLE
     origin = origin_now(options.smoke) | sizes
@@ -126,11 +124,9 @@ def parts_of(sizes: dict[str, Any] = WHOLE) -> dict[str, Part]:
     return {
         "speed": speed,
         **{name: partial(ratios, headline.CASES[name]) for name in shown},
-        "compiled": partial(ratios, partial(builds.over_release, tree=COMPILED)),
-        "interpreted": partial(ratios, partial(builds.over_release, tree=ROOT)),
         "builds": partial(ratios, builds.compiled_over_interpreted),
         "bill": lambda _: bill(measuring.SMOKE if sizes is SMOKE else measuring.WHOLE),
-        "release": partial(ratios, last_release.lines),
+        "latencies": latencies.figures,
         "ycsb": ycsb.figures,
         "overload": lambda run: overload.figures(7 * run.seconds),
         "failover": failover,
@@ -150,8 +146,7 @@ def measure(part: Part, sizes: dict[str, Any], file: Path) -> None:
 
 
 def bill(length: measuring.Length) -> dict[str, Any]:
-    trees = {bill_tables.THIS: COMPILED, RELEASE_NAME: compiled_of(RELEASE)}
-    print(bill_tables.text(found := measuring.figures(trees, length)))
+    print(bill_tables.text(found := measuring.figures(COMPILED, length)))
     return found
 
 

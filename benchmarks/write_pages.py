@@ -14,7 +14,7 @@ from pathlib import Path
 
 from bill.sizing import EXAMPLE, sized
 from pages import bill_tables, copy_times
-from pages.account import account
+from pages.account import account, headlines
 from pages.performance_page import Figures, builds_table, origin_of, page
 from pages.shapes_table import shapes_table
 from pages.soak_table import soak_table
@@ -39,15 +39,14 @@ def main() -> None:
 def write(figures: Figures, folder: Path) -> None:
     parts = (f"{json.dumps(name)}: {json.dumps(part)}" for name, part in figures.items())
     shapes, soaks = shapes_table(read_shapes(ROOT / SHAPES)), soak_table(results_in(ROOT / SOAKS))
-    summary = account(figures)
     texts = {
         FIGURES: "{\n" + ",\n".join(parts) + "\n}\n",
-        "docs/performance.md": page(figures, summary, shapes, soaks),
+        "docs/performance.md": page(figures, account(figures), shapes, soaks),
         "docs/performance.svg": picture(figures["speed"]["servers"], figures["origin"]["clients"]),
-        README: with_blocks(README, {"summary": summary.replace("](", "](docs/")}),
+        README: with_blocks(README, {"headlines": headlines(figures)}),
         SIZING: with_blocks(SIZING, sizing(figures)),
         BILL: with_blocks(BILL, bill(figures)),
-        BUILDS: with_blocks(BUILDS, builds(figures)),
+        BUILDS: with_blocks(BUILDS, {"builds": builds_table(figures["builds"]["lines"])}),
     }
     for name, text in texts.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
@@ -67,7 +66,7 @@ def with_blocks(path: str, blocks: dict[str, str]) -> str:
 
 
 def sizing(figures: Figures) -> dict[str, str]:
-    pods = sized(figures["bill"][bill_tables.THIS], EXAMPLE).storage.pods
+    pods = sized(figures["bill"], EXAMPLE).storage.pods
     megabytes = figures["origin"]["megabytes"]
     return bill_tables.of_sizing(figures["bill"]) | {
         "restores": copy_times.restores(figures["restores"], pods),
@@ -78,14 +77,6 @@ def sizing(figures: Figures) -> dict[str, str]:
 def bill(figures: Figures) -> dict[str, str]:
     origin = f"The figures are from {origin_of(figures, 'bill')}."
     return bill_tables.of_method(figures["bill"]) | {"origin": origin}
-
-
-def builds(figures: Figures) -> dict[str, str]:
-    over_release = {name: f"{name} over 0.3.0 (spread)" for name in ("compiled", "interpreted")}
-    return {
-        "compiled": builds_table(figures, over_release),
-        "builds": builds_table(figures, {"builds": "compiled over interpreted (spread)"}),
-    }
 
 
 if __name__ == "__main__":

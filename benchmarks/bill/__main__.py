@@ -17,7 +17,7 @@ def main() -> None:
     parser.add_argument("--saved", action="store_true", help="print the last run's bill again")
     options = parser.parse_args()
     if not options.saved:
-        measuring.figures({bill_tables.THIS: options.tree.resolve()}, measuring.QUICK)
+        measuring.figures(options.tree.resolve(), measuring.QUICK)
     print(bill_tables.text(json.loads(measuring.SO_FAR.read_text())))
 
 

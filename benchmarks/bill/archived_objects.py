@@ -3,8 +3,8 @@
     python -P archived_objects.py FILE...
 
 Each file holds an object before compression, made by `full_objects.py`. This runs with the measured
-version's code, and must use only what the last release has too. The time is that of packing,
-compressing and encrypting. It leaves out reading the entries, and the upload.
+build's code. The time is that of packing, compressing and encrypting. It leaves out reading the
+entries, and the upload.
 """
 
 from __future__ import annotations

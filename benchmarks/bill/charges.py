@@ -10,7 +10,7 @@ from typing import NamedTuple
 from bill import archive, traffic
 from bill.sizing import EXAMPLE, ZONES, Load, Pool, disk_operations, sized
 from pages.performance_page import Figures
-from stator_core.features.backups.archive.schedule import COMPACTION_SECONDS
+from stator_core.features.backups.archive.schedule import COMPACTION_SECONDS, INTERVAL_SECONDS_MAX
 from stator_core.features.capacity.cost import prices
 from stator_core.features.capacity.cost.estimate import MONTH_HOURS
 from stator_node.features.capacity.cost.price_file import SHIPPED
@@ -30,11 +30,6 @@ OBJECT_GIGABYTE_MONTH = 0.023  # S3 Standard
 LISTED = prices.parse(SHIPPED.read_text(encoding="utf-8"))
 
 
-class Version(NamedTuple):
-    measured: Figures
-    rule: archive.Rule
-
-
 class Charge(NamedTuple):
     what: str
     amount: float
@@ -50,9 +45,11 @@ def total(charges: Iterable[Charge]) -> int:
     return sum(each.dollars for each in charges)
 
 
-def of_stator(version: Version, load: Load) -> list[Charge]:
-    measured, pool = version.measured, sized(version.measured, load)
-    pods, archived = pool.storage.pods, version.rule(measured, pool)
+def of_stator(
+    measured: Figures, load: Load, interval_seconds: int = INTERVAL_SECONDS_MAX
+) -> list[Charge]:
+    pool = sized(measured, load)
+    pods, archived = pool.storage.pods, archive.of_pool(measured, pool, interval_seconds)
     hours = (pods + pool.gateways.pods + OTHER_PODS) * MONTH_HOURS
     paid_iops = max(0, sum(disk_operations(measured, pool)) - FREE_IOPS)
     crossing = sum(traffic.of_pool(measured["traffic"], pool)) * MONTH_SECONDS / 1e9
@@ -97,10 +94,10 @@ def _stored(load: Load) -> Charge:
     return Charge("storage and recovery", load.gigabytes, "GB", price)
 
 
-def break_even(version: Version, of_dynamodb: Callable[[Load], list[Charge]]) -> Load | None:
+def break_even(measured: Figures, of_dynamodb: Callable[[Load], list[Charge]]) -> Load | None:
     """Return the least share of the example from which on Stator stays cheaper, if it ever is."""
     loads = (EXAMPLE.times(percent / 100) for percent in range(100, 0, -1))
     cheaper = itertools.takewhile(
-        lambda load: total(of_stator(version, load)) < total(of_dynamodb(load)), loads
+        lambda load: total(of_stator(measured, load)) < total(of_dynamodb(load)), loads
     )
     return min(cheaper, default=None)

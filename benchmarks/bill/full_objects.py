@@ -1,6 +1,6 @@
 """Measures slices and segments of over 4 MiB, as a large table has them.
 
-The cut-out's tables fill no such object, and this version compresses smaller ones less.
+The cut-out's tables fill no such object, and smaller ones compress less.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ MILLISECONDS_APART = 25  # between a partition's writes
 
 
 def figures(python: Sequence[str]) -> dict[str, dict[str, float]]:
-    """`python` is the command of an interpreter that imports the measured version."""
+    """`python` is the command of an interpreter that imports the measured build."""
     found = {}
     with TemporaryDirectory(prefix="stator-bench-") as made:
         paths = [Path(made, table) for table in realistic.TABLES]

@@ -1,4 +1,4 @@
-"""The `sitecustomize` of the cut-out's processes, in both versions.
+"""The `sitecustomize` of the cut-out's processes.
 
 Some periodic work depends on the size of the pool or of its partitions. This gives it the pace that
 it has in the example's pool, so that a change for small ones is not shown as a gain.

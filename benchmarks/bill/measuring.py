@@ -1,4 +1,4 @@
-"""Measures what the bill needs. Each version has a cut-out, and they take turns.
+"""Measures what the bill needs, on a cut-out of a large pool.
 
 Traffic is measured with all zones up. Then a zone is killed. Each round sizes the
 example's pool by the figures so far, and measures again at the rates of that pool's pods.
@@ -7,13 +7,12 @@ example's pool by the figures so far, and measures again at the rates of that po
 from __future__ import annotations
 
 import contextlib
-import itertools
 import json
 import math
 import os
 import statistics
 import time
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
@@ -25,7 +24,6 @@ from bill.cut_out import LOST, TRIES, CutOut, Disturbed, Meter, Turn, rises_sinc
 from bill.sizing import EXAMPLE, PEERS, READS_PER_WRITE, sized
 from bill.tables import NAMES, Table
 from features import backups
-from harness.commits import RELEASE_NAME
 from harness.pools import Pod
 from harness.realistic import random_item
 from harness.servers import ROOT
@@ -45,22 +43,22 @@ LAST_TURN_SECONDS = 780  # A slow machine has fewer rounds, because `make bench`
 
 class Length(NamedTuple):
     rounds: int
-    seconds: float  # of a turn of writes. Ten hold whole intervals of both versions' bundles.
+    seconds: float  # of a turn of writes. Ten hold whole intervals of bundles.
     items: int  # of each table
 
 
 WHOLE, QUICK, SMOKE = Length(3, 10.0, 1_560), Length(2, 5.0, 1_560), Length(1, 1.5, 360)
 
 
-def figures(trees: dict[str, Path], length: Length) -> Figures:
-    """Return each version's figures, and keep them in SO_FAR after every turn."""
-    found: Figures = {name: {"is release": name == RELEASE_NAME} for name in trees}
+def figures(tree: Path, length: Length) -> Figures:
+    """Return the figures, and keep them in SO_FAR after every turn."""
+    found: Figures = {}
     SO_FAR.parent.mkdir(exist_ok=True)
     began = time.monotonic()
-    with contextlib.ExitStack() as stack:
-        versions = (_steps(tree, length, found[name]) for name, tree in trees.items())
-        closed = [stack.enter_context(contextlib.closing(each)) for each in versions]
-        for step, *_ in itertools.zip_longest(*closed):
+    with TemporaryDirectory(prefix="stator-bench-") as made, contextlib.ExitStack() as stack:
+        measurement = Measurement(CutOut(tree, Path(made), stack), length, found)
+        measurement.with_all_zones()
+        for step in measurement.with_a_zone_lost():
             SO_FAR.write_text(json.dumps(found))
             print(f"{time.monotonic() - began:4.0f} s: {step}", flush=True)
             if step.startswith("round") and time.monotonic() - began > LAST_TURN_SECONDS:
@@ -68,19 +66,11 @@ def figures(trees: dict[str, Path], length: Length) -> Figures:
     return found
 
 
-def _steps(tree: Path, length: Length, found: Figures) -> Generator[str, None, None]:
-    """Measure one version into `found`. The other has its turn whenever this yields."""
-    with TemporaryDirectory(prefix="stator-bench-") as made, contextlib.ExitStack() as stack:
-        version = Version(CutOut(tree, Path(made), stack), length, found)
-        version.with_all_zones()
-        yield from version.with_a_zone_lost()
-
-
 def _machine_milliseconds_max() -> float:
     return 1000 * MACHINE_SHARE_MAX * len(os.sched_getaffinity(0))
 
 
-class Version:
+class Measurement:
     def __init__(self, cut_out: CutOut, length: Length, found: Figures) -> None:
         self.cut_out, self._length, self._found = cut_out, length, found
         self._tables = [Table(name, length.items) for name in cut_out.names]

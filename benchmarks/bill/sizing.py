@@ -139,11 +139,8 @@ def _archive_milliseconds(measured: Figures, load: Load) -> float:
 
 
 def days_between_bases(measured: Figures, load: Load) -> float:
-    """0.4.0 takes a base when the changes outweigh it, or after a day if they are a tenth of it."""
     base = load.gigabytes * 1e9 / TABLES
     daily: float = load.writes / TABLES * DAY_SECONDS * measured["archived change"]["raw"]
-    if measured["is release"]:
-        return min(base / daily, max(1, base / daily / 10), WINDOW_DAYS)
     return schedule.days_between_bases(base, daily, WINDOW_DAYS)
 
 

@@ -3,7 +3,7 @@
     python -P stored_items.py FOLDER KEY_FILE TABLE_COUNT
 
 A pool scrubs each replica once an hour and counts it more rarely, which no short run meets. So this
-does a worker's part of both. It runs with the measured version's code, the last release's too.
+does a worker's part of both. It runs with the measured build's code.
 Before each scrub it rewrites as many items as the example does in an hour, so it changes the copy.
 """
 
@@ -25,7 +25,7 @@ from typing import Any
 
 from stator_node import freed_memory
 from stator_node.__main__ import OBJECTS_BETWEEN_COLLECTIONS
-from stator_node.engine.replicas import scrub_comparison
+from stator_node.engine.replicas.scrub_sums import memories, scan
 from stator_node.engine.storage.folder import DataFolder
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.worker import range_walks, still_view, worker_walks
@@ -39,8 +39,6 @@ from stator_node.interfaces import ItemStore
 SCRUBS = 3
 CHANGED_SHARE = 0.018  # of the example's items, in an hour
 POD_ITEMS = 42_000_000  # of one of the example's pods, which share its memory of buckets
-COUNTS_PER_SCRUB = 0.23  # in 0.4.0, whose scrub does not count
-HAS_SUMS = hasattr(scrub_comparison, "SUMMED")  # 0.4.0 has not.
 
 
 async def main() -> None:
@@ -51,7 +49,7 @@ async def main() -> None:
     with DataFolder(Path(node), create=False, now=0) as folder:
         encryption = Encryption(folder, FileKeySource(Path(key)))
         below = RocksItemStore(folder.database_path, budget=still_view.BUDGET)
-        below.read_ahead_bytes = getattr(worker_walks, "SCAN_READ_AHEAD_BYTES", 0)
+        below.read_ahead_bytes = worker_walks.SCAN_READ_AHEAD_BYTES
         with contextlib.closing(store := encryption.over(below)):
             files = below.files_by_column()["items"]
             numbers = range(1, int(tables) + 1)
@@ -89,11 +87,6 @@ class Replica:
         ranges, counting = [self._counted.key_range], partial(Counting, self._counted)
         # A busy partition is written to while the worker of its scrub starts.
         old: OldValues = {"items": {key: self._store.get(key) for key in self.keys[-1:]}}
-        if not HAS_SUMS:
-            seconds, _ = self._timed(range_walks.RangeJob(scrub_comparison.Digest, ranges, 0), old)
-            return seconds + COUNTS_PER_SCRUB * self._timed(self._counted.job(0), {})[0]
-        from stator_node.engine.replicas.scrub_sums import memories, scan
-
         memory = self._memory or memories.Memories().for_scan(0, len(self.keys), POD_ITEMS)
         job = scan.summing_job(ranges, 0, {"items": counting}, memory)
         seconds, (digested, _) = self._timed(job, old)

@@ -48,7 +48,7 @@ class Table(Application):
 
 @functools.cache
 def _filling(name: str, numbers: range, item: Maker) -> list[Request]:
-    """The batches are kept as text, because each version's pool gets them."""
+    """The batches are kept as text, so that they are made once."""
     chance = random.Random(name)
     made = batches(name, (item(name, number, chance) for number in numbers))
     return [

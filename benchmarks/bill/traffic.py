@@ -16,7 +16,7 @@ from pages.performance_page import Figures
 CROSSING = (ZONES - 1) / ZONES  # the share of a process's links that leave its zone
 FAR_NODES, NODE_PAIRS = 2 * PEERS, 2 * PEERS + PEERS**2  # of the cut-out, across zones
 LIGHT_REPLICAS = 4  # busy ones on each peer in the light turn. The other turns have one.
-# These are the limits of 0.4.0. Later versions stay within them.
+# Upper bounds of what a pool reports.
 # A gateway takes four reports a second from each of so many pods, and no more from a larger pool.
 POLLED_PODS = 10
 REPORTED_REPLICAS = 10  # A pod renews the figures of so many, four times a second.

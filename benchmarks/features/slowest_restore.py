@@ -1,9 +1,9 @@
-"""The slowest restore of this version over that of 0.4.0: each just before its next base is due.
+"""The slowest restore over that from a daily base: each just before its next base is due.
 
     PYTHONPATH=benchmarks python -m features.slowest_restore [--megabytes N] [--rounds N]
 
-The table is the sizing example's, scaled down, so a day's changes weigh as much as its base. Both
-versions are compiled and take turns. The archives are written directly, as by `large_restore.py`.
+The table is the sizing example's, scaled down, so a day's changes weigh as much as its base. The
+two restores take turns. The archives are written directly, as by `large_restore.py`.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ import orjson
 from features import large_restore
 from features.large_restore import CASES, Case
 from harness import realistic
-from harness.commits import COMPILED, RELEASE, RELEASE_NAME, compiled_of, import_path
+from harness.commits import COMPILED, import_path
 from harness.workloads import key_of
 from stator_core.engine.partitions.archive_coverage import ALL_HASHES, Cover
 from stator_core.features.backups.archive import objects, schedule
@@ -43,7 +43,7 @@ PARTITION = 999  # No real segment has its name.
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description="The slowest restore, beside 0.4.0's")
+    parser = argparse.ArgumentParser(description="The slowest restore, beside a daily base's")
     parser.add_argument("--megabytes", type=int, default=200, help="of the base")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--case", choices=("one", "zones", "encrypted"), default="encrypted")
@@ -52,8 +52,8 @@ def main() -> None:
     size, case = options.megabytes * 10**6, CASES[options.case]
     days = schedule.days_between_bases(size, size, 35)
     with tempfile.TemporaryDirectory(prefix="stator-bench-") as made:
-        own = Side(Path(made, "this version"), options.tree, size, days, schedule.SEGMENT_BYTES)
-        other = Side(Path(made, RELEASE_NAME), compiled_of(RELEASE), size, 1, 4 << 20)
+        own = Side(Path(made, "scheduled"), options.tree, size, days)
+        other = Side(Path(made, "daily"), options.tree, size, 1)
         rounds = [(own.restore(case), other.restore(case)) for _ in range(options.rounds)]
     by_clock, by_processor = (
         statistics.median(ours[at] / theirs[at] for ours, theirs in rounds) for at in (0, 1)
@@ -62,11 +62,9 @@ def main() -> None:
 
 
 class Side:
-    """A version, and an archive with a base of `size` bytes and the changes of so many days."""
+    """An archive with a base of `size` bytes and the changes of so many days."""
 
-    def __init__(
-        self, parent: Path, tree: Path, size: int, days: float, segment_bytes: int
-    ) -> None:
+    def __init__(self, parent: Path, tree: Path, size: int, days: float) -> None:
         items, changes = size // realistic.BILLED_BYTES, round(days * size / CHANGE_BYTES / 3) * 3
         self._parent, self._program, self._items = parent, parent / "stator", items + changes // 3
         parent.mkdir()
@@ -75,7 +73,7 @@ class Side:
         self._program.write_text(f'#!/bin/sh\nexec {shlex.join(words)} "$@"\n')
         self._program.chmod(0o700)
         large_restore.make_sources(parent, items, [CASES["one"]], item_of)
-        asyncio.run(add_segments(parent, items, changes, segment_bytes))
+        asyncio.run(add_segments(parent, items, changes))
 
     def restore(self, case: Case) -> tuple[float, float]:
         """Return the seconds that a restore takes, and its CPU seconds in all processes."""
@@ -96,13 +94,13 @@ def _order(number: int) -> realistic.Item:
     return realistic.realistic_item("orders", number, random.Random(number))
 
 
-async def add_segments(parent: Path, items: int, changes: int, segment_bytes: int) -> None:
+async def add_segments(parent: Path, items: int, changes: int) -> None:
     store = large_restore.store_in(parent)
     (timeline,), _ = await Reader(store).timelines()
     listed = await store.listed(objects.bases_of(timeline.name))
     ((after, _),) = objects.numbers_in(each.name for each in listed)
     records = itertools.islice(_changes(timeline.table, items, after), changes)
-    for some in in_batches(records, changes, segment_bytes):
+    for some in in_batches(records, changes, schedule.SEGMENT_BYTES):
         name = objects.segment_name(timeline.name, PARTITION, after)
         cover = Cover(*ALL_HASHES, after, after + len(some))
         await store.put(name, objects.encode_segment(name, [cover], some))

@@ -11,8 +11,7 @@ from pathlib import Path
 
 from harness.servers import CACHE, ROOT
 
-RELEASE, RELEASE_NAME = "4f512e1e", "0.4.0"
-RELEASE_0_3 = "0c4d3587"  # the last without a compiled build and without housekeeping
+RELEASE = "36baed34"  # the latest
 PACKAGES = ("core", "node")
 COMPILED = ROOT / ".compiled"  # as `make compiled` leaves it
 

@@ -1,70 +1,85 @@
-"""The account of speed and cost, with which the README's figures and the performance page begin."""
+"""The opening of the performance page, and the README's figures."""
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from string import Template
 
+from bill import charges
 from bill.charges import of_stator, total
 from bill.sizing import EXAMPLE, sized
-from harness.commits import RELEASE_NAME
-from pages.bill_tables import DYNAMODB, LOADS, THIS, break_even, request_milliseconds, versions_of
+from pages.bill_tables import DYNAMODB, LOADS, below, break_even, request_milliseconds
 from pages.performance_page import Figures, milliseconds, text_table, whole
 
 SATURATED = "three zones, PutItem, {clients} clients, compared with etcd"
-REQUESTS = {"write": "PutItem", "read": "strong GetItem"}
+SPREAD = "three zones, puts over 100 partitions, compared with etcd"
 
 
 def account(figures: Figures) -> str:
-    """Return the text, with links that are relative to the manual's directory."""
-    template = Path(__file__).with_name("account.template").read_text(encoding="utf-8")
-    origin, versions = figures["origin"], versions_of(figures["bill"])
-    write, read = request_milliseconds(sized(versions[THIS].measured, EXAMPLE))
+    origin, measured = figures["origin"], figures["bill"]
+    write, read = request_milliseconds(sized(measured, EXAMPLE))
     saturated, _ = figures["speed"]["lines"][SATURATED.format_map(origin)]["processor"]
-    own, released = (total(of_stator(versions[name], EXAMPLE)) for name in (THIS, RELEASE_NAME))
-    return Template(template.strip()).substitute(
+    return _template("account").substitute(
         origin,
-        **_latencies_and_losses(figures["release"]["lines"]),
+        **_latencies(figures["latencies"]),
         write_cpu=milliseconds(write),
         read_cpu=milliseconds(read),
         saturated_share=f"{sum(saturated) / 1000 / write * 100:.0f} %",
-        bills=_bills(figures),
-        break_even=break_even(versions[THIS], "the first row's"),
-        release=RELEASE_NAME,
-        bill_ratio=f"{own / released:.2f}",
+        bills=_bills(measured),
+        break_even=break_even(measured, "the first row's"),
     )
 
 
-def _latencies_and_losses(lines: Figures) -> dict[str, str]:
-    """The comparison with the last release is the run that has production's latencies."""
+def headlines(figures: Figures) -> str:
+    measured = figures["bill"]
+    write, read = request_milliseconds(sized(measured, EXAMPLE))
+    dollars = total(of_stator(measured, EXAMPLE))
+    return _template("headlines").substitute(
+        figures["origin"],
+        peers=_peers(figures["speed"]["servers"]),
+        spread=f"{figures['partitions-100']['lines'][SPREAD]['ratio']:.2f}",
+        write_cpu=milliseconds(write),
+        read_cpu=milliseconds(read),
+        load="{} GB with {} writes and {} reads a second".format(*map(whole, EXAMPLE)),
+        dollars=whole(dollars),
+        provisioned=whole(total(charges.provisioned(EXAMPLE))),
+        below=below(charges.break_even(measured, charges.provisioned)),
+    )
+
+
+def _template(name: str) -> Template:
+    file = Path(__file__).with_name(f"{name}.template")
+    return Template(file.read_text(encoding="utf-8").strip())
+
+
+def _peers(servers: Figures) -> str:
+    rows = [
+        [
+            name,
+            whole(server["put"]["many"]["rate"]),
+            whole(server["get"]["many"]["rate"]),
+            milliseconds(server["put"]["one"]["p50"]),
+            milliseconds(server["get"]["one"]["p50"]),
+        ]
+        for name, server in servers.items()
+    ]
+    columns = "synced writes a second", "strong reads a second", "one write, ms", "one read, ms"
+    return text_table(("", *columns), rows)
+
+
+def _latencies(requests: Figures) -> dict[str, str]:
     texts: dict[str, str] = {}
-    ratios: list[float] = []
-    for name, request in REQUESTS.items():
-        alone = lines[f"one client's {request}, p50"]
-        texts[f"{name}_rate"], loaded = _line(lines, rf"{request} at ([\d,]+) a second, p99")
-        texts[f"{name}_p50"] = milliseconds(_own_milliseconds(alone))
-        texts[f"{name}_p99"] = whole(_own_milliseconds(loaded))
-        ratios += alone["ratio"], loaded["ratio"]
-    _, repair = _line(lines, r"a lost volume of (\d+) MB is repaired")
-    losses = {"least_loss": min(ratios), "most_loss": max(ratios), "repair_loss": repair["ratio"]}
-    return texts | {name: f"{ratio:.2f}" for name, ratio in losses.items()}
+    for name, request in requests.items():
+        texts[f"{name}_p50"] = milliseconds(request["p50"])
+        texts[f"{name}_rate"] = whole(request["rate"])
+        texts[f"{name}_p99"] = whole(request["p99"])
+    return texts
 
 
-def _line(lines: Figures, pattern: str) -> tuple[str, Figures]:
-    """Return the number in the name of the one case that matches, and its line."""
-    (found,) = filter(None, (re.fullmatch(pattern, case) for case in lines))
-    return found[1], lines[found[0]]
-
-
-def _own_milliseconds(line: Figures) -> float:
-    return float(line["figures"][0].removesuffix(" µs").replace(",", "")) / 1000
-
-
-def _bills(figures: Figures) -> str:
-    version, rows = versions_of(figures["bill"])[THIS], []
+def _bills(measured: Figures) -> str:
+    rows = []
     for load in LOADS.values():
-        dollars = total(of_stator(version, load))
+        dollars = total(of_stator(measured, load))
         differences = (_difference(dollars / total(of(load))) for of in DYNAMODB.values())
         rows.append([*map(whole, load), f"${whole(dollars)}", *differences])
     against = (f"against {name}" for name in DYNAMODB)

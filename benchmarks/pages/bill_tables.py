@@ -1,11 +1,11 @@
-"""The tables of the pages on sizing and on the bill, from each version's measured figures."""
+"""The tables of the pages on sizing and on the bill, from the measured figures."""
 
 from __future__ import annotations
 
 from functools import partial
 
 from bill import archive, charges, traffic
-from bill.charges import Charge, Version, of_stator, total
+from bill.charges import Charge, of_stator, total
 from bill.sizing import (
     EXAMPLE,
     ZONES,
@@ -17,11 +17,9 @@ from bill.sizing import (
     sized,
     sound_turns,
 )
-from harness.commits import RELEASE_NAME
 from pages.performance_page import Figures, milliseconds, text_table, whole
+from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS_MAX
 
-THIS = "this version"
-RULES: dict[str, archive.Rule] = {THIS: archive.of_this_version, RELEASE_NAME: archive.of_release}
 LOADS = {
     "the example": EXAMPLE,
     "a small pool": EXAMPLE.times(0.05),
@@ -31,37 +29,28 @@ DYNAMODB = {"DynamoDB, provisioned": charges.provisioned, "DynamoDB, on demand":
 TURNS = "storage writes", "storage reads", "storage mix", "gateway writes", "gateway reads"
 
 
-def text(figures: Figures) -> str:
-    return "\n\n".join((of_sizing(figures) | of_method(figures)).values())
+def text(measured: Figures) -> str:
+    return "\n\n".join((of_sizing(measured) | of_method(measured)).values())
 
 
-def of_sizing(figures: Figures) -> dict[str, str]:
-    versions = versions_of(figures)
-    return {"loads": loads(versions), "bill": bill(versions), "example": example(figures[THIS])}
+def of_sizing(measured: Figures) -> dict[str, str]:
+    return {"loads": loads(measured), "bill": bill(measured), "example": example(measured)}
 
 
-def of_method(figures: Figures) -> dict[str, str]:
-    rows = [[name, *row] for name, of in DYNAMODB.items() for row in _priced(of(EXAMPLE))]
+def of_method(measured: Figures) -> dict[str, str]:
+    rows = [[name, *_priced(charge)] for name, of in DYNAMODB.items() for charge in of(EXAMPLE)]
     return {
-        "costs": costs(versions_of(figures)),
-        "turns": turns(figures),
+        "costs": costs(measured),
+        "turns": turns(measured),
         "dynamodb": text_table(("billing", "line", "$ for each", "in a month", "$"), rows),
     }
 
 
-def versions_of(figures: Figures) -> dict[str, Version]:
-    return {name: Version(measured, RULES[name]) for name, measured in figures.items()}
-
-
-def loads(versions: dict[str, Version]) -> str:
-    own = versions[THIS]
-    free = own.measured["stored item"] | {"scrub_microseconds": 0}
-    unscrubbed = own._replace(measured=own.measured | {"stored item": free})
+def loads(measured: Figures) -> str:
+    unscrubbed = measured | {"stored item": measured["stored item"] | {"scrub_microseconds": 0}}
 
     def column(load: Load) -> dict[str, str]:
-        pool, dollars = sized(own.measured, load), total(of_stator(own, load))
-        sooner = own._replace(rule=partial(archive.of_this_version, interval_seconds=2))
-        others = {name: of_stator(it, load) for name, it in versions.items() if name != THIS}
+        pool, dollars = sized(measured, load), total(of_stator(measured, load))
         return {
             "GB of items": whole(load.gigabytes),
             "writes; reads a second": f"{whole(load.writes)}; {whole(load.reads)}",
@@ -69,47 +58,39 @@ def loads(versions: dict[str, Version]) -> str:
             "storage pods; gateways": f"{pool.storage.pods}; {pool.gateways.pods}",
             "**Stator, $ a month**": f"**{whole(dollars)}**",
             "the hourly scrubs' part of that": whole(dollars - total(of_stator(unscrubbed, load))),
-            "with an RPO of two seconds, not five": whole(total(of_stator(sooner, load))),
-            **{f"Stator {name}": whole(total(each)) for name, each in others.items()},
+            "with an RPO of two seconds, not five": whole(total(of_stator(measured, load, 2))),
             **{name: whole(total(of(load))) for name, of in DYNAMODB.items()},
             "Stator over provisioned": f"{dollars / total(charges.provisioned(load)):.2f}",
         }
 
     columns = [column(each) for each in LOADS.values()]
     rows = [[name, *(each[name] for each in columns)] for name in columns[0]]
-    return "\n\n".join([text_table(("", *LOADS), rows), break_even(own, "the example's")])
+    return "\n\n".join([text_table(("", *LOADS), rows), break_even(measured, "the example's")])
 
 
-def break_even(version: Version, whose: str) -> str:
-    provisioned, on_demand = (_below(charges.break_even(version, of)) for of in DYNAMODB.values())
+def break_even(measured: Figures, whose: str) -> str:
+    provisioned, on_demand = (below(charges.break_even(measured, of)) for of in DYNAMODB.values())
     return (
         f"In {whose} proportions, provisioned DynamoDB is cheaper {provisioned}.\n"
         f"On demand it is cheaper {on_demand}."
     )
 
 
-def _below(load: Load | None) -> str:
+def below(load: Load | None) -> str:
     if load is None:
         return "even at the example's size"
     return "below about {} GB, {} writes and {} reads a second".format(*map(whole, load))
 
 
-def bill(versions: dict[str, Version]) -> str:
-    bills = [of_stator(each, EXAMPLE) for each in versions.values()]
-    sums = [cell for each in bills for cell in ("", f"**{whole(total(each))}**")]
-    columns = [cell for name in versions for cell in (f"{name} uses", f"{name}, $")]
-    return text_table(("", "$ for each", *columns), [*_priced(*bills), ["**a month**", "", *sums]])
+def bill(measured: Figures) -> str:
+    lines = of_stator(measured, EXAMPLE)
+    rows = [*map(_priced, lines), ["**a month**", "", "", f"**{whole(total(lines))}**"]]
+    return text_table(("", "$ for each", "in a month", "$"), rows)
 
 
-def _priced(*bills: list[Charge]) -> list[list[str]]:
-    return [
-        [
-            line[0].what,
-            f"{line[0].price:g}",
-            *(cell for it in line for cell in (f"{whole(it.amount)} {it.unit}", whole(it.dollars))),
-        ]
-        for line in zip(*bills, strict=True)
-    ]
+def _priced(charge: Charge) -> list[str]:
+    amount = f"{whole(charge.amount)} {charge.unit}"
+    return [charge.what, f"{charge.price:g}", amount, whole(charge.dollars)]
 
 
 def example(measured: Figures) -> str:
@@ -146,24 +127,16 @@ def request_milliseconds(pool: Pool) -> tuple[float, float]:
     return write, gateways.read_milliseconds + storage.read_milliseconds
 
 
-def costs(versions: dict[str, Version]) -> str:
-    own, *others = map(_costs, versions.values())
-    rows = [
-        [
-            name,
-            *(whole(each[name]) for each in (own, *others)),
-            *(f"{figure / each[name]:.2f}" if each[name] else "" for each in others),
-        ]
-        for name, figure in own.items()
-    ]
-    return text_table(("", *versions, *("ratio" for _ in others)), rows)
+def costs(measured: Figures) -> str:
+    rows = [[name, whole(figure)] for name, figure in _costs(measured).items()]
+    return text_table(("", "in the example"), rows)
 
 
-def _costs(version: Version) -> dict[str, float]:
-    measured = version.measured
+def _costs(measured: Figures) -> dict[str, float]:
     _, storage, gateways = pool = sized(measured, EXAMPLE)
     write, read = request_milliseconds(pool)
-    sent, archived = traffic.of_pool(measured["traffic"], pool), version.rule(measured, pool)
+    sent = traffic.of_pool(measured["traffic"], pool)
+    archived = archive.of_pool(measured, pool, INTERVAL_SECONDS_MAX)
     periodic = (sent.reports + sent.pings) / EXAMPLE.writes
     reads, writes = disk_operations(measured, pool)
     of_a_write = partial(for_a_request, measured, "storage writes", rate=storage.writes)
@@ -191,20 +164,16 @@ def _costs(version: Version) -> dict[str, float]:
     }
 
 
-def turns(figures: Figures) -> str:
-    def cell(measured: Figures, name: str) -> str:
+def turns(measured: Figures) -> str:
+    def cell(name: str) -> str:
         counted = sound_turns(measured, name) or measured[name]
         role, rates = name.split(maxsplit=1)[0], sorted({each["due"] for each in counted})
         used = (1000 * for_a_request(measured, name, role, rate) for rate in rates)
         return "; ".join(map("{:,.0f} µs at {:,.0f}".format, used, rates))
 
-    def unsound(measured: Figures) -> str:
-        return str(sum(len(measured[it]) - len(sound_turns(measured, it)) for it in TURNS))
-
-    def fullest(measured: Figures) -> str:
-        return f"{max(it['machine'] for name in TURNS for it in measured[name]) / 1000:.1f}"
-
-    rows = [[name, *(cell(each, name) for each in figures.values())] for name in TURNS]
-    rows.append(["cores in use, in the fullest turn", *map(fullest, figures.values())])
-    rows.append(["turns that were left out", *map(unsound, figures.values())])
-    return text_table(("", *figures), rows)
+    fullest = max(turn["machine"] for name in TURNS for turn in measured[name])
+    unsound = sum(len(measured[name]) - len(sound_turns(measured, name)) for name in TURNS)
+    rows = [[name, cell(name)] for name in TURNS]
+    rows.append(["cores in use, in the fullest turn", f"{fullest / 1000:.1f}"])
+    rows.append(["turns that were left out", str(unsound)])
+    return text_table(("", "measured"), rows)

@@ -9,8 +9,6 @@ from pathlib import Path
 from string import Template
 from typing import Any
 
-from harness.commits import RELEASE_NAME
-
 Figures = dict[str, Any]
 
 RATIOS = {  # the parts of the run whose lines each table has
@@ -58,7 +56,6 @@ def page(figures: Figures, account: str, shapes: str, soaks: str) -> str:
         **{name: ratio_table(figures, parts) for name, parts in RATIOS.items()},
         account=account,
         origins=origins(figures),
-        release=builds_table(figures, {"release": f"this version over {RELEASE_NAME} (spread)"}),
         items=whole(origin["items"]),
         speed=speed_table(figures["speed"]["servers"], origin["clients"]),
         ycsb=ycsb_table(figures["ycsb"]),
@@ -108,11 +105,9 @@ def ratio_table(figures: Figures, parts: Iterable[str]) -> str:
     return text_table(("case", "ratio (spread)", "ratio of CPU time"), rows)
 
 
-def builds_table(figures: Figures, columns: dict[str, str]) -> str:
-    """`columns` has the heading for each of some parts that have the same cases."""
-    parts = [figures[part]["lines"] for part in columns]
-    rows = [[case, *(ratio_of(lines[case]) for lines in parts)] for case in parts[0]]
-    return text_table(("", *columns.values()), rows)
+def builds_table(lines: Figures) -> str:
+    rows = [[case, ratio_of(line)] for case, line in lines.items()]
+    return text_table(("", "compiled over interpreted (spread)"), rows)
 
 
 def ratio_of(line: Figures) -> str:

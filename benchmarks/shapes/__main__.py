@@ -12,7 +12,7 @@ import traceback
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from harness.commits import RELEASE_0_3, git
+from harness.commits import RELEASE, git
 from shapes import (
     checks,
     crowds,
@@ -61,7 +61,7 @@ def parse() -> argparse.Namespace:
     add("shapes", nargs="*", metavar="SHAPE", help=f"any of {', '.join(SHAPES)} (all)")
     add("--zones", nargs="+", type=int, choices=(1, 3), default=[1, 3])
     add("--encrypted", action="store_true", help="with encryption at rest")
-    add("--released", action="store_true", help=f"release {RELEASE_0_3} writes the data first")
+    add("--released", action="store_true", help=f"release {RELEASE} writes the data first")
     add("--commit", help="measure this commit instead of the working tree")
     add("--scale", type=float, default=1.0, help="multiply the sizes by this, such as 0.1")
     add("--json", type=Path, metavar="FILE", help="merge the figures into this file")

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import replace
 
-from harness.commits import RELEASE_0_3
 from shapes.client import STREAM, item, table
 from shapes.figures import Figure
 from shapes.quiet_day import DAY_MINUTES, STEP_SECONDS
@@ -65,20 +63,18 @@ def quiet_tables(run: Run) -> Iterator[Figure]:
 def at_rest(run: Run) -> Iterator[Figure]:
     if run.zones == 1:
         return
-    both = run.start(), replace(run, commit=RELEASE_0_3).start()
+    subject = run.start()
 
     def write(subject: Subject, number: int) -> None:
         name = RESTING_TABLES[number % len(RESTING_TABLES)]
         subject.client.call("PutItem", TableName=name, Item=item("only", g0=str(time.time())))
 
-    for subject in both:
-        subject.client.create(*(table(name, 1) for name in RESTING_TABLES))
-        cpu_at_pace([subject], write, len(RESTING_TABLES), 0)
-        subject.upgrade()
+    subject.client.create(*(table(name, 1) for name in RESTING_TABLES))
+    cpu_at_pace([subject], write, len(RESTING_TABLES), 0)
+    subject.upgrade()
     interval, writes = 60 / WRITES_A_MINUTE, run.scaled(RESTING_MINUTES * WRITES_A_MINUTE, 20)
-    cpu_at_pace(both, write, len(RESTING_TABLES), interval)  # New partitions settle meanwhile.
+    cpu_at_pace([subject], write, len(RESTING_TABLES), interval)  # New partitions settle meanwhile.
     began = time.monotonic()
-    today, released = cpu_at_pace(both, write, writes, interval)
+    (used,) = cpu_at_pace([subject], write, writes, interval)
     what = "share of a core for 40 indexed tables and 80 writes a minute"
-    yield Figure(what, 100 * today / (time.monotonic() - began), None, "%")
-    yield Figure("that CPU time, over the same in 0.3.0", today / released, 0.333)
+    yield Figure(what, 100 * used / (time.monotonic() - began), None, "%")

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from harness.calls import Json
 from harness.clusters import NO_HOT_SPLITS, stator_single, stator_zones
-from harness.commits import RELEASE_0_3, tree_of
+from harness.commits import RELEASE, tree_of
 from harness.processor_time import children_of, given_to, of_tree
 from harness.servers import Server
 from shapes.client import Client
@@ -53,7 +53,7 @@ class Run:
             words.append(f"--encryption-key={key}")
         kind = replace(kind, words=words)
         measured = of_tree(kind, name, tree_of(self.commit))
-        server = of_tree(kind, name, tree_of(RELEASE_0_3)) if self.is_released else measured
+        server = of_tree(kind, name, tree_of(RELEASE)) if self.is_released else measured
         self.stack.callback(server.stop)
         server.start(self.directory)
         subject = Subject(server, measured.words)

@@ -11,15 +11,14 @@ from docs.pages import ROOT
 # In a process of its own, because the benchmarks' module names would hide directories of tests.
 PROGRAM = """
 import json, sys, orjson, zstandard
-from bill import archive, charges, sizing, traffic
+from bill import charges, sizing, traffic
 from harness import realistic
 
 measured = json.load(sys.stdin)
 pool = sizing.sized(measured, sizing.EXAMPLE)
 mix = {"due": 1_500, "rate": 1_500, "storage": 20 + 0.8 * 620}
 mixed = measured | {"storage mix": [mix, mix | {"storage": 100, "is crowded": True}]}
-version = charges.Version(measured, archive.of_release)
-even = charges.break_even(version, charges.on_demand)
+even = charges.break_even(measured, charges.on_demand)
 application = realistic.Application()
 writes = [application.write()[1] for _ in range(300)]
 items = [each["Item"] for each in writes if "Item" in each]
@@ -34,18 +33,19 @@ print(json.dumps({
     "partitions": pool.load.partitions,
     "least": [it.pods for it in sizing.sized(measured, sizing.Load(1, 1, 1))[1:]],
     "traffic": traffic.of_pool(measured["traffic"], pool)._asdict(),
-    "amounts": {it.what: it.amount for it in charges.of_stator(version, pool.load)},
+    "amounts": {it.what: it.amount for it in charges.of_stator(measured, pool.load)},
     "dynamodb": [charges.total(of(pool.load)) for of in (charges.provisioned, charges.on_demand)],
     "saved": [
-        charges.total(charges.on_demand(it)) - charges.total(charges.of_stator(version, it))
+        charges.total(charges.on_demand(it)) - charges.total(charges.of_stator(measured, it))
         for it in (even.times(1 - 50 / even.writes), even)
     ],
-    "never": charges.break_even(version, lambda load: []),
+    "never": charges.break_even(measured, lambda load: []),
     "billed": list({realistic.item_size(it) for it in items}),
     "packed": sum(len(stream.compress(orjson.dumps(it)) + stream.flush(block)) for it in items),
     "counts": [len(set(map(str, writes))), len(items), len(application.numbers)],
 }))
 """
+BASE_DAYS = (250 / 5 + 2 * 216) / 216  # A table has 250 GB, and 216 GB of changes a day.
 REST = {"storage": 20, "gateway": 20, "disk_reads": 0, "disk_writes": 0}
 
 
@@ -72,7 +72,6 @@ def links(rate, request_bytes, busy_replicas):
 
 
 MEASURED = {
-    "is release": True,
     "rest": REST,
     "rest, all zones": {"storage": 9, "gateway": 9},
     "storage writes": [
@@ -101,8 +100,10 @@ def found():
 
 
 def test_pods_are_sized_by_the_cost_at_their_own_rate_with_a_zone_lost(found):
-    # 20 pods are left, and each takes 500 + 120 + 26 + 100 + 3 ms. Each of 18 would take 766.
-    assert [*found["storage"].values()] == pytest.approx([30, 500, 1_000, 1.0, 0.12, 26, 100, 3])
+    # 20 pods are left, and each takes 500 + 120 + 26 + 100 + 2 ms. Each of 18 would take 765.
+    expected = [30, 500, 1_000, 1.0, 0.12, 26, 100, 1 + 2 / BASE_DAYS]
+
+    assert [*found["storage"].values()] == pytest.approx(expected)
 
 
 def test_writes_and_reads_together_cost_what_was_measured_of_both(found):
@@ -135,8 +136,10 @@ def test_volumes_are_paid_by_measured_bytes_and_by_operations_beyond_the_free_on
     assert round(found["amounts"]["their IOPS beyond 3,000"] / 30) == 659
 
 
-def test_the_release_keeps_a_base_of_each_day(found):
-    assert found["amounts"]["the archive"] == pytest.approx(36 * 400 + 35.5 * 216)
+def test_the_archive_keeps_the_bases_and_changes_of_its_window(found):
+    bases, days = 35 / BASE_DAYS + 1, 35 + BASE_DAYS / 2
+
+    assert found["amounts"]["the archive"] == pytest.approx(bases * 400 + days * 216)
 
 
 def test_dynamodb_is_priced_by_its_list(found):

@@ -39,9 +39,8 @@ def test_the_figures_are_not_of_a_smoke_run() -> None:
     assert not any(it["smoke"] for it in (figures["origin"], *figures.get("origins", {}).values()))
 
 
-@pytest.mark.parametrize("name,heading", [("README.md", "## Speed and cost"), (PAGE, "# Perf")])
-def test_the_figures_begin_with_those_of_the_sizing_page(name: str, heading: str) -> None:
-    sizing, lead = text_of(SIZING), text_of(name).partition(heading)[2].partition("\n## ")[0]
+def test_the_figures_begin_with_those_of_the_sizing_page() -> None:
+    sizing, lead = text_of(SIZING), text_of(PAGE).partition("\n## ")[0]
     ((write, read),) = re.findall(r"takes (\S+ ms) in all\..* takes (\S+ ms)\.", sizing)
     rows = {row[0]: row[1:] for row in table_rows(sizing.replace("| |", "| load |"), "load")}
     dollars = [f"${each.strip('*')}" for each in rows["**Stator, $ a month**"]]
@@ -50,16 +49,10 @@ def test_the_figures_begin_with_those_of_the_sizing_page(name: str, heading: str
     bills = table_rows(lead, "GB of items")
 
     assert re.findall(r"\*\*(\S+ ms)\*\*", lead) == [write, read]
+    assert re.findall(r"\*\*(\S+ ms)\*\*", text_of("README.md")) == [write, read]
+    assert f"cost about {dollars[0]} a month" in text_of("README.md")
     assert [row[3] for row in bills] == dollars
     assert [row[4].replace(" %", "%") for row in bills] == differences
-
-
-def test_the_losses_against_the_last_release_are_shown() -> None:
-    lines = json.loads(text_of(FIGURES))["release"]["lines"]
-    worst = f"{max(line['ratio'] for line in lines.values()):.2f} times as long"
-
-    assert all(f"| {case} | {line['ratio']:.2f} " in text_of(PAGE) for case, line in lines.items())
-    assert worst in text_of("README.md")
 
 
 @pytest.mark.parametrize("name", ["README.md", PAGE, SIZING, BILL, BUILDS])
@@ -71,11 +64,12 @@ def test_no_two_columns_have_one_heading(name: str) -> None:
     assert [each for each in headings if len(set(each)) < len(each)] == []
 
 
-def test_only_one_table_gives_a_saturated_servers_rates() -> None:
+def test_only_one_table_gives_a_saturated_servers_rates_and_the_readme_repeats_them() -> None:
     servers = json.loads(text_of(FIGURES))["speed"]["servers"].values()
     rates = [f"{each['many']['rate']:,.0f}" for server in servers for each in server.values()]
-    text = "".join(map(text_of, ("README.md", PAGE, BUILDS)))
+    text = "".join(map(text_of, (PAGE, BUILDS)))
 
+    assert all(f"| {rate} |" in text_of("README.md") for rate in rates)
     assert [text.count(rate) for rate in rates] == [1] * 8
     assert not re.search(r"\d/s\b", text)
 
@@ -108,7 +102,7 @@ def test_each_ratio_is_the_quotient_of_its_figures_and_within_its_spread() -> No
     parts = [each for each in json.loads(text_of(FIGURES)).values() if "lines" in each]
     lines = [line for part in parts for line in part["lines"].values()]
 
-    assert len(lines) > 50
+    assert len(lines) > 30
     for line in lines:
         own, other = (float(re.sub(r"[^\d.]", "", each)) for each in line["figures"])
         least, most = line["spread"] or (line["ratio"],) * 2
