@@ -300,13 +300,13 @@ def _boto3_settings(url: str, access_key: str, secret: str, tries: int = 1) -> d
 
 
 def wait_for(look: Callable[[], Any], what: str, seconds: float = READY_SECONDS) -> Any:
-    """Ask until there is an answer; fails the test when time is up.
+    """Ask until there is an answer other than None or False; fails the test when time is up.
 
     The longer it has waited, the less often it asks: questions slow down what is awaited.
     """
     began = time.monotonic()
     while (waited := time.monotonic() - began) < seconds:
-        if (found := look()) is not None:
+        if (found := look()) is not None and found is not False:
             return found
         time.sleep(min(max(0.01, waited / 20), 0.2))
     raise AssertionError(f"{what}: not in {seconds} s")
