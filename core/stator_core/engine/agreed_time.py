@@ -7,9 +7,7 @@ zones show, and never towards this machine's wall clock alone. So neither a step
 zone's clocks moves anybody's time. Without such a majority, the offset stays as it is.
 
 A process that has just started does not know the time yet, and must timestamp and destroy nothing.
-It learns the time from a majority, or from any node that has. Nodes up to 0.2.0 report no
-time. Alongside them a process must assume, as they do, that its wall clock is right, but it does
-not pass that on as agreed. See docs/design/replication.md.
+It learns the time from a majority, or from any node that has. See docs/design/replication.md.
 """
 
 from __future__ import annotations
@@ -27,8 +25,6 @@ FRESH_SECONDS: Final = 2.0  # An older reading is not used.
 # A difference must last this long before it causes a step or a problem. Readings differ in age, so
 # two clocks that were wrong one after the other may look like a majority for a moment.
 LASTING_SECONDS: Final = 2.0
-# How long a process that has met a node up to 0.2.0 waits for others, which may know the time.
-PATIENCE_SECONDS: Final = 1.0
 
 
 class Bounds(NamedTuple):
@@ -42,16 +38,15 @@ class Bounds(NamedTuple):
 
 
 class Reading(NamedTuple):
-    """A node's clocks. Nodes up to 0.2.0 report neither, and `agreed` is None until known."""
+    """A node's clocks. `agreed` is None until known."""
 
     heard_at: float
-    wall: Bounds | None = None
+    wall: Bounds
     agreed: Bounds | None = None
 
 
 class Certainty(Enum):
     UNKNOWN = "unknown"
-    ASSUMED = "assumed"
     AGREED = "agreed"
     DOUBTED = "doubted"  # It was agreed, and may have fallen behind since: see `check`.
 
@@ -76,7 +71,6 @@ class AgreedTime:
         self.check_at = now + FRESH_SECONDS  # From then on, call `check` before using the offset.
         self._checked = now, wall
         self._doubted_at = now  # Readings from before may be of another monotonic time.
-        self._met_release_at: float | None = None
         self._step_due_since: float | None = None
         self._wrong_since: float | None = None
 
@@ -92,7 +86,6 @@ class AgreedTime:
             self.offset -= min(wall_then - wall, now - checked_at)
             if self.certainty in (Certainty.AGREED, Certainty.DOUBTED):
                 self.certainty, self._doubted_at = Certainty.DOUBTED, now
-                self._met_release_at = None
         self._checked, self.check_at = (now, wall), now + FRESH_SECONDS
 
     def look(
@@ -111,21 +104,15 @@ class AgreedTime:
             heard[self._own_node] = Reading(now, Bounds(wall, wall))
         if self.certainty is Certainty.UNKNOWN:
             self.offset = wall
-        walls = {node: self._point(each.wall, wall) for node, each in heard.items() if each.wall}
+        walls = {node: self._point(each.wall, wall) for node, each in heard.items()}
         majority = self._majority(walls, zones) or self._passed_on(heard.values(), wall)
-        if majority is None and self._has_only_own_clock(walls, wall):
-            self._follow(_Majority(wall, False), now, passed)
-        elif majority is None:
+        if majority is None:
             self._step_due_since = None
         elif self.certainty is Certainty.AGREED:
             self._follow(majority, now, passed)
         else:
             self.offset, self.certainty = majority.offset, Certainty.AGREED
         disputed = {} if self.certainty is Certainty.AGREED else self._disputed(walls, wall)
-        # A storage node in a dispute lets the older version's nodes lead. A supervisor cannot.
-        is_unsure = self.certainty in (Certainty.UNKNOWN, Certainty.DOUBTED)
-        if is_unsure and not (disputed and self._own_node):
-            self._assume_beside_release(now, heard, zones)
         self._judge(now, self._complaint(wall, disputed))
 
     def stays(self, now: float, wall: float, readings: Iterable[Reading]) -> bool:
@@ -141,14 +128,6 @@ class AgreedTime:
         if is_steady := least <= wall <= most and self.certainty is Certainty.AGREED:
             self._looked_at = now
         return is_steady
-
-    def _has_only_own_clock(self, walls: Mapping[str, float], wall: float) -> bool:
-        """Return whether an assumed time should follow the wall clock, which no node disputes.
-
-        Nodes up to 0.2.0 follow their clocks. If all clocks step, a node that did not would stay
-        behind.
-        """
-        return self.certainty is Certainty.ASSUMED and not self._disputed(walls, wall)
 
     def _point(self, bounds: Bounds, wall: float) -> float:
         """Pick an offset within `bounds`, one of ours if possible, so that delays move nothing."""
@@ -208,16 +187,6 @@ class AgreedTime:
         """Return, by node that disagrees, how far this machine's wall clock is ahead of its."""
         ahead = {node: wall - offset for node, offset in walls.items()}
         return {node: by for node, by in ahead.items() if abs(by) > TOLERANCE_SECONDS}
-
-    def _assume_beside_release(
-        self, now: float, heard: Mapping[str, Reading], zones: Mapping[str, str]
-    ) -> None:
-        if all(each.wall for each in heard.values()):
-            return
-        if self._met_release_at is None:
-            self._met_release_at = now
-        if heard.keys() >= zones.keys() or now - self._met_release_at >= PATIENCE_SECONDS:
-            self.certainty = Certainty.ASSUMED
 
     def _complaint(self, wall: float, disputed: Mapping[str, float]) -> str | None:
         if disputed:

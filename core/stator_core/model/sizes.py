@@ -43,8 +43,7 @@ TRANSACTION_JSON_BYTES_MAX: Final = (
     JSON_BYTES_PER_BYTE_MAX * limits.TRANSACTION_BYTES_MAX
     + limits.TRANSACTION_ACTIONS_MAX * ENVELOPE_BYTES_MAX
 )
-# The old items in a cancelled transaction's reasons, unless there is only one. Gateways of every
-# version take an answer of this size.
+# The old items in a cancelled transaction's reasons, unless there is only one.
 OLD_ITEMS_BYTES_MAX: Final = 16 * MIB
 
 # One message between two processes. A gateway divides a BatchWriteItem that would be larger.

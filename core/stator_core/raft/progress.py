@@ -52,7 +52,6 @@ class Progress:
     inflight_bytes: int = 0
     is_disconnected: bool = False  # the shell has no link to it, and it has not answered since
     acknowledged_send_time: int = NEVER  # when the newest message that it answered was sent
-    withheld_until: int = NEVER  # it gets no entries before this time
     read_context: int = NO_CONTEXT  # the newest read context that it has confirmed
     commit_sent: int = 0  # the highest commit index that it was sent
 

@@ -388,11 +388,6 @@ class Raft:
         """Neither campaign nor step down for a while, because a replica works on a large item."""
         self._state.patient_until = now + self._state.settings.large_entry_patience
 
-    def withhold_entries(self, replica: int, until: int) -> None:
-        """Send a peer only heartbeats for a while, because it cannot take its next entry."""
-        if (peer := self._state.progress.get(replica)) is not None:
-            peer.withheld_until = until
-
     def snapshot_finished(self, now: int, replica: int, *, delivered: bool) -> None:
         """Note that an InstallSnapshot has reached this peer, or never will."""
         peer = self._set_time(now).progress.get(replica)

@@ -68,11 +68,9 @@ def send_due(state: ReplicaState) -> None:
 def send_append(state: ReplicaState, peer: Progress, *, empty: bool = False) -> bool:
     """Send one AppendEntries from `peer.next` on, or a snapshot if the log starts later.
 
-    Returns False, and sends nothing, while the entries are loaded from disk or withheld. That is as
-    harmless as a lost message.
+    Returns False, and sends nothing, while the entries are loaded from disk. That is as harmless as
+    a lost message.
     """
-    if state.now < peer.withheld_until:
-        return False
     log, bytes_max = state.log, state.settings.append_bytes_max
     is_stored = peer.next < log.tail_first
     if is_stored and not log.storage.is_at_hand(peer.next, log.tail_first, bytes_max):

@@ -15,7 +15,6 @@ from stator_core.engine.agreed_time import (
 
 ZONES = {"a": "z1", "b": "z2", "c": "z3"}
 DAY = 86_400.0
-RELEASE = "release"
 
 
 class Process:
@@ -24,7 +23,7 @@ class Process:
         self.time = AgreedTime(0.0, wall, own)
 
     def look(self, wall, seconds=0.5, **told):
-        """Each node tells its wall clock, or that and its agreed time, or is a RELEASE."""
+        """Each node tells its wall clock, or that and its agreed time."""
         for _ in range(round(seconds / 0.5)):
             self.now += 0.5
             readings = {node: self._reading(each) for node, each in told.items()}
@@ -32,7 +31,7 @@ class Process:
         return self.time
 
     def _reading(self, told):
-        clocks = () if told == RELEASE else told if isinstance(told, tuple) else (told,)
+        clocks = told if isinstance(told, tuple) else (told,)
         return Reading(self.now, *(Bounds(each - 0.001, each + 0.001) for each in clocks))
 
 
@@ -120,41 +119,6 @@ def test_an_old_reading_has_no_vote():
     assert time.certainty is Certainty.UNKNOWN
 
 
-def test_beside_a_release_a_node_assumes_its_clock_until_it_knows_better():
-    process = Process(5)
-    assert process.look(5, b=RELEASE, c=RELEASE).certainty is Certainty.ASSUMED
-    assert process.look(DAY, 1, b=RELEASE, c=RELEASE).offset == 5
-    assert process.look(5, b=0, c=0).offset == pytest.approx(0, abs=0.002)
-
-
-@pytest.mark.parametrize("own", ["a", None])
-def test_beside_releases_alone_a_lasting_step_is_taken_as_they_take_it(own):
-    process, others = Process(own=own), {"b": RELEASE, "c": RELEASE}
-    process.look(0, a=0, **others)
-    time = process.look(DAY, 5, a=DAY, **others)
-    assert (time.offset, time.certainty, time.wrong) == (DAY, Certainty.ASSUMED, None)
-
-
-def test_beside_a_release_a_step_that_another_node_disputes_is_not_taken():
-    process = Process()
-    process.look(0, b=RELEASE, c=RELEASE)
-    time = process.look(DAY, 5, b=0, c=RELEASE)
-    assert time.offset == 0 and time.wrong
-
-
-def test_beside_a_release_a_node_waits_briefly_for_one_that_may_know():
-    process = Process()
-    assert process.look(0, b=RELEASE).certainty is Certainty.UNKNOWN
-    assert process.look(0, 1, b=RELEASE).certainty is Certainty.ASSUMED
-
-
-@pytest.mark.parametrize("own, certainty", [("a", "unknown"), (None, "assumed")])
-def test_a_dispute_beside_a_release_stops_a_node_and_no_supervisor(own, certainty):
-    time = Process(DAY, own).look(DAY, 5, b=0, c=RELEASE)
-    assert time.certainty is Certainty(certainty)
-    assert time.wrong
-
-
 @pytest.mark.parametrize("own", ["a", None])
 @pytest.mark.parametrize("error", [-3, -DAY])
 @pytest.mark.parametrize("told", [{"b": (0, 0)}, {"b": 0, "c": 0}])
@@ -175,15 +139,6 @@ def test_a_reading_from_before_a_leap_ends_no_doubt():
     before = Reading(0.9, Bounds(0, 0), Bounds(0, 0))
     time.look(2.8, -1.8, ZONES, {"b": before, "c": before})
     assert (time.offset, time.certainty) == (-1.8, Certainty.DOUBTED)
-
-
-def test_beside_a_release_a_doubt_ends_after_a_brief_wait_for_a_node_that_may_know():
-    process = Process()
-    process.look(0, c=RELEASE)
-    assert process.look(0, 3, b=0, c=RELEASE).certainty is Certainty.AGREED
-    process.now += 4
-    assert process.look(-3, c=RELEASE).certainty is Certainty.DOUBTED
-    assert process.look(-3, 1, c=RELEASE).certainty is Certainty.ASSUMED
 
 
 @pytest.mark.parametrize("own, offset", [("a", 0), (None, DAY)])
@@ -277,12 +232,6 @@ def test_a_step_that_one_node_passes_on_is_taken_only_if_it_lasts():
     process = running(None)
     assert process.look(0, 1, a=(50, 50)).offset == 0
     assert process.look(0, 2, a=(50, 50)).offset == pytest.approx(50, abs=0.01)
-
-
-def test_an_assumed_time_becomes_agreed_when_most_zones_show_it():
-    process = Process()
-    assert process.look(0, b=RELEASE, c=RELEASE).certainty is Certainty.ASSUMED
-    assert process.look(0, b=0, c=RELEASE).certainty is Certainty.AGREED
 
 
 def test_a_wrong_clock_is_named_once_that_lasts_and_until_it_is_well_within_the_tolerance():

@@ -204,14 +204,6 @@ def test_a_large_entry_follows_an_empty_probe():
     assert appended(it.acknowledge(2, index=2)) == [(2, 1)]
 
 
-def test_a_peer_gets_no_entries_while_they_are_withheld():
-    it = leading()
-    it.raft.withhold_entries(2, 50)
-    assert appended(it.do("propose", b"x")) == [(3, 1)]
-    it.now = 50
-    assert (2, 1) in appended(it.hear(HeartbeatResponse(2, 1, 2, 5, NO_CONTEXT)))
-
-
 def test_silence_after_a_large_entry_ends_the_lease_but_for_a_while_no_leadership():
     leader, follower = leading(large_entry_bytes=0), follower_of_two(large_entry_bytes=0)
     leader.do("propose", b"x")

@@ -7,11 +7,9 @@ import orjson
 import pytest
 
 from stator_core.engine.ingestion import copied_items
-from stator_core.errors import ServiceUnavailable, TransactionCanceledException
-from stator_core.format_level import FIRST, NEWEST
+from stator_core.errors import TransactionCanceledException
 from stator_core.model.formats import item_format
 from stator_core.model.sizes import STEP_BYTES_MAX
-from stator_core.problems import Cause
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.global_tables.links.protocol import packed
 from stator_node.features.global_tables.replication import receiver
@@ -19,7 +17,6 @@ from support.backups.file_rows import read_chunks
 from support.encryption.sealed_pods import SealedPods
 from support.engine.large_items import tiny_list, tiny_sets
 from support.engine.two_tables import AWAY, HOME, TwoTables, add, at, on_two_tables, put
-from support.engine.upgraded_cluster import at_first_level
 from support.small_cluster import FAST
 from support.storage.stored_keys import END
 from support.table_bodies import attributes, index, keys
@@ -32,13 +29,6 @@ HALF_A_FRAME = 145_000  # bytes of `tiny_sets`
 
 async def put_item(cluster, table, name, **values):
     await cluster.execute("PutItem", **put(table, name, **values)["Put"])
-
-
-async def restart_at(pod, format_level):
-    await pod.kill()
-    pod.format_level = format_level
-    await pod.start()
-    await asyncio.sleep(1)
 
 
 def is_level(cluster):
@@ -172,53 +162,6 @@ async def test_a_batch_beyond_what_may_be_uncommitted_is_not_written_in_part():
         puts = {HOME: [{"PutRequest": {"Item": each}} for each in items]}
         await cluster.execute("BatchWriteItem", RequestItems=puts, ReturnConsumedCapacity="TOTAL")
         assert (await cluster.execute("Scan", **STRONG))["Count"] == 4
-
-
-@pytest.mark.long
-@in_virtual_time
-async def test_beside_an_older_node_such_a_write_is_refused_with_the_reason_and_others_go_on():
-    cluster, large = at_first_level(TwoTables), put(HOME, v=tiny_sets(HALF_A_FRAME))
-    async with cluster:
-        await cluster.create_table(HOME, **STREAM)
-        old = next(pod for pod in cluster.pods if pod is not cluster.leader())
-        await restart_at(old, FIRST)
-
-        reason = f"cannot be sent to node {old.node_id}.*Upgrade"
-        with pytest.raises(ServiceUnavailable, match=reason):
-            await cluster.execute("PutItem", **large["Put"])
-        with pytest.raises(ServiceUnavailable, match=reason):
-            await cluster.write(large)
-
-        assert Cause.MESSAGE_TOO_LARGE in cluster.leader().node.host.problems
-        await cluster.write(add(HOME))
-        await cluster.until(lambda: is_level(cluster))
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("is_in_the_log", [True, False])
-@in_virtual_time
-async def test_a_committed_write_waits_for_an_older_node_and_says_so(is_in_the_log):
-    cluster, large = at_first_level(TwoTables), put(HOME, v=tiny_sets(HALF_A_FRAME), n={"N": "7"})
-    async with cluster:
-        await cluster.create_table(HOME, **STREAM)
-        old = next(pod for pod in cluster.pods if pod is not cluster.leader())
-        written = await cluster.stop_before(OperationCode.DECIDE, cluster.write(large))
-        if is_in_the_log:
-            await old.kill()
-            cluster.go_on()
-            await written
-            old.format_level = FIRST
-            await old.start()
-        else:
-            await restart_at(old, FIRST)
-            cluster.go_on()
-            await written
-
-        await cluster.until(lambda: Cause.MESSAGE_TOO_LARGE in cluster.leader().node.host.problems)
-        await put_item(cluster, HOME, "other")
-        await restart_at(old, NEWEST)
-        await cluster.until(lambda: is_level(cluster) and cluster.is_at_rest())
-        assert await cluster.count(HOME) == 7
 
 
 def test_the_worst_item_fits_a_batch_and_a_copy_for_another_region():

@@ -52,8 +52,8 @@ FIXES = {
         [
             (
                 "transport/connection.py",
-                "        self.check_size(size)\n",
-                "        return FRAME_HEADER.pack(size + 1, kind), head, body\n",
+                "        if size < FRAME_BYTES_MAX:\n            return frame_header(kind, size),",
+                "        if True:\n            return FRAME_HEADER.pack(size + 1, kind),",
             ),
         ],
     ),

@@ -55,15 +55,15 @@ class Pod:
 
 
 class LinkedPods:
-    """Each node's zone is the first letter of its name. Nodes that are `old` do not relay."""
+    """Each node's zone is the first letter of its name."""
 
-    def __init__(self, names="a b c", old="", compressing=""):
+    def __init__(self, names="a b c", compressing=""):
         self.world = Simulator(1)
         self.network, self.run = self.world.network, self.world.run
         boot = lambda node: Pod(
             node,
             names.split(),
-            relays=node.name not in f"{old} gateway".split(),
+            relays=node.name != "gateway",
             compresses=node.name in compressing.split(),
         )
         for name in (*names.split(), "gateway"):

@@ -15,7 +15,6 @@ from stator_core.engine.partitions.partition import NOTHING, Evaluation, View, e
 from stator_core.engine.throttling.bill import Bill
 from stator_core.engine.throttling.meter import Meter
 from stator_core.errors import DynamoDBError, TransactionConflictException
-from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.formats.transaction_format import (
     DIVIDED_LOCK_SECONDS,
     LOCK,
@@ -38,7 +37,6 @@ class WriteView:
     the next timestamp, and `now` is the wall clock as a timestamp. `throttled`, if set, is the
     error with which every action fails. `meter_of` returns a table's meter. `is_step_full` says
     that so much of large items was read that further work should wait for another step.
-    `check_entry` raises DynamoDBError if these writes could not be replicated.
     """
 
     view: View
@@ -49,7 +47,6 @@ class WriteView:
     throttled: DynamoDBError | None = None
     meter_of: Callable[[Table], Meter] | None = None
     is_step_full: Callable[[], bool] = lambda: False
-    check_entry: Callable[[Sequence[StoredWrite]], None] = lambda _: None
 
     def lock(self, item_key: bytes) -> Lock | None:
         stored = self.record(LOCK + item_key) if item_key in self.locked else None

@@ -88,8 +88,6 @@ def prepare(attempt: Attempt, actions: Sequence[Action], write_view: WriteView) 
         return [], Verdict(Outcome.WAIT, stamp)
     if any(trial.reasons):
         return [], Verdict(Outcome.CANCELLED, stamp, reasons=trial.reasons)
-    for each in trial.evaluations:  # After the commit it would be too late to refuse.
-        write_view.check_entry(writes_of(each))
     locks = [records.lock_write(_lock(each, attempt, stamp)) for each in trial.evaluations]
     return locks, Verdict(Outcome.DONE, stamp, trial.answers())
 

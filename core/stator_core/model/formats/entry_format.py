@@ -31,7 +31,6 @@ from stator_core.model.formats import item_format, value_delta
 
 VERSION: Final = 1
 DELTAS_VERSION: Final = 2
-DELTAS_FORMAT_LEVEL: Final = 2
 DELTAS_FROM_BYTES: Final = 512
 SEARCHED_FROM_BYTES: Final = 32 * 1024  # Below this, only whole copies of the item are found.
 DELTAS_UP_TO_BYTES: Final = 4 * ITEM_SIZE_BYTES_MAX  # two images of text or binary data

@@ -36,7 +36,7 @@ _OF_CAUSES: Final = {
     "several keys.",
     Cause.LINK_CUT: "Check NetworkPolicies, firewalls and routes between both ends, in both "
     "directions.",
-    Cause.MESSAGE_TOO_LARGE: "Upgrade the remaining pods, or send smaller values in one request.",
+    Cause.MESSAGE_TOO_LARGE: "Send fewer or smaller values in one request.",
     Cause.OBJECT_STORE_FAILING: "Check the object store and its credentials. If only one pod is "
     "named, check that pod's network.",
     Cause.SUPERVISOR_RESIGNED: "Fix what that supervisor names, or delete its pod.",

@@ -93,13 +93,13 @@ class AgreedClock:
     def _hear(self, node_id: str, asked_at: float, told: bytes) -> None:
         """Note a node's clocks, which it read between `asked_at` and now."""
         now = self.monotonic()
-        if now - asked_at > ROUND_TRIP_SECONDS_MAX:
+        if not told or now - asked_at > ROUND_TRIP_SECONDS_MAX:  # A supervisor tells nothing.
             return
-        wall, agreed = TOLD.unpack_from(told) if len(told) >= TOLD.size else (math.nan, math.nan)
+        wall, agreed = TOLD.unpack_from(told)
         is_first = node_id not in self._readings
         self._readings[node_id] = Reading(
             now,
-            Bounds(wall - now, wall - asked_at) if math.isfinite(wall) else None,
+            Bounds(wall - now, wall - asked_at),
             Bounds(agreed - now, agreed - asked_at) if math.isfinite(agreed) else None,
         )
         # Decide at once, so that a process that waits for the time loses no LOOK_SECONDS.

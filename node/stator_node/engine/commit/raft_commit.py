@@ -357,14 +357,14 @@ class RaftCommit:
         _note_replication(group)
         group.answer()
 
-    def refuse(self, group: Group, error: DynamoDBError | None = None) -> None:
-        """Fail a group that could not be proposed, and all later ones, with `error` or NotLeading.
+    def refuse(self, group: Group) -> None:
+        """Fail a group that could not be proposed, and all later ones, with NotLeading.
 
         The later ones were evaluated against its writes, which never happened.
         """
         behind = self._not_proposed()
         for each in (group, *behind):
-            each.answer(error or NotLeading())
+            each.answer(NotLeading())
 
     def refuse_all(self) -> None:
         """Fail the groups that are not in the log yet, as range or description have changed."""

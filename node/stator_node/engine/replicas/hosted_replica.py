@@ -240,10 +240,6 @@ class HostedReplica(ReplicaParts):
         """Propose an entry of any kind but writes. Raises raft.refusals.Refusal."""
         return self._proposing.propose_change(kind, body)
 
-    def check_entry_size(self, size: int) -> None:
-        """Raise ServiceUnavailable if a replica's node could not be sent an entry of this size."""
-        self._proposing.check_entry_size(size)
-
     def process(self) -> None:
         """Propose what waits, then do all that Raft wants done."""
         if self.rebuilding:

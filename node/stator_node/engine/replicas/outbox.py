@@ -1,7 +1,6 @@
 """Collects a pod's Raft messages during a loop iteration, and writes to each peer once.
 
 The messages share one frame, or on a compressed link one for each run of the same history.
-A peer whose HELLO lacks `knows_batches` gets a frame for each message, as releases expect.
 If all answer appends, they return on the peer's own connection (`transport/return_paths.py`).
 Invariants: other messages for one node arrive in order. `lost` is called for each that is not sent.
 """
@@ -59,7 +58,7 @@ class Outbox:
             if connection is not None and _send_responses(connection, messages):
                 return []
         link.cork()
-        if len(messages) == 1 or link.peer is None or not link.peer.knows_batches:
+        if len(messages) == 1:
             dropped = self._send_each(node_id, messages)
         elif link.is_compressed:
             dropped = self._send_runs(node_id, messages)

@@ -14,15 +14,12 @@ from typing import Final, Generic
 
 from stator_core.engine.partitions.changes import WRITE_BARRIERS
 from stator_core.engine.partitions.state import PartitionState
-from stator_core.errors import ServiceUnavailable
 from stator_core.model.formats.entry_format import (
-    DELTAS_FORMAT_LEVEL,
     EntryKind,
     encode_change,
     encode_with_deltas,
     encode_writes,
 )
-from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_core.raft.membership import Change, ChangeKind, MembershipChange
 from stator_core.raft.refusals import NotLeader, Refusal
 from stator_node.engine.commit.raft_commit import stored_writes
@@ -34,7 +31,6 @@ PROPOSED_MAX: Final = 2
 # One item's change makes at most this many entries in a global index. An index that gets no more at
 # a time is idle. Its followers, which answer most of its reads, then hear of the commit at once.
 IDLE_INDEX_ENTRIES: Final = 2
-MESSAGE_HEADERS_BYTES: Final = 128  # at most, around an entry that travels alone
 # Entries at whose timestamp a shard of the table's stream may end or begin.
 CUTS_THE_FEED: Final = frozenset((EntryKind.DESCRIBE, EntryKind.ROLL))
 
@@ -109,17 +105,12 @@ class Proposing(Generic[Hosted]):
             if group is None:
                 return
             timestamp, writes = self._timestamp(), stored_writes(group)
-            may_use_deltas = len(writes) > 1 and context.links.format_level >= DELTAS_FORMAT_LEVEL
-            data = encode_with_deltas(timestamp, writes) if may_use_deltas else None
+            data = encode_with_deltas(timestamp, writes) if len(writes) > 1 else None
             data = data or encode_writes(timestamp, writes)
             try:
-                self.check_entry_size(len(data))
                 index = self._propose(data, len(group.values))
             except Refusal:
                 commit.refuse(group)
-                continue
-            except ServiceUnavailable as too_large:
-                commit.refuse(group, too_large)
                 continue
             commit.was_proposed(index, hosted.raft.term, group)
             if not commit.has_more():
@@ -140,18 +131,6 @@ class Proposing(Generic[Hosted]):
             index = raft.propose(now, data, announce=False)
             raft.announce_at(next_write_by)
         return index
-
-    def check_entry_size(self, size: int) -> None:
-        """Raise ServiceUnavailable if a replica's node could not be sent an entry of this size.
-
-        Once in the log, such an entry would keep every later one from that replica.
-        """
-        hosted = self._hosted
-        if size > LARGE_VALUE_BYTES and hosted.state is not None:
-            asked = hosted.partition_id, size + MESSAGE_HEADERS_BYTES
-            for member in hosted.state.descriptor.replicas:
-                if refusal := self._context.links.size_refusal(member.node_id, *asked):
-                    raise ServiceUnavailable(str(refusal))
 
     def _timestamp(self) -> int:
         """Return the next entry's timestamp.

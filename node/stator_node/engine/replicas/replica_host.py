@@ -24,7 +24,6 @@ from stator_core.model.formats import raft_message_format
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
 from stator_core.model.formats.log_format import LogDamaged
 from stator_core.model.formats.raft_message_format import MessageGarbled, decode_batch
-from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_core.problems import forbid_leading
 from stator_core.raft.messages import (
     AppendEntries,
@@ -52,7 +51,7 @@ from stator_node.engine.replicas.snapshots import Snapshots
 from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.engine.replicas.timing.ticks import Ticks
 from stator_node.engine.storage.log_store import LockedLog, LogStore, ReplicaRecord, read_replica
-from stator_node.engine.transport.frame_format import PARTITION_HEADER, Hello
+from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import Clock, ItemStore, Operation, StorageFailed
@@ -64,7 +63,6 @@ logger = logging.getLogger(__name__)
 T = TypeVar("T")
 Arguments = TypeVarTuple("Arguments")
 
-TOO_LARGE_RETRY_MILLISECONDS: Final = 3_000  # Each try reads and encodes the entry again.
 CATCH_UP_SECONDS: Final = 0.5  # A follower may learn of a commit only by the next heartbeat.
 CATCH_UP_LOOKS: Final = 25
 LATE_MILLISECONDS: Final = 500  # by which a PONG may overtake an append that counts as recent
@@ -313,10 +311,6 @@ class ReplicaHost(Host):
         if node_id is None:
             return
         data = raft_message_format.encode(message)
-        if len(data) > LARGE_VALUE_BYTES and self.links.size_refusal(
-            node_id, partition_id, PARTITION_HEADER.size + len(data)
-        ):
-            partition.raft.withhold_entries(receiver, self.now() + TOO_LARGE_RETRY_MILLISECONDS)
         self._outbox.add(
             node_id, partition_id, receiver, data, raft_history(partition.state, message)
         )

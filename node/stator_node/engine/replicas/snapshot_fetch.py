@@ -136,9 +136,7 @@ class SnapshotFetch:
 
     def _peers(self) -> list[str]:
         members = (each.node_id for each in self.offer.state.descriptor.replicas)
-        return [
-            it for it in members if it != self._host.node_id and self._resources.knows_files(it)
-        ]
+        return [it for it in members if it != self._host.node_id and self._host.links.is_up(it)]
 
     async def _to_the_end(self, place: Place) -> bool:
         """Fetch files, replay the log and resume. Return False if more must be fetched."""

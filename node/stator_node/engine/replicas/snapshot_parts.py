@@ -1,4 +1,4 @@
-"""The messages of a snapshot by files, version 1. A node's HELLO says whether it knows them.
+"""The messages of a snapshot by files.
 
     OFFER_SNAPSHOT  leader to replica: `Offer`. Answer: `applied`, if it can follow the log instead
     SNAPSHOT_FILE   replica to source: `FileWanted`. Answer: `FileReady`
@@ -61,7 +61,7 @@ class Offer:
     def from_json(cls, members: Members) -> Offer:
         state = partition_state.from_json(members["state"].encode())
         until, first, size = map(int, members["numbers"])
-        more = str(members.get("secret", "")), bool(members.get("has_second_copy"))
+        more = str(members.get("secret", "")), bool(members["has_second_copy"])
         return cls(members["leader"], members["replica_id"], state, until, first, size, *more)
 
 

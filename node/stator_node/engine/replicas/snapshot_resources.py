@@ -39,36 +39,23 @@ class SnapshotResources:
         self.limit = ByteLimit(host.loop.time, is_scarce)
         self.files = FileTransport(host.links, self.limit, host.settings.snapshot_chunk_bytes)
 
-    def knows_files(self, node_id: str) -> bool:
-        """Return whether a node is reached and takes snapshots as files, which releases do not."""
-        link = self.host.links.route(node_id)
-        return link is not None and link.peer is not None and link.peer.knows_files
-
     async def whole_peers(self, hosted: HostedReplica, index: int, without: int = 0) -> int:
         """Count the other voters that say that they have all items, and have applied `index`."""
         voters = () if hosted.state is None else hosted.state.descriptor.voters
-        peers = [it.node_id for it in voters if it.replica_id not in (hosted.replica_id, without)]
-        asked = (self._is_whole(each, hosted.partition_id, index) for each in peers)
-        return sum(await asyncio.gather(*asked))
+        peers = [
+            it.replica_id for it in voters if it.replica_id not in (hosted.replica_id, without)
+        ]
+        states = await asyncio.gather(*(self.state_of(hosted, peer, index) for peer in peers))
+        return sum(state is not None for state in states)
 
-    async def _is_whole(self, node_id: str, partition_id: int, index: int) -> bool:
-        """Ask for the end of a snapshot, which only a whole replica that has caught up gives."""
-        links = self.host.links
-        if not self.knows_files(node_id):
-            return links.is_up(node_id)  # Nodes up to 0.2.0 do not know the request.
+    async def state_of(
+        self, hosted: HostedReplica, replica_id: int, index: int = 0
+    ) -> PartitionState | None:
+        """Return a peer's state, if that peer says that it is whole and has applied `index`."""
+        if (node_id := hosted.node_of(replica_id)) is None:
+            return None
         members = {"at_least": index, "to_pause": True}
         asked = OperationCode.SNAPSHOT_END, members, ANSWER_SECONDS_MAX
-        try:
-            await ask(links, node_id, partition_id, *asked)
-        except TransferFailed:
-            return False
-        return True
-
-    async def state_of(self, hosted: HostedReplica, replica_id: int) -> PartitionState | None:
-        """Return the state of a peer that says that it is whole, however old that is."""
-        if (node_id := hosted.node_of(replica_id)) is None or not self.knows_files(node_id):
-            return None
-        asked = OperationCode.SNAPSHOT_END, {"at_least": 0, "to_pause": True}, ANSWER_SECONDS_MAX
         try:
             answer = await ask(self.host.links, node_id, hosted.partition_id, *asked)
             return End.from_json(orjson.loads(without_checksum(answer))).state

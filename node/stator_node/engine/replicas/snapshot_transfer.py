@@ -9,8 +9,7 @@ leaves a replica that is `rebuilding`, never one that serves half a state.
     chunk    JSON length u32 | JSON | writes in the form of `entry_format.py`
     JSON     transfer (text), sequence (from 0), until (the index), timestamp (the newest in the log
              up to there), state, and in the last chunk message; sender and size_bytes (an
-             estimate of all), which releases leave out; secret, from an encrypted directory;
-             has_second_copy, as in an `Offer`
+             estimate of all); secret, from an encrypted directory; has_second_copy (see `Offer`)
 """
 
 from __future__ import annotations
@@ -104,10 +103,10 @@ def decode_chunk(body: bytes) -> Chunk:
             decode_writes(writes),
             partition_state.from_json(members["state"].encode()),
             _message_of(members["message"]),
-            str(members.get("sender", "")),
-            int(members.get("size_bytes", 0)),
+            str(members["sender"]),
+            int(members["size_bytes"]),
             str(members.get("secret", "")),
-            bool(members.get("has_second_copy")),
+            bool(members["has_second_copy"]),
         )
     except ChunkRefused:
         raise

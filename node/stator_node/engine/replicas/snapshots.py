@@ -1,7 +1,7 @@
 """Decides how a snapshot travels, and prepares this pod's replicas for those that arrive.
 
-A leader sends item by item (`snapshot_transfer.py`) if the partition is small or the receiver runs
-0.2.0 or older. Otherwise it only offers the snapshot, and the replica fetches it as files
+A leader sends item by item (`snapshot_transfer.py`) if the partition is small or its own disk is
+full. Otherwise it only offers the snapshot, and the replica fetches it as files
 (`snapshot_fetch.py`) from any peer (`snapshot_source.py`).
 
 The promise: a snapshot that cannot be finished costs its receiver no item, unless a *second copy*
@@ -172,10 +172,8 @@ class Snapshots:
         size = resources.size_of(partition)
         size_max = size + resources.growth_of(partition)
         is_large = has_files or size_max >= host.settings.snapshot_files_from_bytes
-        # Sending items to an unreachable node would drop the log that is kept for its files.
-        may_know_files = resources.knows_files(node_id) or not host.links.is_up(node_id)
         # Files need room here too, and this move may be what frees the disk.
-        if is_large and may_know_files and host.space is not Space.EXHAUSTED:
+        if is_large and host.space is not Space.EXHAUSTED:
             numbers = snapshot.index, partition.log.first_index(), size
             secret = host.secret_for_peer(state)
             offer = Offer(host.node_id, receiver, state, *numbers, secret, has_second_copy)

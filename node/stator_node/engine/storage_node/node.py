@@ -11,7 +11,6 @@ import contextlib
 import logging
 import random
 from collections.abc import Awaitable, Callable
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TypeVarTuple
@@ -241,8 +240,7 @@ class Node:
     def _server(self, contacts: Contacts, tls: TlsFiles | None) -> FrameServer:
         """Make the server for other pods, and start watching its connections."""
         links, requests = self.links, self.requests
-        hello = replace(links.hello, knows_files=True, knows_batches=True)
-        server = FrameServer(hello, requests, tls=for_listening(tls), relays_by=links)
+        server = FrameServer(links.hello, requests, tls=for_listening(tls), relays_by=links)
         contacts.listen_to(server)
         links.too_large.problems = self.host.problems
         cuts = LinkCuts(links, self.host.problems, lambda: contacts.heard)

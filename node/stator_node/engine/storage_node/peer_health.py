@@ -59,10 +59,7 @@ class PeerHealth:
             if is_due and (only is None or node_id in only):
                 self._asked.add(node_id)
                 answered = partial(self._answered, node_id)
-                if self._is_too_old(node_id):
-                    answered(Status.UNAVAILABLE, b"")
-                else:
-                    host.links.ask(node_id, 0, code, 0, body, ANSWER_SECONDS_MAX, answered)
+                host.links.ask(node_id, 0, code, 0, body, ANSWER_SECONDS_MAX, answered)
 
     async def time_syncs(self) -> list[float]:
         """Return how many seconds each peer takes to sync and answer, or infinity if too many."""
@@ -70,20 +67,10 @@ class PeerHealth:
         asked = OperationCode.NODE_HEALTH, 0, self._question(), BELIEVED_SECONDS
 
         async def seconds_of(node_id: str) -> float:
-            if self._is_too_old(node_id):
-                return math.inf
             answer = await host.links.request(node_id, 0, *asked)
             return host.loop.time() - began if answer.status is Status.RESULT else math.inf
 
         return await asyncio.gather(*map(seconds_of, self.in_reach()))
-
-    def _is_too_old(self, node_id: str) -> bool:
-        """Release 0.2.0 fails at the question if it leads the system partition.
-
-        Snapshots by files came with the same release as the question, so their flag shows it.
-        """
-        route = self._host.links.route(node_id)
-        return route is not None and route.peer is not None and not route.peer.knows_files
 
     def _question(self) -> bytes:
         return orjson.dumps({"node_id": self._host.node_id, "space": self._host.space})
@@ -141,6 +128,3 @@ class PeerHealth:
             may_lead = not (is_unfit or said["ending"])
             self._answers[node_id] = _Answer(now, may_lead, said["sync_seconds"])
             self._note_space(node_id, Space(said["space"]))
-        elif status is Status.UNAVAILABLE and self._host.links.is_up(node_id):
-            # An earlier release does not know the question. It is taken to be well.
-            self._answers[node_id] = _Answer(now, may_lead=True, sync_seconds=0.0)

@@ -8,7 +8,7 @@ aborts.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 
 import orjson
 
@@ -18,12 +18,11 @@ from stator_core.engine.partitions.partition import point_reads_at
 from stator_core.engine.transactions import messages, steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.engine.transactions.messages import ABORTED, Outcome, Seen, Verdict
-from stator_core.errors import DynamoDBError, ServiceUnavailable
+from stator_core.errors import DynamoDBError
 from stator_core.model.expressions.translated import from_gateway
-from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK, Attempt
 from stator_core.model.keys import keys
-from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, LARGE_VALUE_BYTES, OLD_ITEMS_BYTES_MAX
+from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, OLD_ITEMS_BYTES_MAX
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.action_parsing import Write
@@ -75,7 +74,6 @@ class Participant:
         self._queues = queues
         self._last_full_step: Pending[bytes] | None = None  # of `finish`
         self._finished_bytes = 0  # of the items in the current step of `finish`
-        self._unsendable: dict[bytes, int] = {}  # by item key: the entry size that `finish` needs
 
     def prepare(self, body: bytes) -> Pending[bytes]:
         attempt, requests, _ = messages.read_step(body)
@@ -83,7 +81,6 @@ class Participant:
 
         def step(write_view: WriteView) -> bytes:
             write_view.throttled = self._throttled()
-            write_view.check_entry = self._check_entry
             locks, verdict = steps.prepare(attempt, actions, write_view)
             for lock in locks:  # They need not share an entry.
                 self._executor.stage((lock,))
@@ -136,7 +133,6 @@ class Participant:
         if (disk := self._executor.disk_reads).is_checking:
             disk.need(self._reads_of_finish(locked))
         self._stamps.observe(max(resolutions.values()))
-        refusal: ServiceUnavailable | None = None
         self._finished_bytes = index_bytes = 0
         for key in locked:
             if self._finished_bytes >= STEP_BYTES:  # Followers should not get them all at once.
@@ -144,18 +140,13 @@ class Participant:
             if index_bytes >= FINISH_INDEX_BYTES:
                 commit.answer_after(commit.collecting, b"")  # Only an awaited group is proposed.
                 raise MoreSteps
-            try:
-                resolution = self._end_lock(key, resolutions, write_view)
-            except ServiceUnavailable as error:
-                refusal, resolution = error, None
+            resolution = self._end_lock(key, resolutions, write_view)
             if resolution not in (None, ABORTED):
                 has_committed = True
                 index_bytes += len(self._table().indexes) * INDEX_BYTES
             if resolution is not None and write_view.is_step_full():
                 self._last_full_step = then(commit.answer_after(commit.collecting, b""), _ask_again)
                 return self._last_full_step
-        if refusal is not None:
-            return commit.answer_after(commit.collecting, refusal)
         # No client waits. A reader that does sends another finish, which hurries it.
         if has_committed:
             return commit.answer_piggybacked(b"", PIGGYBACK_SECONDS)
@@ -164,31 +155,15 @@ class Participant:
     def _end_lock(
         self, key: bytes, resolutions: dict[tuple[bytes, bytes], int], write_view: WriteView
     ) -> int | None:
-        """Stage the end of an item's lock, and return its resolution. None: it has none of these.
-
-        Raises ServiceUnavailable while a replica's node cannot take the entry.
-        """
-        if key in self._unsendable:  # Checked first, because evaluating it again is expensive.
-            self._hosted.check_entry_size(self._unsendable[key])
-            del self._unsendable[key]
+        """Stage the end of an item's lock, and return its resolution. None: it has none."""
         lock = write_view.lock(key)
         if lock is None:
             return None
         if (resolution := resolutions.get((key[:ANCHOR_BYTES], lock.attempt.id))) is not None:
-            writes = steps.finish(self._table(), lock, resolution, write_view)
-            try:
-                self._check_entry(writes)
-            except ServiceUnavailable:
-                self._unsendable[key] = size_of(writes)
-                raise
-            self._executor.stage(writes)
+            self._executor.stage(steps.finish(self._table(), lock, resolution, write_view))
             self._finished_bytes += len(lock.image)
             self._queues.unlocked(self._commit, key)
         return resolution
-
-    def _check_entry(self, writes: Sequence[StoredWrite]) -> None:
-        if (size := size_of(writes)) > LARGE_VALUE_BYTES:
-            self._hosted.check_entry_size(size)
 
     def abort(self, body: bytes) -> Pending[bytes]:
         attempt, _, _ = messages.read_step(body)

@@ -76,7 +76,7 @@ class FrameConnection(asyncio.Protocol):
     def __init__(self, owner: Owner, queue_bytes_max: int = QUEUE_BYTES_MAX) -> None:
         self.peer_host = "unknown"
         self.peer_name = "a peer"
-        self.compresses = False  # Set by the owner once both ends are known to take such frames.
+        self.is_greeted = False  # Set by the owner. A stranger may send no COMPRESSED frame.
         self.streams: Streams | None = None  # Set by the owner once both HELLOs say `packs`.
         # Called for an answer that was too large, with its partition.
         self.on_too_large: Callable[[TooLarge, int], None] = lambda _refusal, _partition_id: None
@@ -157,13 +157,6 @@ class FrameConnection(asyncio.Protocol):
             self._loop.call_soon(self._flush)
         return True
 
-    def check_size(self, payload_bytes: int) -> None:
-        """Raise TooLarge if the peer takes no payload of this size."""
-        if payload_bytes > MESSAGE_BYTES_MAX:
-            raise TooLarge(payload_bytes, self.peer_name, is_peer_old=False)
-        if payload_bytes >= FRAME_BYTES_MAX and not self.compresses:
-            raise TooLarge(payload_bytes, self.peer_name, is_peer_old=True)
-
     def _large_frame(self, kind: Kind, head: bytes, body: bytes) -> tuple[bytes, bytes, bytes]:
         """Return the pieces to send, which are compressed if they exceed a frame."""
         size = len(head) + len(body)
@@ -172,9 +165,10 @@ class FrameConnection(asyncio.Protocol):
             self.expect_silence(busy_seconds(size))
         if size < FRAME_BYTES_MAX:
             return frame_header(kind, size), head, body
-        self.check_size(size)
+        if size > MESSAGE_BYTES_MAX:
+            raise TooLarge(size, self.peer_name)
         if len(payload := compress(kind, head, body)) >= COMPRESSED_BYTES_MAX:
-            raise TooLarge(size, self.peer_name, is_peer_old=False)
+            raise TooLarge(size, self.peer_name)
         return pack_frame_header(len(payload) + 1, Kind.COMPRESSED), b"", payload
 
     def cork(self) -> None:
@@ -349,7 +343,7 @@ class FrameConnection(asyncio.Protocol):
 
     def _check_compressed(self, length: int, kind: int) -> None:
         """Raise FrameRefused unless this is the header of a COMPRESSED frame that may come now."""
-        is_compressed = kind == Kind.COMPRESSED and self.compresses
+        is_compressed = kind == Kind.COMPRESSED and self.is_greeted
         limit = COMPRESSED_BYTES_MAX if is_compressed else FRAME_BYTES_MAX
         if not 1 <= length <= limit:
             raise FrameRefused(f"a frame of {length} bytes, the limit is {limit}")

@@ -13,8 +13,8 @@ that it is current (`replicas/peer_contact.py`). See "Detours" in docs/design/ne
 A try only asks the third node whether it reaches the receiver, over the link that is up. So a dead
 node costs no connection and no TLS handshake.
 
-Invariants: only a node that has offered it in its HELLO is asked, so an older release never is; a
-detour has one hop; when the direct link is back, the detour stays until its requests are answered.
+Invariants: a detour has one hop, which is a storage node; when the direct link is back, the detour
+stays until its requests are answered.
 """
 
 from __future__ import annotations
@@ -153,7 +153,7 @@ class Detours(Generic[Link]):
         ends = {self._own.zone, down.peer.zone if down.peer else None}
         by_zone: dict[str, list[Link]] = {}
         for link in self._direct.values():
-            if link.is_up and link.peer is not None and link.peer.relays:
+            if link.is_up and link.peer is not None and link.peer.role == "node":
                 by_zone.setdefault(link.peer.zone, []).append(link)
         # One node of each zone, then the second of each, and so on. `spread` chooses the first.
         ranked = [

@@ -1,4 +1,4 @@
-"""The wire format between pods, version 1.
+"""The wire format between pods, version 2.
 
 A connection carries frames in both directions; the first in each is HELLO (or REFUSED, which ends
 it).
@@ -6,12 +6,12 @@ it).
     length u32 | kind u8 | payload of length - 1 bytes
 
     HELLO     JSON: protocol, cluster_id, sender_id, receiver_id (or null), role, zone, instance,
-              a leading supervisor's epoch, and for detours relays, via and origin; knows_files,
-              knows_batches, packs; format_level; excluded; marks, marks_passed_on
+              a leading supervisor's epoch, and for detours via and origin; packs; format_level;
+              excluded; marks, marks_passed_on
     REFUSED   JSON: reason
     PING      sender's monotonic milliseconds u64 | nothing, ASKS_TIME, or ASKS_RELAY and a node id
-    PONG      the PING's payload | a node's time, if asked (`agreed_clock.py`); none up to 0.2.0
-              | with that time, the node's monotonic milliseconds u64; none up to 0.4.0
+    PONG      the PING's payload | from a node that was asked, its time (`agreed_clock.py`) and
+              its monotonic milliseconds u64
     RAFT      partition_id u64 | message, or a batch of them (`raft_message_format.py`)
     REQUEST   request_id u64 | partition_id u64 | flags u8 | operation u8 | body
     ANSWER    request_id u64 | status u8 | body
@@ -20,7 +20,7 @@ it).
     PACKED, STREAM  other frames in zstd, if both HELLOs say `packs` (`compression.py`)
 
 Integers are big-endian. DO NOT REORDER OR REUSE the numbers of kinds, operations or statuses: pods
-of two versions speak to each other during every upgrade. Called by `connection.py`, which cuts the
+of two releases speak to each other while a pool rolls. Called by `connection.py`, which cuts the
 stream into frames, and by `links.py` and `server.py`, which fill them.
 """
 
@@ -34,13 +34,20 @@ from typing import Final, Literal
 
 import orjson
 
-from stator_core.format_level import FIRST, NEWEST, too_old
+from stator_core.format_level import NEWEST, too_old
 from stator_node import machine
 from stator_node.engine.transport.excluded_nodes import ExcludedNodes
 from stator_node.engine.transport.remembered_marks import RememberedMarks
 
-PROTOCOL_VERSION: Final = 1
-# Every release takes plain frames up to this size. A larger message goes in a COMPRESSED frame.
+PROTOCOL_VERSION: Final = "2"
+_REMEDY: Final = (
+    "stop all processes of the cluster, and start the newer release in their place: "
+    "see docs/production/upgrade.md"
+)
+# A process that speaks another protocol refuses a HELLO before it believes any of it, and quotes
+# only this member, in its log and its refusal. So the remedy follows the version there.
+PROTOCOL: Final = f"{PROTOCOL_VERSION} (if it is refused, {_REMEDY})"
+# A larger message goes in a COMPRESSED frame.
 FRAME_BYTES_MAX: Final = 18 * 1024 * 1024
 FRAME_HEADER: Final = Struct(">IB")
 LENGTH_BYTES: Final = 4  # of a frame, before what it counts
@@ -50,7 +57,7 @@ PARTITION_HEADER: Final = Struct(">Q")
 CLOCK: Final = Struct(">Q")
 ASKS_TIME: Final = b"t"
 PONG_CLOCK_AT: Final[int] = CLOCK.size + len(ASKS_TIME) + 16  # behind the node's time
-# Such a PING gets a PONG only if its receiver reaches that node. Up to 0.4.0, it always gets one.
+# Such a PING gets a PONG only if its receiver reaches that node.
 ASKS_RELAY: Final = b"r"
 # Bound once: a method of an imported name is bound again at every call.
 pack_frame_header: Final = FRAME_HEADER.pack
@@ -73,10 +80,10 @@ COUNTERS: Final = -1
 
 EVENTUAL: Final = 1  # REQUEST flag: any replica may answer, from what it has applied
 # With EVENTUAL: a replica that may be out of date must not serve. It answers UNAVAILABLE with the
-# JSON member `age`, the milliseconds since it was sure to be current. Older releases ignore this.
+# JSON member `age`, the milliseconds since it was sure to be current.
 CURRENT: Final = 2
 # With EVENTUAL: a follower that has not applied its whole log redirects to its leader, and a leader
-# first finishes the committed transactions that lock the items. Older releases ignore this.
+# first finishes the committed transactions that lock the items.
 CAUGHT_UP: Final = 4
 # These bits count the table's undeletions: see `cluster_client/undeletion_flags.py`.
 UNDELETIONS: Final = 0xF0
@@ -123,8 +130,8 @@ class Hello:
     """The sender's introduction. `receiver_id` is the node that it believes it has reached.
 
     `instance` identifies the process, so that two processes with one `sender_id` are detected.
-    A node that passes frames on for others sets `relays`. A sender that wants a detour names that
-    node as `via`, and the relay gives the receiver the sender's host as `origin`.
+    A sender that wants a detour names the relay as `via`, which gives the receiver the sender's
+    host as `origin`.
     """
 
     cluster_id: str
@@ -132,14 +139,10 @@ class Hello:
     role: Literal["node", "gateway"]
     zone: str
     receiver_id: str | None = None
-    protocol: int = PROTOCOL_VERSION
     instance: str = field(default_factory=lambda: machine.new_uuid().hex)
     epoch: int = 0
-    relays: bool = False
     via: str | None = None
     origin: str | None = None
-    knows_files: bool = False  # `replicas/snapshot_parts.py` and `replicas/file_transport.py`
-    knows_batches: bool = False  # `replicas/outbox.py`
     packs: bool = False  # The caller offers compression, or the server accepts that offer.
     format_level: int = NEWEST  # the newest that the sender supports
     excluded: ExcludedNodes = field(default_factory=ExcludedNodes, compare=False)
@@ -162,15 +165,7 @@ class Hello:
 
 
 _HELLO_MEMBERS: Final = frozenset(member.name for member in fields(Hello))
-_OPTIONAL_MEMBERS: Final = (
-    "epoch",
-    "relays",
-    "via",
-    "origin",
-    "knows_files",
-    "knows_batches",
-    "packs",
-)
+_OPTIONAL_MEMBERS: Final = "epoch", "via", "origin", "packs"
 
 
 def frame_header(kind: Kind, payload_bytes: int) -> bytes:
@@ -188,7 +183,7 @@ def encode_hello(hello: Hello) -> bytes:
         "marks": hello.marks.by_node,
         "marks_passed_on": hello.marks.passed_on,
     }
-    members.update(shared)
+    members.update(shared, protocol=PROTOCOL)
     for name in (*_OPTIONAL_MEMBERS, *shared):
         if not members[name]:
             del members[name]
@@ -199,16 +194,16 @@ def decode_hello(payload: bytes) -> Hello:
     """Decode a HELLO, ignoring unknown members. Raises FrameRefused unless it is this version's."""
     try:
         members = orjson.loads(payload)
-        protocol = members["protocol"]
-        if protocol != PROTOCOL_VERSION:
+        version = str(members["protocol"]).partition(" ")[0]
+        if version != PROTOCOL_VERSION:
             raise FrameRefused(
-                f"protocol version {protocol!r}, this pod speaks {PROTOCOL_VERSION}; "
-                "upgrade one version at a time"
+                f"a process of protocol {version} cannot join one of protocol {PROTOCOL_VERSION}; "
+                + _REMEDY
             )
         known = {name: member for name, member in members.items() if name in _HELLO_MEMBERS}
-        known.setdefault("format_level", FIRST)
         excluded = [*known.pop("excluded", ())]
         marks = RememberedMarks(known.pop("marks", None), members.get("marks_passed_on"))
+        known["format_level"] = members["format_level"]  # The default is only for a sender.
         hello = Hello(**known, excluded=ExcludedNodes(excluded), marks=marks)
     except FrameRefused:
         raise

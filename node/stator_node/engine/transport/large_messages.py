@@ -2,7 +2,7 @@
 
 Only the JSON of items makes a message so large, and it compresses to about DynamoDB's size of those
 items (`stator_core.model.sizes`). So such a message neither fills a connection's queue nor keeps
-heartbeats waiting behind it. Releases up to 0.3.0 do not know these frames.
+heartbeats waiting behind it.
 """
 
 from __future__ import annotations
@@ -17,24 +17,17 @@ from stator_core.model.sizes import MESSAGE_BYTES_MAX, STEP_BYTES_MAX
 from stator_core.problems import Cause
 from stator_node.engine.transport.frame_format import (
     ANSWER,
-    FRAME_BYTES_MAX,
     RAFT,
     REQUEST,
     FrameRefused,
-    Hello,
     Kind,
 )
 from stator_node.problems import Problems
 
-COMPRESSING_FORMAT_LEVEL = 2
 # The problem ends when nothing was refused for this long. Senders retry more often.
 PROBLEM_SECONDS = 30.0
 BUSY_SECONDS_MAX = 10
 BUSY_NOTICE_SECONDS = 5  # For so long after a BUSY frame, its sender's silence is no failure.
-
-
-def takes_compressed(peer: Hello | None) -> bool:
-    return peer is not None and peer.format_level >= COMPRESSING_FORMAT_LEVEL
 
 
 def busy_seconds(size: int) -> int:
@@ -62,17 +55,14 @@ def decompress(payload: bytes) -> tuple[int, bytes]:
 class TooLarge(Exception):
     """A connection can never carry this message. The text is for clients and for the problem."""
 
-    def __init__(self, size: int, peer: str, *, is_peer_old: bool) -> None:
-        reason = (
-            f"It, or a node on the way, runs a release that takes at most {FRAME_BYTES_MAX:,} "
-            "bytes. Upgrade all processes."
-            if is_peer_old
-            else "No process takes so much. Send fewer or smaller values in one request."
+    def __init__(self, size: int, peer: str) -> None:
+        super().__init__(
+            f"A message of {size:,} bytes cannot be sent to {peer}. No process takes so much. "
+            "Send fewer or smaller values in one request."
         )
-        super().__init__(f"A message of {size:,} bytes cannot be sent to {peer}. {reason}")
 
     def as_refusal(self, error: type[DynamoDBError]) -> bytes:
-        """Return the body of a REFUSED answer, which every release passes on to its client."""
+        """Return the body of a REFUSED answer, which a gateway passes on to its client."""
         return orjson.dumps({"name": error.name(), "message": str(self), "members": {}})
 
 

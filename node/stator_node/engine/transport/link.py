@@ -47,7 +47,6 @@ from stator_node.engine.transport.large_messages import (
     TooLarge,
     TooLargeWatch,
     busy_seconds,
-    takes_compressed,
 )
 from stator_node.engine.transport.peer_warnings import PeerWarnings
 from stator_node.engine.transport.pings import SWEEP_SECONDS, Pings
@@ -105,7 +104,6 @@ class LinkOwner(Protocol):
     on_rerouted: Callable[[str], None]
     on_time: Callable[[str, float, bytes], None] | None
 
-    def link(self, node_id: str) -> Link | None: ...
     def route(self, node_id: str) -> Link | None: ...
     def choose_route(self, node_id: str) -> None: ...
     def is_up(self, node_id: str) -> bool: ...
@@ -418,9 +416,7 @@ class _Attempt:
             raise FrameRefused(f"expected node {link.node_id}, reached {hello.sender_id}")
         hello.check_supports(link.links.format_level)
         link.links.hello.marks.meet(hello.marks)
-        relay = None if link.via is None else link.links.link(link.via)
-        first_hop = hello if relay is None else relay.peer
-        connection.compresses = takes_compressed(hello) and takes_compressed(first_hop)
+        connection.is_greeted = True
         if hello.packs and link.links.compression is not None:
             connection.streams = Streams(link.links.compression)
         connection.peer_name = f"{hello.role} {hello.sender_id}"

@@ -196,17 +196,6 @@ class Links:
             self.too_large.note(refusal, partition_id)
             return False
 
-    def size_refusal(self, node_id: str, partition_id: int, payload_bytes: int) -> TooLarge | None:
-        """Return why a connected node takes no payload of this size, and report it as a problem."""
-        link = self._routes.get(node_id)
-        try:
-            if link is not None and link.connection is not None:
-                link.connection.check_size(payload_bytes)
-        except TooLarge as refusal:
-            self.too_large.note(refusal, partition_id)
-            return refusal
-        return None
-
     def ask(
         self,
         node_id: str,

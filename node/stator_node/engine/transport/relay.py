@@ -1,9 +1,9 @@
 """The middle of a detour: a storage node passes frames on between two pods whose link is cut.
 
 For a connection whose HELLO names this node as `via` (`server.py`), the relay connects to the
-receiver and copies all frames both ways, unread. The receiver sees an ordinary peer, so it may be
-of any release. Invariants: frames go only to a member of the cluster to which this node's direct
-link is up; no frame is left out; when one connection ends, so does the other.
+receiver and copies all frames both ways, unread. The receiver sees an ordinary peer.
+Invariants: frames go only to a member of the cluster to which this node's direct link is up;
+no frame is left out; when one connection ends, so does the other.
 """
 
 from __future__ import annotations
@@ -30,12 +30,11 @@ class Relay:
         self._asker = asker
         self._hello = replace(hello, via=None, origin=asker.peer_host)
         self._receiver = FrameConnection(self)
-        # Each end compresses only if the other end's HELLO allows it.
-        asker.compresses = self._receiver.compresses = True
+        asker.is_greeted = self._receiver.is_greeted = True
         self._connecting: asyncio.Task[None] | None = None
         link = relayed_link(links, hello.receiver_id or "")
         if link is None:
-            asker.close()  # Not logged: older versions try a dead node again and again.
+            asker.close()  # The link has ended since this node's PONG.
         else:
             self._connecting = asyncio.create_task(self._connect(links, link.address))
 

@@ -10,12 +10,8 @@ So an excluded node, or a second process with one identity, gains no way in.
 
 from __future__ import annotations
 
-from typing import Final
-
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import Hello
-
-FORMAT_LEVEL: Final = 3  # Nodes that support it take such responses, whatever the cluster's level.
 
 
 class ReturnPaths:
@@ -38,8 +34,7 @@ class ReturnPaths:
         return any(each.is_open for each in self._accepted.get(sender.instance, []))
 
     def note_message(self, sender: Hello, connection: FrameConnection) -> None:
-        if sender.format_level >= FORMAT_LEVEL:
-            self._latest[sender.sender_id] = connection
+        self._latest[sender.sender_id] = connection
 
     def to(self, node_id: str) -> FrameConnection | None:
         """Return the connection of the node's latest Raft message, unless answers fill it."""

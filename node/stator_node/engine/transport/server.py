@@ -48,7 +48,6 @@ from stator_node.engine.transport.large_messages import (
     BUSY_NOTICE_SECONDS,
     TooLarge,
     TooLargeWatch,
-    takes_compressed,
 )
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
@@ -165,7 +164,7 @@ class FrameServer:
         relays_by: Links | None = None,
     ) -> None:
         """With `relays_by`, the server relays detours to the nodes that those links reach."""
-        self.hello = replace(hello, relays=relays_by is not None)
+        self.hello = hello
         self._relays_by = relays_by
         # The notice is repeated at this many sweeps, because the item is logged and applied later.
         self._busy_sweeps = 0
@@ -231,7 +230,7 @@ class FrameServer:
 
     def _send_busy(self) -> None:
         for connection, hello in self._connections.items():
-            if connection.compresses and hello is not None and hello.receiver_id is not None:
+            if connection.is_greeted and hello is not None and hello.receiver_id is not None:
                 connection.send(Kind.BUSY)
                 connection.flush()
         if self._relays_by is not None:
@@ -330,14 +329,12 @@ class FrameServer:
         connection.peer_host = hello.origin or connection.peer_host
         self._check(connection, hello)
         own.marks.meet(hello.marks)
-        # A relay of 0.3.0 drops the format level from the HELLO that it passes on.
-        connection.compresses = takes_compressed(hello)
+        connection.is_greeted = True
         connection.peer_name = _name_of(connection, hello)
         connection.on_too_large = self._too_large.note
         self.complaints.well(_name_of(connection, hello))
         self.return_paths.add(hello, connection)
         self.on_greeted(hello)
-        # A relay up to 0.4.0 drops the offer too, so it never meets a frame that it does not know.
         if hello.packs and self.compression is not None and may_cross_zones(own, hello):
             connection.streams = Streams(self.compression)
         packs = connection.streams is not None

@@ -22,7 +22,7 @@ DAY = 86_400
 
 
 @asynccontextmanager
-async def gateway_beside(nodes, *, tell_time):
+async def gateway_beside(nodes):
     """Its clock is a day ahead. Gives its agreed clock and its problems."""
     machine = SetClock()
     machine.ahead = DAY
@@ -32,8 +32,7 @@ async def gateway_beside(nodes, *, tell_time):
     servers = []
     for name in nodes:
         server = FrameServer(Hello("c", name, "node", name), None)
-        if tell_time:  # Else it sends a PING's payload back, as a release does.
-            server.tell_time = AgreedClock(SetClock(), name).told
+        server.tell_time = AgreedClock(SetClock(), name).told
         servers.append(server)
         await server.start("127.0.0.1", 0)
         view.join(name, name, Address("127.0.0.1", server.port))
@@ -47,7 +46,7 @@ async def gateway_beside(nodes, *, tell_time):
 
 def test_a_gateway_has_the_nodes_time_after_one_round_trip_and_is_named():
     async def story():
-        async with gateway_beside("abc", tell_time=True) as (clock, problems):
+        async with gateway_beside("abc") as (clock, problems):
             await asyncio.wait_for(clock.until_known(), 0.02)
             assert clock.now() == pytest.approx(SetClock().now(), abs=0.005, rel=0)
             await asyncio.sleep(3)
@@ -67,7 +66,7 @@ def test_a_leap_of_the_monotonic_clock_counts_only_if_the_wall_clock_makes_it_to
 
 def test_a_process_that_wakes_to_a_clock_set_back_tells_no_time_and_takes_the_first_it_hears():
     async def story():
-        async with gateway_beside("abc", tell_time=True) as (clock, _):
+        async with gateway_beside("abc") as (clock, _):
             await clock.until_known()
             await asyncio.sleep(0.6)
             clock._machine.ahead -= 3
@@ -81,11 +80,10 @@ def test_a_process_that_wakes_to_a_clock_set_back_tells_no_time_and_takes_the_fi
     run(story())
 
 
-@pytest.mark.parametrize("nodes, tell_time, seconds", [("abc", False, 0.02), ("a", True, 1)])
-def test_a_release_or_a_single_node_holds_nobody_up(nodes, tell_time, seconds):
+def test_a_single_node_holds_nobody_up():
     async def story():
-        async with gateway_beside(nodes, tell_time=tell_time) as (clock, _):
-            await asyncio.wait_for(clock.until_known(), seconds)
+        async with gateway_beside("a") as (clock, _):
+            await asyncio.wait_for(clock.until_known(), 1)
             assert clock.now() == pytest.approx(SetClock().now() + DAY, abs=0.005, rel=0)
 
     run(story())

@@ -1,16 +1,14 @@
-"""Each peer gets one frame for a turn's Raft messages, if it knows batches."""
+"""Each peer gets one frame for a turn's Raft messages."""
 
 from __future__ import annotations
 
-from dataclasses import replace
 from types import SimpleNamespace
 
 from stator_core.model.formats.raft_message_format import BATCH, decode_batch
 from stator_node.engine.replicas.outbox import BATCH_BYTES_MAX, Outbox
 from stator_node.engine.transport.frame_format import COUNTERS, NO_HISTORY, Hello
 
-RELEASE = Hello("cluster", "b", "node", "z")
-PRESENT = replace(RELEASE, knows_batches=True)
+PRESENT = Hello("cluster", "b", "node", "z")
 MESSAGES = [(7, 2, b"first"), (8, 3, b"second"), (7, 2, b"third")]
 
 
@@ -34,15 +32,11 @@ def flush(peer, messages, *, has_room=True):
     return written, lost
 
 
-def test_a_peer_that_knows_batches_gets_one_frame():
+def test_a_peer_gets_one_frame():
     ((partition_id, data),), lost = flush(PRESENT, MESSAGES)
 
     assert (partition_id, lost) == (BATCH, [])
     assert list(decode_batch(data)) == [(7, b"first"), (8, b"second"), (7, b"third")]
-
-
-def test_a_release_gets_a_frame_for_each_message():
-    assert flush(RELEASE, MESSAGES) == ([(7, b"first"), (8, b"second"), (7, b"third")], [])
 
 
 def test_large_messages_get_frames_of_their_own():
@@ -52,7 +46,7 @@ def test_large_messages_get_frames_of_their_own():
 
 
 def test_every_dropped_message_is_reported():
-    for peer in (PRESENT, RELEASE, None):
+    for peer in (PRESENT, None):
         assert flush(peer, MESSAGES, has_room=False) == (
             [],
             [("b", 7, 2), ("b", 8, 3), ("b", 7, 2)],

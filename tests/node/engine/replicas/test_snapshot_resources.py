@@ -1,7 +1,6 @@
 """Which way a snapshot takes, and the limit that holds for both."""
 
 import asyncio
-from dataclasses import replace
 
 import pytest
 
@@ -13,13 +12,10 @@ BY_ITEMS = OperationCode.SNAPSHOT_CHUNK
 WAYS = {"files": 0, "items": 1 << 20}
 
 
-@pytest.mark.parametrize("why", ["it is small", "of a release", "the sender's disk is full"])
+@pytest.mark.parametrize("why", ["it is small", "the sender's disk is full"])
 def test_a_snapshot_goes_by_items(why):
     async def told(story):
-        if why == "of a release":
-            link = story.leader.node.links.route(story.receiver.node_id)
-            link.peer = replace(link.peer, knows_files=False)
-        elif why == "the sender's disk is full":
+        if why == "the sender's disk is full":
             story.leader.node.host.space = Space.EXHAUSTED
         await story.begin()
         await story.end()

@@ -3,7 +3,6 @@
 import asyncio
 import random
 import tracemalloc
-from dataclasses import replace
 from zlib import crc32
 
 import pytest
@@ -109,7 +108,7 @@ async def test_unlisted_tiny_and_large_frames_go_as_they_are():
 @in_virtual_time
 async def test_a_huge_message_that_has_shrunk_to_a_small_frame_is_not_packed_again():
     pair, messages = Pair(), [*ITEMS[:3], bytes(FRAME_BYTES_MAX), ITEMS[3]]
-    pair.sender.connection.compresses = pair.receiver.connection.compresses = True
+    pair.sender.connection.is_greeted = pair.receiver.connection.is_greeted = True
     for each in messages:
         pair.sender.connection.send(RAFT, b"", each, 7)
         pair.carry()
@@ -276,14 +275,10 @@ def test_only_links_between_zones_are_compressed_and_only_if_both_ends_agree():
             assert not is_compressed(pods, *ends)
 
 
-@pytest.mark.parametrize("is_release", [False, True])
-def test_a_detour_is_compressed_unless_its_relay_is_a_release(is_release):
+def test_a_detour_is_compressed():
     with LinkedPods(compressing="a b") as pods:
-        if is_release:  # It drops the members of a HELLO that it does not know.
-            greet = pods["c"].server.greet
-            pods["c"].server.greet = lambda at, hello: greet(at, replace(hello, packs=False))
         pods.network.cut("a", "b")
         pods.run(8.0)
 
         assert pods["a"].via("b") == "c"
-        assert is_compressed(pods, "a", "b") != is_release
+        assert is_compressed(pods, "a", "b")

@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from stator_core.model.sizes import MESSAGE_BYTES_MAX
 from stator_node.engine.transport.connection import LINGER_SECONDS, FrameConnection
 from stator_node.engine.transport.frame_format import (
     FRAME_BYTES_MAX,
@@ -229,8 +230,8 @@ def test_what_waits_to_be_sent_is_bounded_whoever_holds_it() -> None:
 def test_a_frame_that_is_too_large_is_not_sent_and_said() -> None:
     async def story() -> None:
         connection, wire, _ = opened(queue_bytes_max=1 << 30)
-        with pytest.raises(TooLarge, match="18,874,368 bytes cannot be sent"):
-            connection.send(Kind.ANSWER, bytes(FRAME_BYTES_MAX))
+        with pytest.raises(TooLarge, match=f"{MESSAGE_BYTES_MAX + 1:,} bytes cannot be sent"):
+            connection.send(Kind.ANSWER, bytes(MESSAGE_BYTES_MAX + 1))
         assert connection.send(Kind.ANSWER, b"small")
         await asyncio.sleep(0)
         assert wire.writes == [frame(7, b"small")]

@@ -1,7 +1,5 @@
 """A node notices when a peer's calls stop, though its own calls are answered."""
 
-import pytest
-
 from support.engine.linked_pods import LinkedPods
 
 
@@ -36,9 +34,8 @@ def test_a_process_that_was_frozen_trusts_nothing_that_waited_for_it():
         assert age(pods, "b", "a") > 6.0
 
 
-@pytest.mark.parametrize("old, is_noticed", [("", True), ("a", False)], ids=["new", "old"])
-def test_a_peer_whose_calls_arrive_late_is_as_old_as_they_are(old, is_noticed):
-    with LinkedPods("a b", old=old) as pods:
+def test_a_peer_whose_calls_arrive_late_is_as_old_as_they_are():
+    with LinkedPods("a b") as pods:
         for name in "ab":
             pods[name].links.on_time = lambda *_: None
             pods[name].server.tell_time = lambda: bytes(16)
@@ -51,4 +48,4 @@ def test_a_peer_whose_calls_arrive_late_is_as_old_as_they_are(old, is_noticed):
         pods.run(10.0)
 
         assert pods["b"].lost == []
-        assert (age(pods, "b", "a") > 5.0) is is_noticed
+        assert age(pods, "b", "a") > 5.0

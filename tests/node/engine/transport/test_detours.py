@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from stator_node.engine.transport import detours
-from stator_node.engine.transport.frame_format import Hello, Kind, Status
+from stator_node.engine.transport.frame_format import Hello, Status
 from support.engine.linked_pods import LinkedPods
 
 
@@ -46,15 +46,6 @@ def test_a_third_zone_is_tried_first():
         assert [pods["a1"].via(each) for each in ("b1", "b2")] == ["c1", "c1"]
 
 
-def test_a_node_of_a_release_is_not_asked_to_relay(caplog):
-    with LinkedPods(old="c") as pods:
-        pods.network.cut("a", "b")
-        pods.run(3.0)
-
-        assert not pods["a"].links.is_up("b")
-        assert "you look for" not in caplog.text
-
-
 def test_a_dead_node_costs_the_others_no_connection():
     with LinkedPods() as pods:
         opened = []
@@ -65,17 +56,8 @@ def test_a_dead_node_costs_the_others_no_connection():
         assert opened == []
 
 
-def test_a_node_that_echoes_every_ping_as_older_versions_do_still_relays():
-    with LinkedPods() as pods:
-        pods["c"].server.answer_ping = lambda to, payload: to.send(Kind.PONG, payload)
-        pods.network.cut("a", "b")
-        pods.run(2.0)
-
-        assert pods["a"].via("b") == "c"
-
-
 def link(node_id, *, is_up):
-    peer = Hello("c", node_id, "node", node_id[0], relays=True)
+    peer = Hello("c", node_id, "node", node_id[0])
     return SimpleNamespace(node_id=node_id, is_up=is_up, has_failed=not is_up, peer=peer)
 
 

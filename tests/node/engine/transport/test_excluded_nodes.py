@@ -24,7 +24,7 @@ def test_all_hellos_of_a_process_learn_from_one_peer():
     own.excluded.listen(told.append)
 
     for _ in range(2):
-        replace(own, relays=True).admit(hello("a", "bc"))
+        replace(own, packs=True).admit(hello("a", "bc"))
 
     assert told == ["b", "c"]
     with pytest.raises(FrameRefused, match="node b was excluded"):

@@ -60,7 +60,7 @@ def test_numbers_on_the_wire_never_change() -> None:
         "STREAM": 12,
     }
     assert [status.value for status in Status] == [0, 1, 2, 3, 4]
-    assert frame_format.PROTOCOL_VERSION == 1
+    assert frame_format.PROTOCOL_VERSION == "2"
     assert (frame_format.EVENTUAL, frame_format.CURRENT) == (1, 2)
 
 
@@ -73,14 +73,11 @@ def test_the_largest_frame_is_a_frame_and_a_larger_one_is_not() -> None:
 def test_a_hello_comes_back() -> None:
     assert encode_hello(HELLO) == (
         b'{"cluster_id":"cluster-1","sender_id":"node-1","role":"node","zone":"zone-a",'
-        b'"receiver_id":"node-2","protocol":1,"instance":"one","format_level":3}'
+        b'"receiver_id":"node-2","instance":"one","format_level":%d,"protocol":"2 (if it is '
+        b"refused, stop all processes of the cluster, and start the newer release in their place: "
+        b'see docs/production/upgrade.md)"}' % HELLO.format_level
     )
     assert decode_hello(encode_hello(HELLO)) == HELLO
-
-
-def test_a_hello_without_a_format_level_supports_the_first() -> None:
-    released = encode_hello(HELLO).replace(b',"format_level":3', b"")
-    assert decode_hello(released).format_level == 1
 
 
 def test_every_process_is_an_instance_of_its_own() -> None:
@@ -95,11 +92,11 @@ def test_a_hello_may_say_more_than_this_version_knows() -> None:
     assert decode_hello(orjson.dumps(members)) == HELLO
 
 
-@pytest.mark.parametrize("protocol", [0, 2, "1", None])
+@pytest.mark.parametrize("protocol", [1, "3 (and its remedy)", "22", None])
 def test_another_protocol_version_is_refused_by_name(protocol: Any) -> None:
     members = orjson.loads(encode_hello(HELLO)) | {"protocol": protocol}
 
-    with pytest.raises(FrameRefused, match="this pod speaks 1; upgrade one version at a time"):
+    with pytest.raises(FrameRefused, match="cannot join one of protocol 2; stop all processes"):
         decode_hello(orjson.dumps(members))
 
 
@@ -122,7 +119,9 @@ def test_a_hello_with_a_strange_member_is_refused(members: dict[str, Any]) -> No
         decode_hello(orjson.dumps(orjson.loads(encode_hello(HELLO)) | members))
 
 
-@pytest.mark.parametrize("member", ["cluster_id", "sender_id", "role", "zone", "protocol"])
+@pytest.mark.parametrize(
+    "member", ["cluster_id", "sender_id", "role", "zone", "protocol", "format_level"]
+)
 def test_a_hello_without_a_member_is_refused(member: str) -> None:
     members = orjson.loads(encode_hello(HELLO))
     del members[member]

@@ -5,7 +5,6 @@ import struct
 
 import pytest
 
-from stator_core.format_level import FIRST
 from stator_core.model.sizes import MESSAGE_BYTES_MAX, STEP_BYTES_MAX
 from stator_node.engine.cluster_client.partition_call import refused_error
 from stator_node.engine.transport.frame_format import FRAME_BYTES_MAX, FrameRefused, Kind, Status
@@ -37,24 +36,25 @@ async def test_requests_answers_and_raft_messages_arrive_whole_and_in_order():
 
 
 @in_virtual_time
-async def test_what_an_older_release_cannot_take_is_refused_at_once_and_is_a_problem():
-    new, old = await Pod("new", relays=True).start(), await Pod("old", format_level=FIRST).start()
-    await asyncio.gather(new.reach(old), old.reach(new))
+async def test_what_no_process_takes_is_refused_at_once_and_is_a_problem():
+    a, b = await Pod("a", relays=True).start(), await Pod("b").start()
+    await asyncio.gather(a.reach(b), b.reach(a))
+    too_large = bytes(MESSAGE_BYTES_MAX + 1)
 
-    error = refused_error((await new.answer_of("old", large())).body)
-    assert error.http_status == 503 and "Upgrade all processes" in error.message
-    assert problems_of(new) == [f"MessageTooLarge Partition 7: {error.message}"]
-    assert not new.links.send_raft("old", 1, large())
+    error = refused_error((await a.answer_of("b", too_large)).body)
+    assert error.http_status == 503 and "Send fewer or smaller values" in error.message
+    assert problems_of(a) == [f"MessageTooLarge Partition 7: {error.message}"]
+    assert not a.links.send_raft("b", 1, too_large)
     await asyncio.sleep(PROBLEM_SECONDS + 1)
-    assert problems_of(new) == []
+    assert problems_of(a) == []
 
-    new.answering, asked = False, old.ask("new")
-    await until(lambda: new.requests)
-    new.requests[0].answer(Status.RESULT, large())
+    a.answering, asked = False, b.ask("a")
+    await until(lambda: a.requests)
+    a.requests[0].answer(Status.RESULT, too_large)
     assert refused_error((await asked).body).http_status == 500
-    assert "cannot be sent to node old" in problems_of(new)[0]
-    assert new.news == [("up", "old")]
-    await asyncio.gather(new.stop(), old.stop())
+    assert "cannot be sent to node b" in problems_of(a)[0]
+    assert a.news == [("up", "b")]
+    await asyncio.gather(a.stop(), b.stop())
 
 
 @in_virtual_time

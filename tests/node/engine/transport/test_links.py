@@ -227,7 +227,7 @@ def odd_answers() -> list[tuple[bytes, str]]:
         (hello_frame(hello_of("c")), "expected node b, reached c"),
         (hello_frame(hello_of("b", cluster_id="other")), f"this is cluster {CLUSTER}"),
         (frame(Kind.PONG, bytes(8)), "the first frame must be a HELLO"),
-        (frame(Kind.HELLO, b'{"protocol":2}'), "protocol version 2, this pod speaks 1"),
+        (frame(Kind.HELLO, b'{"protocol":1}'), "protocol 1 cannot join one of protocol 2"),
         (b"HTTP/1.1 400 Bad Request\r\n", "the limit is"),
         (known + known, "frame kind 1 is not expected here"),
         (known + frame(Kind.RAFT, bytes(9)), "frame kind 5 is not expected here"),

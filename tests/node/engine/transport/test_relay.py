@@ -1,12 +1,15 @@
 """A node passes frames on to the members that it reaches, and ends with either side."""
 
-from stator_node.engine.transport.frame_format import Status
+import orjson
+
+from stator_node.engine.transport.frame_format import Kind, Status
 from stator_node.engine.transport.links import Address
+from support.engine.frame_peers import CLUSTER, Pod, RawPeer, frame, run
 from support.engine.linked_pods import PORT, LinkedPods
 
 
-def test_the_receiver_may_be_of_a_release_and_is_told_the_askers_host():
-    with LinkedPods(old="b") as pods:
+def test_the_receiver_is_told_the_askers_host():
+    with LinkedPods() as pods:
         pods.network.cut("a", "b")
         pods.run(2.0)
         answer = pods["a"].ask("b")
@@ -36,3 +39,19 @@ def test_nothing_is_passed_on_to_a_pod_that_is_no_member(caplog):
 
         assert not pods["a"].links.is_up("gateway")
         assert "refuse" not in caplog.text
+
+
+def test_a_process_of_another_protocol_gets_no_detour():
+    hello = {"cluster_id": CLUSTER, "sender_id": "a", "role": "node", "zone": "z", "protocol": 1}
+    hello |= {"receiver_id": "b", "via": "c", "instance": "one", "format_level": 3}
+
+    async def story():
+        receiver, relay = await Pod("b").start(), await Pod("c", relays=True).start()
+        await relay.reach(receiver)
+        asker = await RawPeer.open(relay.server.port)
+        asker.send(frame(Kind.HELLO, orjson.dumps(hello)))
+        assert "stop all processes of the cluster" in await asker.reason()
+        assert receiver.server.senders() == {"c"}
+        await asker.close()
+
+    run(story())

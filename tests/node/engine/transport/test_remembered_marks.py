@@ -13,7 +13,7 @@ from support.engine.frame_peers import Pod, RawPeer, hello_frame, hello_of, run
 
 def test_the_newest_marks_are_shown_and_those_of_peers_replace_none_of_them():
     own, peer = hello_of("own"), hello_of("peer")
-    for node_id, mark in (("a", 7), ("a", 5), ("gone", 1), ("of a release", 0)):
+    for node_id, mark in (("a", 7), ("a", 5), ("gone", 1), ("unmarked", 0)):
         own.marks.note(node_id, mark)
         peer.marks.note(node_id, 2 * mark)
     own.marks.meet(peer.marks)

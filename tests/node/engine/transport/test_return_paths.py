@@ -1,15 +1,13 @@
 """Raft's responses return on the connection of the append, if both nodes allow that."""
 
 import asyncio
-from types import SimpleNamespace
 
 from simulation.cluster_run import ending
 from simulation.cluster_world import ClusterWorld, Shape
 from simulation.transactions.bank_world import BankWorld
 from simulation.workloads import SPREAD
 from stator_core.raft.settings import Settings
-from stator_node.engine.transport.frame_format import RAFT, Hello, partition_header
-from stator_node.engine.transport.return_paths import ReturnPaths
+from stator_node.engine.transport.frame_format import RAFT, partition_header
 from support.engine.linked_pods import LinkedPods
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import in_virtual_time
@@ -42,14 +40,6 @@ def test_a_leader_that_nobody_can_call_is_replaced_before_the_links_to_it_time_o
         cluster.run(1.25)
 
         assert leaders() - {old}
-
-
-def test_a_release_gets_no_response_on_its_own_link():
-    paths, connection = ReturnPaths(), SimpleNamespace(is_writable=True)
-    for node_id, level in (("old", 2), ("new", 3)):
-        paths.note_message(Hello("c", node_id, "node", "z", format_level=level), connection)
-
-    assert (paths.to("old"), paths.to("new")) == (None, connection)
 
 
 def path_after_a_message(pods):

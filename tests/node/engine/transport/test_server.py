@@ -38,7 +38,7 @@ def refused(caplog: pytest.LogCaptureFixture) -> list[str]:
         (hello_frame(hello_of("a", cluster_id="other")), f"this is cluster {CLUSTER}, you are of"),
         (hello_frame(hello_of("a"), "c"), "this is node b, you look for c"),
         (hello_frame(hello_of("b")), "node id b is mine: two nodes have one identity"),
-        (frame(Kind.HELLO, b'{"protocol":2}'), "protocol version 2, this pod speaks 1; upgrade"),
+        (frame(Kind.HELLO, b'{"protocol":1}'), "protocol 1 cannot join one of protocol 2; stop"),
         (frame(Kind.HELLO, b"hello"), "the first frame is no HELLO"),
         (frame(Kind.RAFT, bytes(20)), "the first frame must be a HELLO"),
         (b"GET / HTTP/1.1\r\nHost: b\r\n\r\n", "the limit is"),
