@@ -60,8 +60,6 @@ class Service:
         return {key: item for key, item in self.items.items() if not self.has_expired(item)}
 
     def send(self, operation, text):
-        if operation == "GetResourcePolicy":  # It draws no chance, so each seed keeps its story.
-            return self._get_policy(), _date(int(self.now()))
         liberties, luck = self.liberties, self._chance.random()
         way_there = liberties.latency * self._chance.random()
         self._threads.sleep(way_there)
@@ -116,7 +114,7 @@ class Service:
         self.has_expiry = True
         return {}
 
-    def _get_policy(self):
+    def _get_policy(self, _body):
         if self.policy is None:
             raise refusal("PolicyNotFoundException")
         return {"Policy": self.policy}
@@ -193,6 +191,7 @@ _ANSWERS = {
     "UpdateTimeToLive": Service._update_expiry,
     "DescribeContinuousBackups": lambda *_: {},
     "ListTagsOfResource": lambda *_: {},
+    "GetResourcePolicy": Service._get_policy,
     "Scan": Service._scan,
     "BatchGetItem": Service._get_items,
     "BatchWriteItem": Service._write_items,

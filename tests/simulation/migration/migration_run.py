@@ -12,6 +12,7 @@ from collections import Counter
 from simulation.migration.hard_stream import DAY, HOUR, KEYS, Liberties
 from simulation.migration.migration_world import SimulatedMigration
 from stator_node.cli.migration import actions
+from stator_node.features.migration import listing
 
 VIEWS = ("NEW_AND_OLD_IMAGES", "NEW_IMAGE", "OLD_IMAGE", "KEYS_ONLY")
 OPEN_SHARDS_MAX = 5
@@ -133,6 +134,8 @@ class _Story:
         self._run.process.frozen_until = world.threads.now + HOUR
         world.sleep(HOUR)
         world.wait_for(lambda: self._keep_running() or has_caught_up(), "a small lag")
+        # Empty pages prove nothing of a shard that may have closed since it was last listed.
+        world.sleep(10 * listing.PAUSE_SECONDS)
         self._interrupt(DAY - 1200)
         self._work(5)
 
