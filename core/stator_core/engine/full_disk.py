@@ -64,7 +64,7 @@ def check_writes(space: Space, writes: Iterable[tuple[Table, object]]) -> None:
             continue
         if not isinstance(request, DeleteItem):
             raise ServiceUnavailable(FULL)
-        unmarked = table.changed(history=()) if table.is_over_quota else table
+        unmarked = table.changed(has_quota_mark=False) if table.is_over_quota else table
         if not unmarked.is_plain:  # Its deletes may leave records, as large as the items were.
             check_following_write(space)
 

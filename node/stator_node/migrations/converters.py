@@ -15,4 +15,8 @@ def install_converters() -> None:
 @functools.cache
 def _load() -> converters.Converters:
     """Import each converter in here, because most processes never meet an old record."""
-    return {}
+    from stator_node.migrations import table_descriptor
+
+    return {
+        ("table descriptor", 1): table_descriptor.from_version_1,
+    }

@@ -5,7 +5,6 @@ import pytest
 from shared_pool import SHARED, capped, set_teams, with_two_teams
 from shared_pool import team as entry
 from stator_core.features.operator_api.specs.reserved_units import reserved_units
-from stator_core.model.tables.storage_quota import OVER_QUOTA
 from stator_operator.teams.quota import check_quota
 from stator_operator.teams.shares import NotAllowed, Team
 from table_stories import annotate_as_told
@@ -83,7 +82,7 @@ async def test_a_table_with_most_of_the_units_is_restored_beside_itself_but_once
 async def test_a_teams_table_says_that_its_storage_quota_is_used_up(kept, red, blue):
     await red.table("red.a")
     table = kept.cluster.catalog.tables["red.a"]
-    kept.cluster.tables.save(table.changed(history=((OVER_QUOTA, 0.0),)))
+    kept.cluster.tables.save(table.changed(has_quota_mark=True))
 
     assert await red.look("Table", "red.a", "WithinStorageQuota") == "StorageQuotaExceeded"
     assert "quota.storage" in red.event("StorageQuotaExceeded")

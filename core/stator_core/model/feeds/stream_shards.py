@@ -11,11 +11,11 @@ child begins at the timestamp at which its parent ended, so each key's records a
 one line of descent.
 
 Flink and the adapter of the Kinesis Client Library read a shard's creation time from its id. So a
-stream that is enabled from format level 3 on has *dated* ids. An older stream keeps its form for
-life, because every replica computes the ids itself, and DescribeStream pages by their order.
+new stream has *dated* ids. One that is stored with plain ids keeps that form for its whole life,
+because every replica computes the ids itself, and DescribeStream pages by their order.
 
     dated   shardId-MILLISECONDS-CCCCPPPPPPPPPPPPPPPP   C: the timestamp's counter; P: the partition
-    older   shardId-TIMESTAMP-PPPPPPPPPPPPPPPP
+    plain   shardId-TIMESTAMP-PPPPPPPPPPPPPPPP
 
 Source: AWS Developer Guide, "Change data capture for DynamoDB Streams", "Reading and processing a
 stream".
@@ -36,7 +36,6 @@ from stator_core.model.tables.table import Table
 
 # How far apart timestamps (`clock.py`) of that many seconds are.
 ROLL_STAMPS: Final = stamp_at(SHARD_ROLL_SECONDS * 1000)
-DATED_IDS_FORMAT_LEVEL: Final = 3
 _SHARD_ID: Final = re.compile(
     r"shardId-(?P<time>[0-9]{20})-(?P<counter>[0-9a-f]{4})?(?P<partition>[0-9a-f]{16})"
 )
@@ -69,11 +68,11 @@ class Shard:
         return 2**64 if self.end is None else self.end
 
 
-def with_form_of_ids(table: Table, stored: Table | None, format_level: int) -> Table:
-    """Return the table as it may replace `stored`: a new stream gets the ids of this level."""
+def with_form_of_ids(table: Table, stored: Table | None) -> Table:
+    """Return the table as it may replace `stored`: a new stream gets dated ids."""
     if table.stream is None:
         return table
-    is_dated = format_level >= DATED_IDS_FORMAT_LEVEL
+    is_dated = True
     if stored and stored.stream and stored.latest_stream_label == table.latest_stream_label:
         is_dated = stored.stream.has_dated_shard_ids
     if is_dated == table.stream.has_dated_shard_ids:
@@ -82,7 +81,7 @@ def with_form_of_ids(table: Table, stored: Table | None, format_level: int) -> T
 
 
 def shard_id(partition_id: int, start: int) -> str:
-    """Return a shard's id in the older form."""
+    """Return a shard's id in the plain form."""
     return f"shardId-{start:020d}-{partition_id:016x}"
 
 
@@ -96,7 +95,7 @@ def _dated_id(partition_id: int, created: int, earlier: Shards) -> str:
 
 
 def _date_of(shard: Shard) -> int | None:
-    """Return the timestamp in a dated id, and None for the older form."""
+    """Return the timestamp in a dated id, and None for the plain form."""
     time, counter = _parts_of(shard.shard_id).group("time", "counter")
     return None if counter is None else stamp_at(int(time)) + int(counter, 16)
 

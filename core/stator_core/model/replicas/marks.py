@@ -1,13 +1,10 @@
-"""Marks: what a table remembers of its other Regions after their agreement has ended.
-
-They are entries of `Table.history`, where every version preserves those that it does not know.
-"""
+"""Marks: what a table remembers of its other Regions after their agreement has ended."""
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import Final
 
-from stator_core.model.tables.replication import PARTED_ALONE, UNCONFIRMED
+from stator_core.model.tables.replication import PARTED_ALONE, UNCONFIRMED, Mark, MarkKind
 from stator_core.model.tables.table import Table
 
 INCOMPLETE: Final = "Incomplete"  # It may lack items that these Regions had.
@@ -20,33 +17,21 @@ RESTORED: Final = "Restored"  # A pool's restore has made it from a replica of t
 AUDIT_KEY_NAMES: Final = ("tableName", "moment")  # Only gateways know that table's name.
 
 
-class Mark(NamedTuple):
-    """One mark on a table. `regions` names the other side, for people to read."""
-
-    regions: str
-    since: float
-
-
-def mark_of(table: Table, kind: str) -> Mark | None:
-    for entry, since in table.history:
-        if entry.startswith(f"{kind} "):
-            return Mark(entry.removeprefix(f"{kind} "), since)
-    return None
-
-
-def marked(table: Table, kind: str, mark: Mark | None) -> Table:
+def marked(table: Table, kind: MarkKind, mark: Mark | None) -> Table:
     """Return the table with this mark, or without one of this kind. An earlier mark is kept."""
-    if (mark_of(table, kind) is None) == (mark is None):
+    if (kind in table.marks) == (mark is not None):
         return table
-    if mark is not None:
-        return table.changed(history=(*table.history, (f"{kind} {mark.regions}", mark.since)))
-    others = (each for each in table.history if not each[0].startswith(f"{kind} "))
-    return table.changed(history=tuple(others))
+    marks = dict(table.marks)
+    if mark is None:
+        del marks[kind]
+    else:
+        marks[kind] = mark
+    return table.changed(marks=marks)
 
 
 def may_be_outdated(table: Table) -> bool:
     """Return whether other replicas of this table, or of its restored source, may have gone on."""
-    return table.parted != PARTED_ALONE and bool(table.parted or mark_of(table, RESTORED))
+    return table.parted != PARTED_ALONE and bool(table.parted or table.marks.get(RESTORED))
 
 
 def as_unconfirmed(table: Table, region: str | None, now: float) -> Table:

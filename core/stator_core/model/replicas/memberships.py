@@ -8,7 +8,8 @@ time at which it was added to that one. So no wrong clock makes a table return t
 from __future__ import annotations
 
 from stator_core.model.replicas.agreement import Agreement, Member
-from stator_core.model.replicas.marks import PARTED, Mark, mark_of, marked
+from stator_core.model.replicas.marks import PARTED, marked
+from stator_core.model.tables.replication import Mark
 from stator_core.model.tables.table import Table
 
 
@@ -31,7 +32,12 @@ def with_newer_replicas(table: Table, other: Table) -> Table:
         return table
     if other.replication and other.stream_view != table.stream_view:
         table = table.changed(stream=other.stream, latest_stream_label=other.latest_stream_label)
-    return table.changed(replication=other.replication, parted=other.parted, history=other.history)
+    return table.changed(
+        replication=other.replication,
+        parted=other.parted,
+        marks=other.marks,
+        has_guard=table.has_guard or other.has_guard,
+    )
 
 
 def _is_newer(table: Table, than: Table) -> bool:
@@ -47,12 +53,9 @@ def _is_newer(table: Table, than: Table) -> bool:
 
 
 def _parted_at(table: Table) -> float:
-    return mark.since if (mark := mark_of(table, PARTED)) else 0.0
+    return mark.since if (mark := table.marks.get(PARTED)) else 0.0
 
 
 def _left_unmarked(table: Table) -> bool:
-    """Return whether a table left an agreement without a mark, as under 0.4.0 and earlier.
-
-    Nothing then says which agreement it has left.
-    """
+    """Return whether a table left an agreement without a mark that says which one."""
     return table.replication is None and table.parted is not None and not _parted_at(table)

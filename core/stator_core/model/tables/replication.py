@@ -7,16 +7,37 @@ from __future__ import annotations
 
 import zlib
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final, Literal
 
 from stator_core.errors import ServiceUnavailable
+from stator_core.records import Record
 
 STRONG_TABLES = "global tables with MultiRegionConsistency set to STRONG"  # in refusals
 NO_MORE = "Cannot add replicas to a global table with strong MultiRegionConsistency"
 NO_TIME_TO_LIVE = f"Time To Live is not supported for {STRONG_TABLES}."
-UNCONFIRMED = "Unconfirmed"  # one of `replicas/marks.py`: the other Regions have yet to be asked
+UNCONFIRMED: Final = "Unconfirmed"  # a kind of mark: the other Regions have yet to be asked
 PARTED_ALONE = "Alone"  # one of `Table.parted`: it has, or has outlived, other replicas
 PARTED_BY_LEAVING = "Left"  # one of `Table.parted`: the other replicas have gone on without it
+
+# `replicas/marks.py` says what each means.
+MarkKind = Literal[
+    "Incomplete",
+    "OnlyFullCopy",
+    "NotDeleted",
+    "Separated",
+    "Forgotten",
+    "Parted",
+    "Restored",
+    "Unconfirmed",
+]
+
+
+@dataclass(frozen=True, slots=True)
+class Mark(Record):
+    """One mark on a table. `regions` names the other side, for people to read."""
+
+    regions: str
+    since: float
 
 
 def unconfirmed(name: str) -> ServiceUnavailable:
@@ -27,7 +48,7 @@ def unconfirmed(name: str) -> ServiceUnavailable:
 
 
 @dataclass(frozen=True, slots=True)
-class Peer:
+class Peer(Record):
     """A replica that this one sends to and takes from. `endpoint` is HOST:PORT.
 
     With each new `round`, all items and tombstones are offered to it again. A new `since` does that
@@ -51,7 +72,7 @@ class Peer:
 
 
 @dataclass(frozen=True, slots=True)
-class Strong:
+class Strong(Record):
     """The Raft group of a strong table: the same in its three `regions`, and never changed.
 
     `group` is 16 hexadecimal digits that no other has. A `witness` keeps the log and no items.
@@ -63,7 +84,7 @@ class Strong:
 
 
 @dataclass(frozen=True, slots=True)
-class Replication:
+class Replication(Record):
     """A replica's view of its global table.
 
     `region` is this replica's own. Tombstones with timestamps below `forgets_before` may go.
@@ -89,10 +110,3 @@ class Replication:
 def region_number(name: str) -> int:
     """Return how items name a Region: 1 to 65535. DO NOT CHANGE IT, it is stored."""
     return zlib.crc32(name.encode()) % 0xFFFF + 1
-
-
-def replication_of(stored: dict[str, Any]) -> Replication:
-    peers, strong = tuple(Peer(**each) for each in stored["peers"]), stored.get("strong")
-    if strong is not None:
-        strong = Strong(**{**strong, "regions": tuple(strong["regions"])})
-    return Replication(**{**stored, "peers": peers, "strong": strong})

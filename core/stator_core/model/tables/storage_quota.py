@@ -1,14 +1,10 @@
 """The mark of a table whose team has used up its storage quota, and the refusal that it causes.
 
-The mark is an entry of `Table.history`. So it reaches the partitions with the description, holds
-without a supervisor, and is ignored by older versions that do not know it.
+The mark is `Table.has_quota_mark`. It reaches the partitions with the description, so it holds
+without a supervisor.
 """
 
 from __future__ import annotations
-
-from typing import Final
-
-OVER_QUOTA: Final = "OverQuota"
 
 
 def quota_message(table_name: str) -> str:

@@ -1,56 +1,35 @@
 """The table descriptor: what CreateTable made and everything that follows from it.
 
 Made by `requests/tables/create_table.py`, changed by `requests/tables/update_table.py`, stored by
-the catalog as JSON (`to_json`, `from_json`; version 1), read by every item request. Descriptors are
+the catalog as JSON (`to_json`, `from_json`; version 2), read by every item request. Descriptors are
 immutable: a change makes a new one. Invariant: an index that the descriptor names has an identifier
 that no other table or index ever had, so a key on disk says which definition wrote it.
 """
 
 from __future__ import annotations
 
-import re
-from dataclasses import dataclass, field, fields, replace
-from typing import Any, Literal
-
-import orjson
+from dataclasses import dataclass, field, replace
+from typing import Any, Final, Literal
 
 from stator_core import records
+from stator_core.converters import converted
+from stator_core.json_types import Json
 from stator_core.model.tables.deletion import Deletion, Undeletion
-from stator_core.model.tables.guard import DEAD_LETTERS_SUFFIX, GUARDED
-from stator_core.model.tables.replication import UNCONFIRMED, Replication, Strong, replication_of
-from stator_core.model.tables.storage_quota import OVER_QUOTA
+from stator_core.model.tables.guard import DEAD_LETTERS_SUFFIX
+from stator_core.model.tables.history import InsightUpdate, LimitedChange, PolicyDeletion
+from stator_core.model.tables.replication import UNCONFIRMED, Mark, MarkKind, Replication, Strong
+from stator_core.records import Record
 
 KeyType = Literal["S", "N", "B"]
 DistanceFunction = Literal["COSINE", "DOT_PRODUCT", "EUCLIDEAN"]
 # What is changing in a table, apart from its indexes: `status.py` refuses changes by it.
 ChangeUnderWay = Literal["THROUGHPUT", "BILLING_MODE", "STREAM", "TABLE_CLASS", "ENCRYPTION"]
-DESCRIPTOR_VERSION = 1
-# A stream's tags are stored among its table's, behind this, which no client's key may begin with.
-# So a process that knows nothing of them reads the descriptor, and hands it on whole.
-STREAM_TAG = "aws:stream:"
-ARCHIVE_TAG = "aws:archive"  # likewise: "DAYS TIMELINE", where the table is archived
-FILL_TAG = "aws:fill"  # likewise
-DEFERRED_TAG = "aws:deferred-indexes"  # likewise
-REPLICATION_TAG = "aws:replication"  # likewise
-PARTED_TAG = "aws:parted"  # likewise
-HISTORY_TAG = "aws:history"  # likewise: [[KIND, TIME], ...]
-INSIGHTS_TAG = "aws:insights"  # likewise
-POLICIES_TAG = "aws:policies"  # likewise
-KEY_TAG = "aws:key"  # likewise
-TRIGGERS_TAG = "aws:triggers"  # likewise
-DELETION_TAG = "aws:deletion"  # likewise
-UNDELETION_TAG = "aws:undeletion"  # likewise
-VECTORS_TAG = "aws:vectors"  # likewise: by the names of the indexes
-# Likewise: the stream's label, because an older version would keep the tag in a restored table.
-DATED_SHARDS_TAG = "aws:dated-shards"
-# The access revision is stored in front of `resource_policy`, which every version hands on unread.
-# Older versions refuse a new member, and they would take a new tag for a user's.
-_WITH_REVISION = re.compile(r"aws:access ([1-9][0-9]{0,17})(?: (.*))?", re.DOTALL)
+DESCRIPTOR_VERSION: Final = 2
 ALL_KEYS, THROTTLED_KEYS = "ACCESSED_AND_THROTTLED_KEYS", "THROTTLED_KEYS"  # modes of insights
 
 
 @dataclass(frozen=True, slots=True)
-class KeyAttribute:
+class KeyAttribute(Record):
     """One attribute of a key, with the type that AttributeDefinitions give it."""
 
     name: str
@@ -58,7 +37,7 @@ class KeyAttribute:
 
 
 @dataclass(frozen=True, slots=True)
-class KeySchema:
+class KeySchema(Record):
     """The HASH attributes and the RANGE attributes of a table or an index, in order.
 
     A table or a local index has one HASH and at most one RANGE attribute; a global index has up to
@@ -78,7 +57,7 @@ class KeySchema:
 
 
 @dataclass(frozen=True, slots=True)
-class IndexProjection:
+class IndexProjection(Record):
     """What of an item an index entry holds, besides the keys of index and table."""
 
     type: Literal["ALL", "KEYS_ONLY", "INCLUDE"]
@@ -86,7 +65,7 @@ class IndexProjection:
 
 
 @dataclass(frozen=True, slots=True)
-class Throughput:
+class Throughput(Record):
     """Provisioned units per second, and the times of their last changes (epoch seconds)."""
 
     read_capacity_units: int = 0
@@ -97,7 +76,7 @@ class Throughput:
 
 
 @dataclass(frozen=True, slots=True)
-class OnDemandThroughput:
+class OnDemandThroughput(Record):
     """Caps of an on-demand table or index; None where the caller set none."""
 
     max_read_request_units: int | None = None
@@ -105,7 +84,7 @@ class OnDemandThroughput:
 
 
 @dataclass(frozen=True, slots=True)
-class VectorDefinition:
+class VectorDefinition(Record):
     """What makes an index a vector index.
 
     `schema` is its SearchSchema in the given order. `hash_name` names the HASH element of that.
@@ -123,7 +102,7 @@ class VectorDefinition:
 
 
 @dataclass(frozen=True, slots=True)
-class Index:
+class Index(Record):
     """A secondary index or a vector index. `identifier` stands in the keys of its entries.
 
     A vector index is GLOBAL: it has partitions of its own. Its key is its HASH element, or else
@@ -153,14 +132,14 @@ class Index:
 
 
 @dataclass(frozen=True, slots=True)
-class StreamSpecification:
+class StreamSpecification(Record):
     enabled: bool
     view_type: str | None = None
     has_dated_shard_ids: bool = False  # `feeds/stream_shards.py` decides it, once for each stream
 
 
 @dataclass(frozen=True, slots=True)
-class TimeToLive:
+class TimeToLive(Record):
     """The TTL setting. `status` is DynamoDB's; `modified` is the time of the last change."""
 
     attribute_name: str
@@ -169,7 +148,7 @@ class TimeToLive:
 
 
 @dataclass(frozen=True, slots=True)
-class Fill:
+class Fill(Record):
     """A restore, import or copy gives a new table its items. It stays CREATING until `is_done`."""
 
     restore_summary: dict[str, Any] | None = None
@@ -181,7 +160,7 @@ class Fill:
 
 
 @dataclass(frozen=True, slots=True)
-class Insight:
+class Insight(Record):
     """The contributor insights that are on for the table or global index of this identifier."""
 
     identifier: int
@@ -190,7 +169,7 @@ class Insight:
 
 
 @dataclass(frozen=True, slots=True)
-class ResourcePolicy:
+class ResourcePolicy(Record):
     """A checked policy: of the table and its indexes, or of the stream of this label."""
 
     document: str
@@ -199,7 +178,7 @@ class ResourcePolicy:
 
 
 @dataclass(frozen=True, slots=True)
-class TableTrigger:
+class TableTrigger(Record):
     """What partitions know of a trigger. Without a `stream_label` it follows the feed itself.
 
     It begins after the timestamp `start`, or where a partition hears of it if that is earlier. With
@@ -221,7 +200,7 @@ class TableTrigger:
 
 
 @dataclass(frozen=True)
-class Table:
+class Table(Record):
     """Everything known of a table but its items. Times are epoch seconds with a fraction of ms."""
 
     name: str
@@ -254,7 +233,6 @@ class Table:
     time_to_live: TimeToLive | None = None
     tags: tuple[tuple[str, str], ...] = ()
     stream_tags: tuple[tuple[str, str], ...] = ()  # of the stream of `latest_stream_label`
-    resource_policy: str | None = None  # as older versions stored it, unchecked: never in force
     policies: tuple[ResourcePolicy, ...] = ()
     access_revision: int = 0  # counts the changes of `policies` and `tags`
     fill: Fill | None = None
@@ -263,9 +241,12 @@ class Table:
     recovery_days: int = 0  # 0: no point-in-time recovery; a timeline then serves only a backup
     replication: Replication | None = None  # None: no global table. One has a stream.
     parted: str | None = None  # None: it never had another replica; else why it has none now
-    # The changes that `strict/change_limits.py` still counts, and the marks of
-    # `membership/incomplete.py`.
-    history: tuple[tuple[str, float], ...] = ()
+    marks: dict[MarkKind, Mark] = field(default_factory=dict, hash=False)  # `replicas/marks.py`
+    has_guard: bool = False  # `guard.py`
+    has_quota_mark: bool = False  # `storage_quota.py`
+    limited_changes: tuple[LimitedChange, ...] = ()
+    policy_deletions: tuple[PolicyDeletion, ...] = ()
+    insight_updates: tuple[InsightUpdate, ...] = ()
     insights: tuple[Insight, ...] = ()  # may name an index that is gone
     triggers: tuple[TableTrigger, ...] = ()
     deletion: Deletion | None = None
@@ -329,13 +310,11 @@ class Table:
         set_derived(self, "records_all", has_own or self.archive_timeline is not None)
         is_closed = self.replication is not None and self.replication.is_closed
         set_derived(self, "is_served", self.status in ("ACTIVE", "UPDATING") and not is_closed)
-        is_marked = any(entry.startswith(f"{UNCONFIRMED} ") for entry, _ in self.history)
-        waits = is_marked and self.is_served and self.replication is None
+        waits = UNCONFIRMED in self.marks and self.is_served and self.replication is None
         set_derived(self, "awaits_regions", waits)
-        is_over = self.is_served and any(entry == OVER_QUOTA for entry, _ in self.history)
+        is_over = self.is_served and self.has_quota_mark
         set_derived(self, "is_over_quota", is_over)
-        is_marked = any(entry == GUARDED for entry, _ in self.history)
-        set_derived(self, "is_guarded", is_marked or self.name.endswith(DEAD_LETTERS_SUFFIX))
+        set_derived(self, "is_guarded", self.has_guard or self.name.endswith(DEAD_LETTERS_SUFFIX))
         set_derived(self, "limits_writes", limits := waits or is_over)
         set_derived(
             self, "is_plain", plain and not (self.records_all or self.replication or limits)
@@ -421,10 +400,6 @@ class Table:
             return self
         return replace(self, access_revision=before.access_revision + 1)
 
-    def guarded(self, now: float) -> Table:
-        """Return a copy with the mark of `guard.py`."""
-        return replace(self, history=(*self.history, (GUARDED, now)))
-
     def unarchived(self) -> Table:
         """Return a copy whose changes are not archived."""
         return replace(self, archive_timeline=None, recovery_days=0)
@@ -435,9 +410,6 @@ class Table:
         return replace(self.unarchived(), triggers=triggers)
 
 
-_STORED = tuple(each.name for each in fields(Table) if each.init)
-
-
 def _names_in(index: Index) -> frozenset[str]:
     names = [*index.key_schema.names, *index.projection.non_key_attributes]
     if index.vector is not None:
@@ -445,128 +417,16 @@ def _names_in(index: Index) -> frozenset[str]:
     return frozenset(names)
 
 
-def to_json(table: Table) -> dict[str, Any]:
+def to_json(table: Table) -> Json:
     """Return the stored form: the fields by name, with the descriptor version."""
-    # Every report of a busy replica has it: `dataclasses.asdict` would take four times as long.
-    written = orjson.dumps({name: getattr(table, name) for name in _STORED})
-    stored: dict[str, Any] = orjson.loads(written)
-    stored["tags"] += [[STREAM_TAG + key, value] for key, value in stored.pop("stream_tags")]
-    if stored["stream"] is not None and stored["stream"].pop("has_dated_shard_ids"):
-        stored["tags"].append([DATED_SHARDS_TAG, table.latest_stream_label])
-    if (fill := stored.pop("fill")) is not None:
-        if fill.pop("defers_indexes"):  # Older processes refuse a member that they do not know.
-            stored["tags"].append([DEFERRED_TAG, "1"])
-        stored["tags"].append([FILL_TAG, orjson.dumps(fill).decode()])
-    if (replication := stored.pop("replication")) is not None:
-        if replication["strong"] is None:  # Older processes refuse a member that they do not know.
-            del replication["strong"]
-        stored["tags"].append([REPLICATION_TAG, orjson.dumps(replication).decode()])
-    if (parted := stored.pop("parted")) is not None:
-        stored["tags"].append([PARTED_TAG, parted])
-    if (key_name := stored.pop("key_name")) is not None:
-        stored["tags"].append([KEY_TAG, key_name])
-    if history := stored.pop("history"):
-        stored["tags"].append([HISTORY_TAG, orjson.dumps(history).decode()])
-    if insights := stored.pop("insights"):
-        stored["tags"].append([INSIGHTS_TAG, orjson.dumps(insights).decode()])
-    if policies := stored.pop("policies"):
-        stored["tags"].append([POLICIES_TAG, orjson.dumps(policies).decode()])
-    if access_revision := stored.pop("access_revision"):
-        rest = "" if table.resource_policy is None else f" {table.resource_policy}"
-        stored["resource_policy"] = f"aws:access {access_revision}{rest}"
-    if triggers := stored.pop("triggers"):
-        stored["tags"].append([TRIGGERS_TAG, orjson.dumps(triggers).decode()])
-    if deletion := stored.pop("deletion"):
-        stored["tags"].append([DELETION_TAG, orjson.dumps(deletion).decode()])
-    if undeletion := stored.pop("undeletion"):
-        stored["tags"].append([UNDELETION_TAG, orjson.dumps(undeletion).decode()])
-    indexes = stored["local_indexes"] + stored["global_indexes"]
-    if vectors := {each["name"]: found for each in indexes if (found := each.pop("vector"))}:
-        stored["tags"].append([VECTORS_TAG, orjson.dumps(vectors).decode()])
-    timeline, days = stored.pop("archive_timeline"), stored.pop("recovery_days")
-    if timeline is not None:
-        stored["tags"].append([ARCHIVE_TAG, f"{days} {timeline}"])
+    stored = records.to_json(table)
     stored["descriptor_version"] = DESCRIPTOR_VERSION
     return stored
 
 
-def from_json(stored: dict[str, Any]) -> Table:
-    """Read what `to_json` wrote. Raises ValueError for a version that this code does not know."""
+def from_json(stored: Json) -> Table:
+    """Read what `to_json` wrote. Raises ValueError, also for a version that this code lacks."""
     version = stored.get("descriptor_version")
-    if version != DESCRIPTOR_VERSION:
-        raise ValueError(
-            f"table descriptor version {version!r}, this code reads {DESCRIPTOR_VERSION}"
-        )
-    members = {name: value for name, value in stored.items() if name != "descriptor_version"}
-    members["key_schema"] = _key_schema(members["key_schema"])
-    members["attribute_definitions"] = _attributes(members["attribute_definitions"])
-    by_key = dict(stored["tags"])
-    vectors = orjson.loads(by_key.pop(VECTORS_TAG, "{}"))
-    for name in ("local_indexes", "global_indexes"):
-        members[name] = tuple(_index(each, vectors.get(each["name"])) for each in members[name])
-    members |= _throughputs(members)
-    is_dated = by_key.pop(DATED_SHARDS_TAG, "") == stored.get("latest_stream_label")
-    if members["stream"] is not None:
-        members["stream"] = StreamSpecification(**members["stream"], has_dated_shard_ids=is_dated)
-    if members["time_to_live"] is not None:
-        members["time_to_live"] = TimeToLive(**members["time_to_live"])
-    if (archive := by_key.pop(ARCHIVE_TAG, None)) is not None:
-        days, members["archive_timeline"] = archive.split(" ")
-        members["recovery_days"] = int(days)
-    if fill := by_key.pop(FILL_TAG, None):
-        members["fill"] = Fill(**orjson.loads(fill), defers_indexes=DEFERRED_TAG in by_key)
-        by_key.pop(DEFERRED_TAG, None)
-    if replication := by_key.pop(REPLICATION_TAG, None):
-        members["replication"] = replication_of(orjson.loads(replication))
-    if parted := by_key.pop(PARTED_TAG, None):
-        members["parted"] = parted
-    if (key_name := by_key.pop(KEY_TAG, None)) is not None:
-        members["key_name"] = key_name
-    if history := by_key.pop(HISTORY_TAG, None):
-        members["history"] = tuple((kind, time) for kind, time in orjson.loads(history))
-    if insights := by_key.pop(INSIGHTS_TAG, None):
-        members["insights"] = tuple(Insight(**each) for each in orjson.loads(insights))
-    if policies := by_key.pop(POLICIES_TAG, None):
-        members["policies"] = tuple(ResourcePolicy(**each) for each in orjson.loads(policies))
-    if triggers := by_key.pop(TRIGGERS_TAG, None):
-        members["triggers"] = tuple(TableTrigger(**each) for each in orjson.loads(triggers))
-    if deletion := by_key.pop(DELETION_TAG, None):
-        members["deletion"] = records.from_json(Deletion, orjson.loads(deletion))
-    if undeletion := by_key.pop(UNDELETION_TAG, None):
-        members["undeletion"] = records.from_json(Undeletion, orjson.loads(undeletion))
-    if revised := _WITH_REVISION.fullmatch(stored.get("resource_policy") or ""):
-        members["access_revision"], members["resource_policy"] = int(revised[1]), revised[2]
-    tags = [each for each in stored["tags"] if each[0] in by_key]  # those that clients set
-    members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
-    members["stream_tags"] = tuple(
-        (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)
-    )
-    return Table(**members)
-
-
-def _attributes(stored: list[dict[str, Any]]) -> tuple[KeyAttribute, ...]:
-    return tuple(KeyAttribute(**attribute) for attribute in stored)
-
-
-def _key_schema(stored: dict[str, Any]) -> KeySchema:
-    return KeySchema(_attributes(stored["hash"]), _attributes(stored["range"]))
-
-
-def _throughputs(stored: dict[str, Any]) -> dict[str, Any]:
-    """Return the three fields that a table and an index both have."""
-    caps, warm = stored["on_demand_throughput"], stored["warm_throughput"]
-    return {
-        "throughput": Throughput(**stored["throughput"]),
-        "on_demand_throughput": None if caps is None else OnDemandThroughput(**caps),
-        "warm_throughput": None if warm is None else (warm[0], warm[1]),
-    }
-
-
-def _index(stored: dict[str, Any], vector: dict[str, Any] | None) -> Index:
-    members, projection = stored | _throughputs(stored), stored["projection"]
-    members["key_schema"] = _key_schema(stored["key_schema"])
-    names = tuple(projection["non_key_attributes"])
-    members["projection"] = IndexProjection(projection["type"], names)
-    if vector is not None:
-        members["vector"] = VectorDefinition(**{**vector, "schema": _attributes(vector["schema"])})
-    return Index(**members)
+    members = dict(converted("table descriptor", stored, version, DESCRIPTOR_VERSION))
+    del members["descriptor_version"]
+    return records.from_json(Table, members)

@@ -14,7 +14,7 @@ from typing import Final
 
 from stator_core.errors import ResourceNotFoundException, ValidationException
 from stator_core.json_types import Members
-from stator_core.model.tables.last_changes import LastChange, last_change, with_last_change
+from stator_core.model.tables.history import InsightUpdate
 from stator_core.model.tables.table import ALL_KEYS, THROTTLED_KEYS, Index, Insight, Table
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
@@ -36,7 +36,6 @@ RESULTS_MAX: Final = 100
 RULE_PREFIX: Final = "DynamoDBContributorInsights-"
 RESOURCE_CHARACTERS_MAX: Final = 80  # of a rule's 128
 NOT_NOW = "Table or Index is not in a valid state to update Key Access Insights: "
-UPDATED: Final = "InsightsUpdated"  # a kind of `last_changes.py`, by identifier, with the mode
 PASSING_SECONDS: Final = 1.0  # for which ENABLING and DISABLING are shown, at least
 
 # Whether those who serve the table or index count by this setting, which is so many seconds old.
@@ -108,9 +107,9 @@ class UpdateInsights:
             since = present.since if present else int(now * 1000)
             insights += (Insight(identifier, self.mode, since),)
         mode = self.mode or (present.mode if present else ALL_KEYS)
-        update = LastChange(int(now * 1000) / 1000, mode)
-        table = with_last_change(table, UPDATED, str(identifier), update, set(map(str, living)))
-        return table.changed(insights=insights)
+        updates = [update for update in table.insight_updates if update.identifier in others]
+        updates.append(InsightUpdate(identifier, mode, int(now * 1000) / 1000))
+        return table.changed(insights=insights, insight_updates=tuple(updates))
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,7 +123,7 @@ class ListInsights:
         found = {
             f"{table.name}/{index.name if index else ''}": (table, index)
             for table in tables
-            if table.insights or table.history
+            if table.insights or table.insight_updates
             for index in (None, *table.global_secondary_indexes)
             if table.insight(index) or _status(table, index, now, is_in_force) == "DISABLING"
         }
@@ -192,12 +191,14 @@ def _target(body: Members, violations: Violations) -> Target:
     return Target(table_name, index_name)
 
 
-def _last_update(table: Table, index: Index | None) -> LastChange | None:
+def _last_update(table: Table, index: Index | None) -> InsightUpdate | None:
     """Return the time and mode of the last update. A restored setting has had none noted."""
-    noted = last_change(table, UPDATED, str((index or table).identifier))
+    identifier = (index or table).identifier
+    noted = {update.identifier: update for update in table.insight_updates}.get(identifier)
     if (insight := table.insight(index)) is None:
         return noted
-    return LastChange(max(noted.at if noted else 0, insight.since / 1000), insight.mode)
+    at = max(noted.at if noted else 0, insight.since / 1000)
+    return InsightUpdate(identifier, insight.mode, at)
 
 
 def _status(table: Table, index: Index | None, now: float, is_in_force: IsInForce) -> str:
@@ -217,5 +218,5 @@ def _summary(table: Table, index: Index | None, now: float, is_in_force: IsInFor
     if index is not None:
         shown["IndexName"] = index.name
     if (update := _last_update(table, index)) is not None:
-        shown[MODE] = update.detail
+        shown[MODE] = update.mode
     return shown

@@ -17,7 +17,7 @@ from stator_core.model.policies.normal_form import are_equivalent
 from stator_core.model.tables.arn import ResourceArn, parse_resource_arn, stream_arn
 from stator_core.model.tables.description import stream_label
 from stator_core.model.tables.former import former_of_stream
-from stator_core.model.tables.last_changes import LastChange, last_change, with_last_change
+from stator_core.model.tables.history import PolicyDeletion
 from stator_core.model.tables.status import check_changeable
 from stator_core.model.tables.table import ResourcePolicy, Table
 from stator_core.model.values.rules import INVALID
@@ -27,8 +27,6 @@ from stator_core.requests.tables.settings import policy_of
 from stator_core.requests.tables.tags import resource_not_found
 
 NO_POLICY: Final = "NO_POLICY"
-DELETED: Final = "PolicyDeleted"  # a kind of `last_changes.py`, of `_OWN` or of a stream's label
-_OWN: Final = "table"
 CONFIRM: Final = "ConfirmRemoveSelfResourceAccess"
 # A stream is read for a day after it was switched off, and keeps its policy meanwhile.
 KEPT_SECONDS: Final = STREAM_RETENTION_SECONDS + 3600
@@ -95,14 +93,17 @@ class PolicyRequest:
         if table.status == "DELETING" or table.undeletions or table.fill is not None:
             check_changeable(table)
         rest = tuple(each for each in table.policies if each is not present)
-        deletion = LastChange(now, str(self._next_revision(table, now)))
-        subject, living = present.stream_label or _OWN, (_OWN, table.latest_stream_label or _OWN)
-        table = with_last_change(table, DELETED, subject, deletion, living)
-        return table.changed(policies=rest), {"RevisionId": present.revision}
+        living = {None, table.latest_stream_label} - {present.stream_label}
+        deletions = [other for other in table.policy_deletions if other.stream_label in living]
+        deletions.append(PolicyDeletion(present.stream_label, self._next_revision(table, now)))
+        table = table.changed(policies=rest, policy_deletions=tuple(deletions))
+        return table, {"RevisionId": present.revision}
 
     def _revision_of_deletion(self, table: Table) -> int:
-        deletion = last_change(table, DELETED, self.resource.stream_label or _OWN)
-        return int(deletion.detail) if deletion else 0
+        for deletion in table.policy_deletions:
+            if deletion.stream_label == self.resource.stream_label:
+                return deletion.revision
+        return 0
 
     def _next_revision(self, table: Table, now: float) -> int:
         present = self._present(table)

@@ -11,6 +11,8 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
+import orjson
+
 from stator_core import problems as reported_problems
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions import state as partition_state
@@ -126,7 +128,10 @@ class ReportedReplica:
 
     def describes(self, wanted: Table) -> bool:
         """Return whether the replica holds exactly this description of its table."""
-        return self.table == wanted or self.said["table"] == table.to_json(wanted)
+        if self.table == wanted:
+            return True
+        # Where `wanted` has plain JSON, it may have tuples that have come back as lists.
+        return bool(self.said["table"] == orjson.loads(orjson.dumps(table.to_json(wanted))))
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from stator_core.engine.partitions.catch_up import CatchUp, HeldReplica, LeaderR
 from stator_core.engine.partitions.state import table_of
 from stator_core.model.tables.deletion_order import Stage, furthest, stage_of
 from stator_core.model.tables.status import DELETED
-from stator_core.model.tables.table import UNDELETION_TAG, Table
+from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.reports import identifiers_of, replicas_in
 from stator_node.engine.cluster_client.view import REPORT_SECONDS_MAX, ClusterView
@@ -82,7 +82,7 @@ def _deletions_in(report: dict[str, Any]) -> Iterator[tuple[int, Table]]:
     """Yield a node's partitions of deleted and of undeleted tables, with their descriptions."""
     for replica in replicas_in(report):
         stored = replica.get("table", {})
-        if stored.get("status") == DELETED or UNDELETION_TAG in dict(stored.get("tags", ())):
+        if stored.get("status") == DELETED or stored.get("undeletion"):
             yield replica["descriptor"]["partition_id"], table_of(stored)
 
 

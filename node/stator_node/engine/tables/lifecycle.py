@@ -44,7 +44,7 @@ from stator_core.model.feeds.stream_shards import with_form_of_ids
 from stator_core.model.tables import encryption
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.deleted import table_purged
-from stator_core.model.tables.deletion import KEPT_TABLES_FORMAT_LEVEL, Cause
+from stator_core.model.tables.deletion import Cause
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, ResourcePolicy, Table
 from stator_core.requests.tables import (
@@ -296,10 +296,9 @@ class TableLifecycle:
         if present.status == "DELETING":
             return
         dropped = table_dropped(present, table, evidence)
-        if self.format_level() >= KEPT_TABLES_FORMAT_LEVEL:
-            now = self._clock.now()
-            seconds = 0 if self.is_half_created(present) else self.kept_seconds(evidence.cause)
-            dropped = dropped.changed(deletion=deletion_of(present, evidence, now, seconds))
+        now = self._clock.now()
+        seconds = 0 if self.is_half_created(present) else self.kept_seconds(evidence.cause)
+        dropped = dropped.changed(deletion=deletion_of(present, evidence, now, seconds))
         self.deletions.of_table("TableDropped", table, evidence)
         outdated = self._tasks.get(table.name)
         self._store(dropped)
@@ -503,7 +502,7 @@ class TableLifecycle:
             raise NoEvidence(f"nobody has asked to delete {sorted(others)} of table {table.name}")
 
     def _store(self, table: Table) -> None:
-        table = with_form_of_ids(table, self._catalog.tables.get(table.name), self.format_level())
+        table = with_form_of_ids(table, self._catalog.tables.get(table.name))
         try:
             self._catalog.save(table)
         except StorageFailed as error:

@@ -92,7 +92,7 @@ class Access(Feature):
             role.catalog.tables, role.settings.region, role.finders, role.ask_region
         )
         role.internal[LOOK_UP] = role.deferred.before(resources.look_up)  # They add finders.
-        role.internal[GUARD] = partial(guard, role.catalog, role.life, role.clock)
+        role.internal[GUARD] = partial(guard, role.catalog, role.life)
         role.listeners[MESSAGE] = resources.receive
         role.deferred.add(partial(_guard_kept_tables, role, account), ())
 

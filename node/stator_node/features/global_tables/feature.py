@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import orjson
 
 from stator_core.errors import ServiceUnavailable
-from stator_core.model.replicas.marks import mark_of, marked
+from stator_core.model.replicas.marks import marked
 from stator_core.model.tables.replication import UNCONFIRMED
 from stator_node.features.global_tables.internal_operations import RECEIVE
 from stator_node.interfaces import Caller
@@ -120,7 +120,7 @@ async def _stop_awaiting_regions(role: ControlRole) -> None:
 
     Raises StorageFailed.
     """
-    for table in [each for each in role.catalog.tables.values() if mark_of(each, UNCONFIRMED)]:
+    for table in [each for each in role.catalog.tables.values() if each.marks.get(UNCONFIRMED)]:
         role.life.save(marked(table, UNCONFIRMED, None))
 
 

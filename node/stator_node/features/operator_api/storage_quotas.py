@@ -20,7 +20,7 @@ from stator_core.exposition import Family
 from stator_core.features.triggers import dead_letters
 from stator_core.json_types import Members
 from stator_core.model.tables.status import SCRATCH
-from stator_core.model.tables.storage_quota import OVER_QUOTA, quota_message
+from stator_core.model.tables.storage_quota import quota_message
 from stator_core.model.tables.table import Table
 from stator_node import periodic
 from stator_node.engine.cluster_client.reports import identifiers_of
@@ -139,8 +139,5 @@ class StorageQuotas:
                 await running_scheduler().give_way(WorkClass.PAGES)
             table, is_refused = self._catalog.visible(name), self._is_refused(name)
             if table is not None and table.is_served and table.is_over_quota != is_refused:
-                history = tuple(each for each in table.history if each[0] != OVER_QUOTA)
-                if is_refused:
-                    history += ((OVER_QUOTA, self._clock.now()),)
-                self._life.save(table.changed(history=history))
+                self._life.save(table.changed(has_quota_mark=is_refused))
                 await running_scheduler().give_way(WorkClass.PAGES)

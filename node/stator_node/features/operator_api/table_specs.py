@@ -38,10 +38,7 @@ from stator_core.features.operator_api.specs.reserved_units import reserved_unit
 from stator_core.features.operator_api.specs.table_steps import Step, Waiting
 from stator_core.json_types import Members
 from stator_core.model.formats import log_format
-from stator_core.model.replicas.marks import (
-    NOT_DELETED,
-    mark_of,
-)
+from stator_core.model.replicas.marks import NOT_DELETED
 from stator_core.model.tables.encryption import named_key
 from stator_core.model.tables.table import Table
 from stator_node.engine.storage.records import Records
@@ -521,7 +518,7 @@ def _parsed(body: Members) -> DesiredTable:
 def _deletion(desired: DesiredTable | None, present: Table) -> Step | Waiting:
     if present.shown_status == "DELETING":
         return Waiting("the table is DELETING")
-    if mark := mark_of(present, NOT_DELETED):
+    if mark := present.marks.get(NOT_DELETED):
         return Waiting(
             f"the table was separated from {mark.regions} during its deletion, and may be the last "
             f"copy: back it up, then run `stator regions dismiss-loss --table {present.name}`"

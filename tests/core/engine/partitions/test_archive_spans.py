@@ -8,7 +8,6 @@ from stator_core.engine.partitions import archive_spans, changes, merge, state
 from stator_core.engine.partitions.archive_spans import Span
 from stator_core.engine.partitions.state import FeedCursor, archive_consumer
 from stator_core.model.formats.entry_format import EntryKind
-from stator_core.model.tables import table
 from support.engine.partition_states import MUSIC, described, followed
 
 ARCHIVED = MUSIC.table.changed(archive_timeline="owner/line", recovery_days=7)
@@ -63,12 +62,6 @@ def test_every_hash_is_covered_exactly_once_at_every_stamp():
 def test_a_parent_vouches_for_nothing_of_its_child():
     halves = archive_spans.split((archive_spans.Span(0, 8),), 4, 15)
     assert archive_spans.covers(halves, 10, 20, 19) == [(0, 4, 10, 20, 19), (4, 8, 10, 15, 0)]
-
-
-def test_a_timeline_is_stored_as_a_tag_which_older_code_hands_on():
-    stored = table.to_json(ARCHIVED)
-    assert stored == table.to_json(MUSIC.table) | {"tags": [["aws:archive", "7 owner/line"]]}
-    assert table.from_json(stored) == ARCHIVED
 
 
 def test_a_split_is_owed_up_to_its_stamp_and_no_further():

@@ -17,8 +17,6 @@ from stator_core.model.tables.table import (
     IndexProjection,
     KeyAttribute,
     KeySchema,
-    from_json,
-    to_json,
 )
 from stator_core.model.values.item import item_size
 from support.engine.partition_states import INDEXED, MUSIC
@@ -65,13 +63,3 @@ def test_deferred_indexes_are_filled_once_the_items_are_there():
     assert not unfilled(
         described(begun(replace(MUSIC, table=TABLE.changed(fill=Fill())), 1), Fill())
     )
-
-
-def test_a_release_can_read_the_fill_of_a_table_that_defers_its_indexes():
-    deferring = TABLE.changed(fill=Fill(defers_indexes=True))
-
-    assert from_json(to_json(deferring)) == deferring
-    assert dict(to_json(deferring)["tags"]) == {
-        "aws:fill": '{"restore_summary":null,"is_done":false,"partitions":1}',
-        "aws:deferred-indexes": "1",
-    }

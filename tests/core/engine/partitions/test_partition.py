@@ -25,7 +25,6 @@ from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.transaction_format import tombstone_write
 from stator_core.model.keys import keys
 from stator_core.model.tables.replication import Replication
-from stator_core.model.tables.storage_quota import OVER_QUOTA
 from stator_core.model.tables.table import StreamSpecification, Table, TimeToLive
 from stator_core.requests.items import delete_item, get_item, put_item, update_item
 from support.table_bodies import active, attributes, create_body, index
@@ -493,7 +492,7 @@ def test_a_change_of_a_large_item_has_only_what_the_global_indexes_need(kinds) -
 def test_over_its_quota_a_table_reads_an_item_once_and_counts_its_index_entries():
     stored = Stored(indexed(**GLOBAL))
     stored.put(item(b="long"))
-    stored.table, stored.reads = stored.table.changed(history=((OVER_QUOTA, 1.0),)), 0
+    stored.table, stored.reads = stored.table.changed(has_quota_mark=True), 0
 
     stored.put(item(b="same"))
     assert stored.reads == 2  # `Stored` evaluates twice.

@@ -35,8 +35,9 @@ def test_a_promoted_replica_is_alone_thawed_unarchived_and_has_a_new_shard():
 
 def test_recovered_shards_have_ids_of_their_streams_form():
     result = Result(3, HashRange(0, 50), Generation(7, 99))
-    for level, number in ((2, stamp_at(5_000)), (3, 5_000)):
-        before = described(MUSIC, with_form_of_ids(streaming("label"), None, level))
+    plain = streaming("label")
+    for table, number in ((plain, stamp_at(5_000)), (with_form_of_ids(plain, None), 5_000)):
+        before = described(MUSIC, table)
         for recovered in (promoted, carved):
             shard = recovered(before, "n1", result, stamp_at(5_000)).shards[-1]
             assert int(shard.shard_id.split("-")[1]) == number

@@ -14,9 +14,7 @@ from stator_core.features.triggers.trigger import (
     definition_of,
     trigger_of,
 )
-from stator_core.model.tables import table
 from stator_core.model.tables.table import TableTrigger
-from support.engine.scripted_links import music
 
 FEED = TableTrigger("u", "2027-01-15T08:00:00.000", 2**60, 2, True)
 GOLDEN_FEED = (
@@ -37,14 +35,6 @@ def test_version_1_is_read_and_written_as_it_was():
 
     assert trigger_of(orjson.loads(GOLDEN)) == trigger
     assert orjson.dumps(trigger).decode() == GOLDEN
-
-
-def test_a_description_has_it_in_a_tag_that_releases_hand_on():
-    described = music().changed(triggers=(FEED,))
-    stored = table.to_json(described)
-
-    assert stored["tags"] == [["aws:triggers", f"[{GOLDEN_FEED}]"]] and "triggers" not in stored
-    assert table.from_json(stored) == described
 
 
 def test_a_definition_travels_with_its_headers_and_never_prints_them():

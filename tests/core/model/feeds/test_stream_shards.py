@@ -12,12 +12,11 @@ from hypothesis import strategies as st
 from stator_core.clock import stamp_at
 from stator_core.model.feeds import stream_shards
 from stator_core.model.feeds.stream_shards import Shards, with_form_of_ids
-from stator_core.model.tables.table import from_json, to_json
-from support.requests.small_stream import LABEL, NOW, music
+from support.requests.small_stream import NOW, music
 
 # What happens to the partitions of a table, each time at a later stamp.
 EVENTS = st.lists(st.tuples(st.sampled_from(("roll", "split", "trim")), st.integers(0, 3)))
-DATED = with_form_of_ids(music(), None, 3)
+DATED = with_form_of_ids(music(), None)
 LATER = "2027-01-16T08:00:00.000"
 
 
@@ -131,8 +130,8 @@ def test_a_second_stream_that_begins_at_the_time_of_the_first_label_has_another_
     assert one.shard_id < two.shard_id
 
 
-def test_an_older_stream_keeps_its_form():
-    table = with_form_of_ids(music(), music(), 3)
+def test_a_stream_with_plain_ids_keeps_its_form():
+    table = with_form_of_ids(music(), music())
     left, right = stream_shards.split(stream_shards.described((), 1, table, 0), 1, 2, stamp_at(NOW))
 
     assert [each.shard_id for each in left + right] == [
@@ -143,26 +142,16 @@ def test_an_older_stream_keeps_its_form():
 
 
 @pytest.mark.parametrize(
-    "table, stored, level, is_dated",
+    "table, stored",
     [
-        (music(), None, 2, False),
-        (music(), music(stream=None), 3, True),
-        (music(latest_stream_label=LATER), music(), 3, True),
-        (music(), DATED, 3, True),  # from a caller that has kept the table as it first saved it
-        (DATED, music(stream=None), 2, False),  # restored from the archive of a finalized pool
+        (music(), None),
+        (music(), music(stream=None)),
+        (music(latest_stream_label=LATER), music()),
+        (music(), DATED),  # from a caller that has kept the table as it first saved it
     ],
 )
-def test_the_level_decides_the_form_once_for_each_stream(table, stored, level, is_dated):
-    assert with_form_of_ids(table, stored, level).stream.has_dated_shard_ids == is_dated
-
-
-def test_the_form_is_stored_in_a_tag_that_holds_only_for_its_stream():
-    stored = to_json(DATED)
-
-    assert stored == to_json(music()) | {"tags": [["aws:dated-shards", LABEL]]}
-    assert stored["stream"] == {"enabled": True, "view_type": "NEW_AND_OLD_IMAGES"}
-    assert from_json(stored) == DATED
-    assert from_json(stored | {"latest_stream_label": LATER}) == music(latest_stream_label=LATER)
+def test_a_new_stream_has_dated_ids_for_good(table, stored):
+    assert with_form_of_ids(table, stored).stream.has_dated_shard_ids
 
 
 def test_an_open_shard_is_due_four_hours_after_it_began() -> None:

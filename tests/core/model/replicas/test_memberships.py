@@ -43,9 +43,16 @@ def test_a_table_has_not_forgotten_an_agreement_that_it_left(step):
     assert all(has_forgotten(each, (NOW + 61) * 1000) for each in later)
 
 
-def test_a_table_that_an_earlier_release_made_plain_stays_so():
+def test_a_table_that_has_left_without_a_mark_stays_plain():
     *_, member, plain = life(NOW)
-    plain = plain.changed(history=())
+    plain = plain.changed(marks={})
 
     assert not has_forgotten(plain, NOW * 1000)
     assert with_newer_replicas(plain, member) == plain
+
+
+def test_a_guard_stays_whichever_description_has_it():
+    plain, member, *_ = life(NOW)
+
+    assert with_newer_replicas(plain.changed(has_guard=True), member).is_guarded
+    assert with_newer_replicas(plain, member.changed(has_guard=True)).is_guarded

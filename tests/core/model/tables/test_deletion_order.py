@@ -4,7 +4,6 @@ from itertools import combinations
 
 from stator_core.model.tables.deleted import table_purged
 from stator_core.model.tables.deletion_order import furthest, name_order
-from stator_core.model.tables.table import from_json, to_json
 from support.deleted_tables.kept_tables import deleting, kept, undeleted
 from support.table_bodies import active, create_body
 
@@ -21,20 +20,3 @@ def test_each_step_is_further_than_all_before_it():
 def test_an_undeleted_table_ranks_among_the_tables_that_were_created_around_it():
     before, after = (LIVING.changed(identifier=each) for each in (49, 51))
     assert sorted([after, BACK, before], key=name_order) == [before, BACK, after]
-
-
-def test_the_tags_of_format_level_3_are_these_bytes():
-    deletion = (
-        '{"time":1000.0,"cause":"REQUESTED","reason":"DeleteTable","kept_until":1060.0,'
-        '"is_unfinished":false,"recovery_days":0,"was_replica":false,"had_kinesis":false,'
-        '"is_partly_lost":false}'
-    )
-    undeletion = (
-        '{"count":1,"first_table_id":"first-id","former":[{"name":"Music",'
-        '"table_id":"first-id","latest_stream_label":"","undeleted":1030.0}],"name_order":50}'
-    )
-    tags = [["aws:deletion", deletion], ["aws:undeletion", undeletion]]
-    stored = to_json(kept(BACK))
-
-    assert stored["tags"] == tags and from_json(stored) == kept(BACK)
-    assert to_json(LIVING)["tags"] == [] and to_json(LIVING).keys() == stored.keys()

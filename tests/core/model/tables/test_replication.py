@@ -8,8 +8,8 @@ from stator_core.model.tables.replication import (
     Replication,
     Strong,
     region_number,
-    replication_of,
 )
+from stator_core.records import from_json, to_json
 
 PEER = Peer("east", "east:1", "id", since=2, round=3, is_paused=True)
 
@@ -27,4 +27,4 @@ def test_the_name_of_a_peers_cursor_never_changes():
 def test_it_is_read_as_it_was_stored(strong):
     replication = Replication("west", (PEER,), 7, {"own": "w"}, "UPDATING", True, strong=strong)
 
-    assert replication_of(orjson.loads(orjson.dumps(replication))) == replication
+    assert from_json(Replication, orjson.loads(orjson.dumps(to_json(replication)))) == replication

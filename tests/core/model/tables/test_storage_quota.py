@@ -1,12 +1,11 @@
 """The mark of a team at its quota is stored, and limits only a table that serves."""
 
-from stator_core.model.tables.storage_quota import OVER_QUOTA
 from stator_core.model.tables.table import from_json, to_json
 from support.access.kept_tables import kept
 
 
 def test_a_marked_table_takes_no_write_by_a_fast_path():
-    deleted = from_json(to_json(kept().changed(history=((OVER_QUOTA, 1.0),))))
+    deleted = from_json(to_json(kept().changed(has_quota_mark=True)))
     table = deleted.changed(status="ACTIVE")
 
     assert (deleted.limits_writes, table.limits_writes) == (False, True)

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from dataclasses import fields
+from dataclasses import asdict, fields
+from pathlib import Path
 from typing import Any
 
 import orjson
 import pytest
 
 from stator_core.model.tables.deletion import Deletion, Undeletion
-from stator_core.model.tables.replication import Peer, Replication
+from stator_core.model.tables.history import InsightUpdate, LimitedChange, PolicyDeletion
+from stator_core.model.tables.replication import Mark, Peer, Replication
 from stator_core.model.tables.table import (
     Fill,
     Insight,
-    ResourcePolicy,
     Table,
     TableTrigger,
     TimeToLive,
@@ -97,10 +98,14 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         fill=Fill({"RestoreInProgress": True}),
         replication=Replication("west", (Peer("east", "e:1", "id"),), is_closed=True),
         parted="Alone",
-        resource_policy="{}",
         access_revision=3,
         key_name="",
-        history=(("class", 1.5),),
+        marks={"Incomplete": Mark("east", 1.5)},
+        has_guard=True,
+        has_quota_mark=True,
+        limited_changes=(LimitedChange("class", 1.5),),
+        policy_deletions=(PolicyDeletion(None, 7),),
+        insight_updates=(InsightUpdate(1, "THROTTLED_KEYS", 1.5),),
         insights=(Insight(1, "THROTTLED_KEYS", 5),),
         triggers=(TableTrigger("uuid", "label", 5),),
         deletion=Deletion(NOW, "REQUESTED", "DeleteTable"),
@@ -128,9 +133,9 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
 
 
 def test_a_descriptor_of_another_version_is_refused() -> None:
-    stored = {**to_json(active(create_body())), "descriptor_version": 2}
+    stored = {**to_json(active(create_body())), "descriptor_version": 3}
 
-    with pytest.raises(ValueError, match="version 2"):
+    with pytest.raises(ValueError, match="version 3, and this code reads 2: use the newer release"):
         from_json(stored)
 
 
@@ -141,14 +146,20 @@ def test_a_field_added_later_may_be_missing_in_what_was_stored() -> None:
     assert from_json(stored).change_under_way is None
 
 
-def test_policies_are_stored_in_no_member_that_an_older_process_would_refuse() -> None:
-    stored = to_json(active(create_body()).changed(policies=(ResourcePolicy("{}", "7", "label"),)))
+def test_members_that_it_does_not_know_outlive_a_change() -> None:
+    stored = to_json(active(FULL))
+    for members in (stored, stored["stream"], stored["global_indexes"][0]["throughput"]):
+        members["later"] = 1
 
-    assert "policies" not in stored
-    assert stored["resource_policy"] is None
-    assert stored["tags"] == [
-        ["aws:policies", '[{"document":"{}","revision":"7","stream_label":"label"}]']
-    ]
+    assert to_json(from_json(stored).changed(status="UPDATING")) == stored | {"status": "UPDATING"}
+
+
+def test_the_stored_form_never_changes() -> None:
+    """A field may be added, with a default. Any other change needs a version and a converter."""
+    stored = orjson.loads((Path(__file__).parent / "descriptor.json").read_bytes())
+
+    assert to_json(from_json(stored)) == stored
+    assert "_unknown" not in repr(asdict(from_json(stored))).replace("'_unknown': None", "")
 
 
 def test_indexes_are_found_by_name() -> None:
@@ -158,10 +169,3 @@ def test_indexes_are_found_by_name() -> None:
     assert table.index("local") == table.local_indexes[0]
     assert table.index("ghost") is None
     assert (table.local_indexes[0].is_global, table.global_indexes[0].is_global) == (False, True)
-
-
-def test_a_streams_tags_are_stored_in_no_member_that_an_older_process_would_refuse() -> None:
-    stored = to_json(active(create_body()).changed(tags=(("a", "1"),), stream_tags=(("a", "2"),)))
-
-    assert "stream_tags" not in stored
-    assert stored["tags"] == [["a", "1"], ["aws:stream:a", "2"]]

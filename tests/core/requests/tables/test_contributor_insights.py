@@ -7,7 +7,6 @@ import pytest
 from stator_core.errors import ResourceNotFoundException, ValidationException
 from stator_core.features.operator_api.specs import desired_table
 from stator_core.model.tables.status import index_removed
-from stator_core.model.tables.table import from_json, to_json
 from stator_core.requests.tables import contributor_insights as insights
 from support.table_bodies import (
     NOW,
@@ -71,7 +70,7 @@ def test_each_change_passes_through_its_state_and_mode_and_time_outlast_the_sett
     }
     assert [len(listed(NOW + at)["ContributorInsightsSummaries"]) for at in (5, 6)] == [1, 0]
     assert switch(off, "DISABLE", now=NOW + 9) is off
-    assert len(switch(off, now=NOW + 9).history) == 1
+    assert len(switch(off, now=NOW + 9).insight_updates) == 1
 
 
 def test_another_mode_is_enabling_again_and_keeps_the_names_of_its_rules():
@@ -119,19 +118,11 @@ def test_a_new_index_does_not_inherit_the_setting_of_a_deleted_one_of_its_name()
 
     assert described(table, IndexName="by-a")["ContributorInsightsStatus"] == "DISABLED"
     assert [each.identifier for each in switch(table).insights] == [table.identifier]
-    assert len(switch(table).history) == 1
+    assert len(switch(table).insight_updates) == 1
 
 
-def test_the_setting_is_stored_as_a_tag_that_no_object_speaks_of():
-    table = switch(TABLE)
-    text = '[{"identifier":1,"mode":"ACCESSED_AND_THROTTLED_KEYS","since":1700000000250}]'
-
-    update = '[["InsightsUpdated 1 ACCESSED_AND_THROTTLED_KEYS",1700000000.25]]'
-    tags = [["aws:history", update], ["aws:insights", text]]
-
-    assert to_json(table) == to_json(TABLE) | {"tags": tags}
-    assert from_json(to_json(table)) == table
-    assert desired_table.body_of(table) == desired_table.body_of(TABLE)
+def test_no_object_speaks_of_the_setting():
+    assert desired_table.body_of(switch(TABLE)) == desired_table.body_of(TABLE)
 
 
 def test_the_list_comes_in_pages_without_what_is_disabled():

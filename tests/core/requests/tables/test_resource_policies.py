@@ -43,7 +43,7 @@ def test_only_another_document_gets_another_revision_though_the_clock_stands() -
     }
     deletion = parse_delete({"ResourceArn": TABLE.arn})
     deleted, answer = deletion.delete(table, NOW)
-    assert (deleted.changed(history=()), answer) == (TABLE, {"RevisionId": second})
+    assert (deleted.changed(policy_deletions=()), answer) == (TABLE, {"RevisionId": second})
     assert deletion.delete(TABLE, NOW) == (TABLE, {})
 
 
@@ -55,7 +55,7 @@ def test_a_repeated_deletion_gets_the_revision_of_the_first():
     assert deletion.delete(table, NOW + 30) == (table, {"RevisionId": str(revision)})
     table, later = put(table)  # The clock has gone back.
     assert int(later) == revision + 1
-    assert len(deletion.delete(table, NOW)[0].history) == 1
+    assert len(deletion.delete(table, NOW)[0].policy_deletions) == 1
 
 
 @pytest.mark.parametrize(
@@ -127,11 +127,6 @@ def test_too_many_bytes_of_policies_are_refused_and_lift_none() -> None:
 
     with pytest.raises(LimitExceededException, match=r"delete the policy of one, .*/stream/2$"):
         with_streams([*"23456"], large)
-
-
-def test_what_an_earlier_release_stored_is_no_policy() -> None:
-    with pytest.raises(PolicyNotFoundException, match=f"^{NOT_FOUND}{TABLE.arn}$"):
-        parse_get({"ResourceArn": TABLE.arn}).get(TABLE.changed(resource_policy=ONE))
 
 
 def test_a_table_that_is_being_made_takes_no_other_policy() -> None:

@@ -81,7 +81,7 @@ async def test_a_cluster_compresses_requests_appends_and_results_unless_guarded(
     async with cluster:
         await cluster.create_table()
         if is_guarded:
-            cluster.tables.save(cluster.catalog.tables["Music"].guarded(0.0))
+            cluster.tables.save(cluster.catalog.tables["Music"].changed(has_guard=True))
             await cluster.until(lambda: cluster.view.guarded)
         leader, keys = cluster.leader().compression, [{"pk": {"S": f"{n}"}} for n in range(count)]
         items = [key | orjson.loads(item(number)) for number, key in enumerate(keys)]

@@ -111,18 +111,6 @@ def test_only_policies_and_tags_count():
     assert table.from_json(table.to_json(tagged)) == tagged
 
 
-@pytest.mark.parametrize("unchecked", [None, "", '{"Statement": []}\n', "aws:access 7"])
-def test_the_count_is_stored_where_a_release_hands_it_on_unread(unchecked):
-    before = OPEN.changed(resource_policy=unchecked)
-    tagged = before.changed(tags=(("a", "1"),)).succeeding(before)
-    stored = table.to_json(tagged)
-    assert stored["tags"] == [["a", "1"]] and stored.keys() == table.to_json(OPEN).keys()
-    assert table.from_json(stored) == tagged
-
-    stored["tags"].append(["b", "2"])  # A supervisor of a release waits until nodes report this.
-    assert table.to_json(table.from_json(stored)) == stored
-
-
 def test_one_zone_cannot_say_that_no_supervisor_has_an_epoch():
     gateway = Gateway()
     gateway.hears(n1=[])

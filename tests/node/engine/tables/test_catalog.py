@@ -121,7 +121,7 @@ def test_a_damaged_descriptor_is_refused_and_the_others_are_named() -> None:
     assert isinstance(found["Music"], Damaged)
 
 
-@pytest.mark.parametrize("content", [b"[]", b"{}", b"{", b'{"descriptor_version":2}'])
+@pytest.mark.parametrize("content", [b"[]", b"{}", b"{", b'{"descriptor_version":3}'])
 def test_a_descriptor_of_another_shape_is_refused(content: bytes) -> None:
     store = MemoryItemStore()
     key = TABLE_PREFIX + b"Music"

@@ -19,8 +19,8 @@ from stator_core.errors import (
 )
 from stator_core.model.formats import change_format
 from stator_core.model.formats.transaction_format import LOCK, Attempt, Effect, lock_write
-from stator_core.model.replicas.marks import Mark, marked
-from stator_core.model.tables.replication import UNCONFIRMED
+from stator_core.model.replicas.marks import marked
+from stator_core.model.tables.replication import UNCONFIRMED, Mark
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.requests.partition_requests import PartitionRequests
 from stator_node.engine.transactions import participant

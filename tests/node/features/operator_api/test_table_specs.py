@@ -13,11 +13,8 @@ from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.features.operator_api.specs.desired_table import body_of
 from stator_core.features.operator_api.specs.holder import HOME, Claim, Origin
 from stator_core.model.formats import log_format
-from stator_core.model.replicas.marks import (
-    NOT_DELETED,
-    Mark,
-    marked,
-)
+from stator_core.model.replicas.marks import NOT_DELETED, marked
+from stator_core.model.tables.replication import Mark
 from stator_node.features.operator_api.change_requests import ChangeRequests
 from stator_node.features.operator_api.http_messages import Refused
 from stator_node.features.operator_api.table_specs import (

@@ -12,18 +12,11 @@ from stator_core.features.backups.requests.members import invalid
 from stator_core.json_types import Members
 from stator_core.model.policies.moved_tables import for_new_stream
 from stator_core.model.replicas.agreement import Agreement
-from stator_core.model.replicas.marks import (
-    INCOMPLETE,
-    RESTORED,
-    Mark,
-    mark_of,
-    marked,
-    may_be_outdated,
-)
+from stator_core.model.replicas.marks import INCOMPLETE, RESTORED, marked, may_be_outdated
 from stator_core.model.replicas.time_to_live import without_outdated
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.description import stream_label
-from stator_core.model.tables.replication import UNCONFIRMED
+from stator_core.model.tables.replication import UNCONFIRMED, Mark
 from stator_core.model.tables.table import ResourcePolicy, Table, TimeToLive
 from stator_core.requests.members.shapes import BOOLEAN, DOUBLE, STRING, Structure, check
 
@@ -100,7 +93,7 @@ def with_settings(filled: Table, source: Table, now: float) -> Table:
     agreement = Agreement.of(source)
     expires_by = (without_outdated(source, agreement, now) if agreement else source).expires_by
     for kind in (INCOMPLETE, UNCONFIRMED):
-        filled = marked(filled, kind, mark_of(source, kind))
+        filled = marked(filled, kind, source.marks.get(kind))
     if source.replication or may_be_outdated(source):
         filled = marked(filled, RESTORED, Mark(region_of(source.arn), now))
     return filled.changed(

@@ -1,8 +1,8 @@
 """How often a table's class, encryption, billing mode and deletion protection may change.
 
-In: a table before and after a change. Out: the table with the change in its `history`, or the
-refusal. AWS: Service, account, and table quotas. Invariant: the history has no more entries than
-the rules still look at, seven of a kind at most.
+In: a table before and after a change. Out: the table with the change in `limited_changes`, or
+the refusal. AWS: Service, account, and table quotas. Invariant: that has no more entries than the
+rules still look at, seven of a kind at most.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from typing import Final
 
 from stator_core.errors import LimitExceededException, ResourceInUseException, ThrottlingException
 from stator_core.model.tables.description import DAY_SECONDS
+from stator_core.model.tables.history import LimitedChange, LimitedSetting
 from stator_core.model.tables.status import IN_USE
 from stator_core.model.tables.table import Table
 from stator_core.requests.tables.settings import STANDARD
@@ -36,15 +37,16 @@ class ChangeLimit:
 
 
 def noted(before: Table, after: Table, now: float) -> Table:
-    """Return `after` with its changes added to its history. Raises DynamoDBError if too soon."""
+    """Return `after` with its changes noted. Raises DynamoDBError if too soon."""
     _check_encryption_rests(before, after)
-    history = after.history
-    for kind, pace in _PACES.items():
+    changes = after.limited_changes
+    for setting, pace in _PACES.items():
         if pace.is_changed(before, after):
-            times = pace.counted(after.name, [at for of, at in history if of == kind], now)
-            others = (entry for entry in history if entry[0] != kind)
-            history = (*others, *((kind, at) for at in (*times, now)))
-    return after.changed(history=history)
+            earlier = [change.at for change in changes if change.setting == setting]
+            times = *pace.counted(after.name, earlier, now), now
+            others = (change for change in changes if change.setting != setting)
+            changes = (*others, *(LimitedChange(setting, at) for at in times))
+    return after.changed(limited_changes=changes)
 
 
 def _check_encryption_rests(before: Table, after: Table) -> None:
@@ -113,8 +115,7 @@ def _changes_encryption(before: Table, after: Table) -> bool:
     return has_begun or before.sse != after.sse
 
 
-# The keys are stored.
-_PACES: Final = {
+_PACES: Final[dict[LimitedSetting, ChangeLimit]] = {
     "class": ChangeLimit(
         lambda a, b: (a.table_class or STANDARD) != (b.table_class or STANDARD), _of_class
     ),

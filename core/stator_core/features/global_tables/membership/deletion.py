@@ -14,7 +14,8 @@ from dataclasses import dataclass
 from stator_core.features.global_tables.membership.incomplete import full_others
 from stator_core.model.evidence.tables import DropEvidence
 from stator_core.model.replicas.agreement import Agreement, Member, State
-from stator_core.model.replicas.marks import NOT_DELETED, Mark, marked
+from stator_core.model.replicas.marks import NOT_DELETED, marked
+from stator_core.model.tables.replication import Mark
 from stator_core.model.tables.table import Table
 
 

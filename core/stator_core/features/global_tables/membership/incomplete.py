@@ -14,7 +14,8 @@ from collections.abc import Collection
 from typing import Final
 
 from stator_core.model.replicas.agreement import Agreement, Member, State
-from stator_core.model.replicas.marks import INCOMPLETE, ONLY_FULL_COPY, Mark, mark_of, marked
+from stator_core.model.replicas.marks import INCOMPLETE, ONLY_FULL_COPY, marked
+from stator_core.model.tables.replication import Mark
 from stator_core.model.tables.table import Table
 
 _FACT: Final = "incomplete"
@@ -54,10 +55,10 @@ def noted(table: Table, agreement: Agreement, was: State, now: float) -> Table:
         return marked(table, INCOMPLETE, Mark(source, now))
     if me.state not in (State.FILLED, State.ACTIVE):
         return table
-    mark = mark_of(table, INCOMPLETE)
+    mark = table.marks.get(INCOMPLETE)
     if mark and not me.source and _FACT not in agreement.facts:  # Its new replicas inherit it.
         agreement.put(_FACT, mark.regions, mark.since)
-    if mark_of(table, ONLY_FULL_COPY) and agreement.partners():
+    if table.marks.get(ONLY_FULL_COPY) and agreement.partners():
         if me.source and not mark:  # It has been merged into the replicas that lacked its items.
             agreement.put(_FACT, None, now)
         table = marked(table, ONLY_FULL_COPY, None)

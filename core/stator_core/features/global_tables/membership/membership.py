@@ -21,12 +21,7 @@ from stator_core.features.global_tables.membership import (
 )
 from stator_core.model.replicas import settings, time_to_live
 from stator_core.model.replicas.agreement import Agreement, Member, State
-from stator_core.model.replicas.marks import (
-    NOT_DELETED,
-    ONLY_FULL_COPY,
-    mark_of,
-    marked,
-)
+from stator_core.model.replicas.marks import NOT_DELETED, ONLY_FULL_COPY, marked
 from stator_core.model.tables.description import DAY_SECONDS, next_stream_label
 from stator_core.model.tables.replication import (
     NO_MORE,
@@ -162,7 +157,7 @@ def _parted(table: Table, before: Agreement, after: Agreement, now: float, why: 
         why = GIVEN_UP
     if why == GIVEN_UP:
         table = incomplete.given_up(table, before, after, now)
-    if why == GIVEN_UP and mark_of(table, ONLY_FULL_COPY):
+    if why == GIVEN_UP and table.marks.get(ONLY_FULL_COPY):
         table = table.changed(parted=why)  # Even if it never heard that another had joined.
     elif before.me.state is State.LEAVING:
         why = LEFT

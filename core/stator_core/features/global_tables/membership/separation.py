@@ -14,13 +14,14 @@ from collections.abc import Collection, Container
 from typing import Final
 
 from stator_core.model.replicas.agreement import Agreement, Member, State
-from stator_core.model.replicas.marks import FORGOTTEN, SEPARATED, Mark, mark_of, marked
+from stator_core.model.replicas.marks import FORGOTTEN, SEPARATED, marked
+from stator_core.model.tables.replication import Mark, MarkKind
 from stator_core.model.tables.table import Table
 
-_FACTS: Final = {SEPARATED: "separated", FORGOTTEN: "forgotten"}  # by the kind of mark
+_FACTS: Final[dict[MarkKind, str]] = {SEPARATED: "separated", FORGOTTEN: "forgotten"}
 
 
-def note(agreement: Agreement, member: Member, kind: str, now: float) -> None:
+def note(agreement: Agreement, member: Member, kind: MarkKind, now: float) -> None:
     """Record why a member is gone. `kind` is SEPARATED or FORGOTTEN."""
     agreement.put(f"{_FACTS[kind]}:{member.key}", True, now)
 
@@ -40,17 +41,17 @@ def noted(table: Table, agreement: Agreement, now: float) -> Table:
 def limited_to(table: Table, wanted: Container[str]) -> Table:
     """Return the table whose marks name only those Regions that should have a replica."""
     for kind in _FACTS:
-        if mark := mark_of(table, kind):
+        if mark := table.marks.get(kind):
             regions = [each for each in _regions(table, kind) if each in wanted]
             table = _with_regions(table, kind, regions, mark.since)
     return table
 
 
-def _regions(table: Table, kind: str) -> set[str]:
-    return set(mark.regions.split(" and ")) if (mark := mark_of(table, kind)) else set()
+def _regions(table: Table, kind: MarkKind) -> set[str]:
+    return set(mark.regions.split(" and ")) if (mark := table.marks.get(kind)) else set()
 
 
-def _with_regions(table: Table, kind: str, regions: Collection[str], since: float) -> Table:
+def _with_regions(table: Table, kind: MarkKind, regions: Collection[str], since: float) -> Table:
     if set(regions) == _regions(table, kind):
         return table
     mark = Mark(" and ".join(sorted(regions)), since) if regions else None

@@ -21,13 +21,9 @@ from stator_core.clock import stamp_at
 from stator_core.features.global_tables.membership import membership
 from stator_core.features.global_tables.membership.repair_rounds import TOMBSTONE_DAYS
 from stator_core.model.replicas.agreement import Agreement, State
-from stator_core.model.replicas.marks import (
-    INCOMPLETE,
-    Mark,
-    marked,
-)
+from stator_core.model.replicas.marks import INCOMPLETE, marked
 from stator_core.model.tables.description import DAY_SECONDS
-from stator_core.model.tables.replication import Replication, Strong
+from stator_core.model.tables.replication import Mark, Replication, Strong
 from stator_core.model.tables.table import Table
 
 

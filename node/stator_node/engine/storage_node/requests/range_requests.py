@@ -80,7 +80,9 @@ def _describe(host: ReplicaHost, stream_ends: StreamEnds, request: Request) -> N
     assert hosted.state is not None
     hosted.state.check_description(description)
     present = hosted.state.description_epoch
-    if hosted.state.table != description or hosted.state.is_unconfirmed:
+    # As JSON, because they may differ only in a member that this process does not know.
+    is_other = table.to_json(hosted.state.table) != table.to_json(description)
+    if is_other or hosted.state.is_unconfirmed:
         if epoch != present:
             raise ValueError(f"meant for description {epoch}, this is {present}")
         # A second entry for this epoch would be ignored, and writes would wait for it in vain.

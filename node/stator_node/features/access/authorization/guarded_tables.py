@@ -14,7 +14,7 @@ from stator_core.errors import DynamoDBError
 from stator_core.model.tables.table import Table
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
-from stator_node.interfaces import ApiOperation, Caller, Clock, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, StorageFailed
 from stator_node.pending import answer_to
 from stator_node.roles.gateway import KnownTables
 
@@ -24,13 +24,11 @@ GUARD: Final = "GuardTable"  # from gateways to their supervisor
 RETRY_SECONDS: Final = 1.0
 
 
-def guard(
-    catalog: Catalog, life: TableLifecycle, clock: Clock, body: dict[str, Any], _: Caller
-) -> bytes:
+def guard(catalog: Catalog, life: TableLifecycle, body: dict[str, Any], _: Caller) -> bytes:
     """Answer the operation `GUARD`. Raises StorageFailed."""
     table = catalog.tables.get(body["TableName"])
     if table is not None and table.is_served and not table.is_guarded:
-        life.save(table.guarded(clock.now()))
+        life.save(table.changed(has_guard=True))
         logger.info("table %s is guarded by a policy: links do not compress it", table.name)
     return b"{}"
 

@@ -14,7 +14,6 @@ from stator_core.model.replicas.marks import (
     NOT_DELETED,
     ONLY_FULL_COPY,
     SEPARATED,
-    mark_of,
 )
 from stator_core.model.tables.replication import UNCONFIRMED
 from stator_core.model.tables.table import Table
@@ -71,11 +70,11 @@ def refused(region: str, why: str) -> Problem:
 def separated(table: Table) -> Problem | None:
     """Return the problem if another Region's table has stopped being a replica of this one."""
     said = []
-    if mark := mark_of(table, SEPARATED):
+    if mark := table.marks.get(SEPARATED):
         said.append(
             f"{mark.regions} has given up all Regions that it knew of. Its table is now a plain one"
         )
-    if mark := mark_of(table, FORGOTTEN):
+    if mark := table.marks.get(FORGOTTEN):
         said.append(
             f"The table in {mark.regions} does not remember being a replica, as after a quorum "
             "recovery"
@@ -131,13 +130,13 @@ def loss(name: str, region: str, how_to_accept: str) -> Problem:
 def of_table(table: Table, region: str) -> Problem | None:
     """Return what the loss of a Region has left wrong with the table in this Region."""
     parted = table.parted if table.replication is None and table.parted in PARTINGS else None
-    if parted and (mark := mark_of(table, ONLY_FULL_COPY)):
+    if parted and (mark := table.marks.get(ONLY_FULL_COPY)):
         return Problem(
             ONLY_FULL_COPY,
             f"This Region was given up while it filled {mark.regions}, so this table may be the "
             f"only full copy. {_keep(region)}",
         )
-    if mark := mark_of(table, INCOMPLETE):
+    if mark := table.marks.get(INCOMPLETE):
         return Problem(
             INCOMPLETE,
             f"The table may lack items: it was separated from {mark.regions} at "
@@ -145,7 +144,7 @@ def of_table(table: Table, region: str) -> Problem | None:
             "backups, which have them. When the items are recovered or not needed, run "
             f"`stator regions dismiss-loss --table {table.name}`",
         )
-    if mark := mark_of(table, NOT_DELETED):
+    if mark := table.marks.get(NOT_DELETED):
         return Problem(
             NOT_DELETED,
             f"This replica was being deleted when it was separated from {mark.regions} at "

@@ -17,7 +17,7 @@ from stator_core.features.global_tables.membership.deletion import replica_left
 from stator_core.json_types import Members
 from stator_core.model.replicas import memberships
 from stator_core.model.replicas.agreement import Agreement, State
-from stator_core.model.replicas.marks import FORGOTTEN, INCOMPLETE, SEPARATED, mark_of
+from stator_core.model.replicas.marks import FORGOTTEN, INCOMPLETE, SEPARATED
 from stator_core.model.tables.replication import Peer, unconfirmed
 from stator_core.model.tables.status import not_found
 from stator_core.model.tables.table import Table
@@ -177,12 +177,12 @@ class RegionsContext:
                 if before and _round_of(before, member.region) != _round_of(after, member.region):
                     self.links[member.key].state = None  # A new round is not complete yet.
             self.wake()
-            if (mark := mark_of(after, INCOMPLETE)) and not mark_of(table, INCOMPLETE):
+            if (mark := after.marks.get(INCOMPLETE)) and not table.marks.get(INCOMPLETE):
                 logger.error(
                     "table %s is incomplete: it may lack items of %s", table.name, mark.regions
                 )
             for kind in (SEPARATED, FORGOTTEN):
-                if (mark := mark_of(after, kind)) and mark != mark_of(table, kind):
+                if (mark := after.marks.get(kind)) and mark != table.marks.get(kind):
                     logger.error("table %s is not replicated with %s", table.name, mark.regions)
             if after.replication is None and after.status != "DELETING":
                 why = after.parted or "nobody has joined"

@@ -70,8 +70,8 @@ class Controller:
             if table.strong:
                 keys.add(agreement.own)
             if table.is_guarded != bool(agreement.get(GUARDED)):  # It holds in every Region.
-                agreement.put(GUARDED, True, now := context.clock.now())
-                context.save(table if table.is_guarded else table.guarded(now), agreement)
+                agreement.put(GUARDED, True, context.clock.now())
+                context.save(table.changed(has_guard=True), agreement)
             elif table.strong:
                 self._follow_settings(table, agreement)
                 self._strong.advance(table, agreement)

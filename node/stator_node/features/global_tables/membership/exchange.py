@@ -16,6 +16,7 @@ from __future__ import annotations
 import asyncio
 import logging
 
+from stator_core.model.tables.replication import MarkKind
 from stator_core.errors import DynamoDBError
 from stator_core.features.global_tables.membership import (
     membership,
@@ -210,7 +211,7 @@ class Exchange:
             is_told = was_dropped or why in advice.PARTINGS or member.state > State.ACTIVE
             is_forgotten = end == "parted" and member.state > State.INVITED and not is_told
             if was_dropped or is_forgotten:
-                kind = SEPARATED if was_dropped else FORGOTTEN
+                kind: MarkKind = SEPARATED if was_dropped else FORGOTTEN
                 separation.note(agreement, member, kind, self._context.clock.now())
             reason = membership.GIVEN_UP if was_dropped else membership.ALONE
             self._context.save(table, agreement, reason)

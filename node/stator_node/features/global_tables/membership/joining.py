@@ -28,11 +28,7 @@ from stator_core.json_types import Members
 from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
-from stator_core.model.replicas.marks import (
-    INCOMPLETE,
-    ONLY_FULL_COPY,
-    mark_of,
-)
+from stator_core.model.replicas.marks import INCOMPLETE, ONLY_FULL_COPY
 from stator_core.model.tables import encryption
 from stator_core.model.tables.arn import table_arn
 from stator_core.model.tables.table import Table, TimeToLive
@@ -76,7 +72,7 @@ def summary_of(table: Table) -> TableSummary:
         table.parted or "",
         {each.region: each.table_id for each in members},
         settings.likeness_of(table),
-        mark=next((kind for kind in (ONLY_FULL_COPY, INCOMPLETE) if mark_of(table, kind)), ""),
+        mark=next((kind for kind in (ONLY_FULL_COPY, INCOMPLETE) if table.marks.get(kind)), ""),
     )
 
 

@@ -26,12 +26,7 @@ from stator_core.features.global_tables.membership import incomplete, membership
 from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
-from stator_core.model.replicas.marks import (
-    INCOMPLETE,
-    NOT_DELETED,
-    mark_of,
-    marked,
-)
+from stator_core.model.replicas.marks import INCOMPLETE, NOT_DELETED, marked
 from stator_core.model.tables.encryption import without_key
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations
@@ -226,7 +221,7 @@ class StatorOperations:
 
     def _dismiss_loss(self, table: Table) -> Members:
         context, agreement = self._context, Agreement.of(table)
-        if mark_of(table, INCOMPLETE) or mark_of(table, NOT_DELETED):
+        if table.marks.get(INCOMPLETE) or table.marks.get(NOT_DELETED):
             table = marked(table, NOT_DELETED, None)
             table = incomplete.dismissed(table, agreement, context.clock.now())
         elif advice.separated(table):  # The status shows it only after those.

@@ -14,7 +14,7 @@ from contextlib import suppress
 from stator_core.errors import DynamoDBError
 from stator_core.features.global_tables.membership import rewinding
 from stator_core.model.replicas.agreement import Agreement
-from stator_core.model.replicas.marks import mark_of, marked
+from stator_core.model.replicas.marks import marked
 from stator_core.model.tables.replication import UNCONFIRMED
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.membership import advice, joining
@@ -70,7 +70,7 @@ class UnconfirmedTables:
         return advice.unconfirmed(min(silent, default=None))
 
     def _marked(self) -> list[Table]:
-        return [it for it in self._context.tables.values() if mark_of(it, UNCONFIRMED)]
+        return [it for it in self._context.tables.values() if it.marks.get(UNCONFIRMED)]
 
     def _waiting_for(self, region: str) -> list[Table]:
         return [each for each in self._marked() if region not in self._cleared[each.table_id]]

@@ -5,8 +5,9 @@ from dataclasses import replace
 
 from stator_core.features.backups.requests import overrides, restore_all
 from stator_core.model.replicas.agreement import State
-from stator_core.model.replicas.marks import INCOMPLETE, Mark, mark_of, marked
+from stator_core.model.replicas.marks import INCOMPLETE, marked
 from stator_core.model.replicas.time_to_live import SETTING
+from stator_core.model.tables.replication import Mark
 from stator_core.model.tables.table import Insight, ResourcePolicy, TimeToLive
 from stator_core.requests.tables import create_table
 from support.access.access_policies import deny, document
@@ -58,7 +59,7 @@ def test_a_replica_stays_incomplete_and_gets_no_time_to_live_that_had_ended():
 
     table = restore_all.with_settings(MUSIC, source, 3.0)
 
-    assert (table.replication, table.expires_by, mark_of(table, INCOMPLETE)) == (None, None, mark)
+    assert (table.replication, table.expires_by, table.marks.get(INCOMPLETE)) == (None, None, mark)
 
 
 def test_a_table_has_its_own_policy_from_the_start_and_its_stream_s_with_a_new_revision():

@@ -4,8 +4,8 @@ import pytest
 
 from stator_core.errors import DynamoDBError, ResourceInUseException
 from stator_core.features.capacity.strict.change_limits import noted
+from stator_core.model.tables.history import LimitedChange
 from stator_core.model.tables.status import table_active, table_deleting
-from stator_core.model.tables.table import from_json, to_json
 from support.table_bodies import DAY, HOUR, NOW, UNITS, active, provisioned_body, updated
 
 KEY = {"SSESpecification": {"Enabled": True}}
@@ -33,7 +33,7 @@ def test_the_day_of_switches_to_on_demand_slides():
         "Update to PayPerRequest mode are limited to 4 times in 1 day(s). Last update at Wed Nov "
         "15 01:13:20 UTC 2023. Next update can be made at Wed Nov 15 22:13:20 UTC 2023."
     )
-    assert len(changed(table, DAY, **ON_DEMAND).history) == 4
+    assert len(changed(table, DAY, **ON_DEMAND).limited_changes) == 4
 
 
 def test_the_day_of_encryption_begins_with_its_first_change_and_ends_as_a_whole():
@@ -47,22 +47,7 @@ def test_the_day_of_encryption_begins_with_its_first_change_and_ends_as_a_whole(
         "most once every 21600 seconds. Number of updates today: 4. Last change at "
         "2023-11-15T18:13:20.250Z. Next changes can be made at 2023-11-15T22:13:20.250Z."
     )
-    assert changed(table, DAY, **KEY).history == (("encryption", NOW + DAY),)
-
-
-def test_the_history_is_stored_as_a_tag_which_older_processes_hand_on():
-    plain = active(provisioned_body())
-    table = changed(plain, 0, TableClass="STANDARD_INFREQUENT_ACCESS")
-    table = changed(table, 1, DeletionProtectionEnabled=True)
-
-    stored = to_json(table)
-
-    assert stored["tags"] == [
-        ["aws:history", '[["class",1700000000.25],["protection",1700000001.25]]']
-    ]
-    assert "history" not in stored
-    assert from_json(stored) == table
-    assert to_json(plain)["tags"] == []
+    assert changed(table, DAY, **KEY).limited_changes == (LimitedChange("encryption", NOW + DAY),)
 
 
 def test_a_change_of_encryption_holds_up_a_deletion_and_the_next_key_only():

@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.features.global_tables.membership import membership
 from stator_core.model.replicas.agreement import State
-from stator_core.model.replicas.marks import NOT_DELETED, mark_of
+from stator_core.model.replicas.marks import NOT_DELETED
 from support.global_tables.agreements import agreement_at, replica
 from support.table_bodies import NOW
 
@@ -22,7 +22,7 @@ def test_giving_up_a_region_deletes_nothing(given_up):
         after = replica(agreement, before)
 
         assert (after.replication, after.is_served) == (None, True)
-        assert bool(mark_of(after, NOT_DELETED)) == (own is State.DELETING)
+        assert bool(after.marks.get(NOT_DELETED)) == (own is State.DELETING)
 
 
 @pytest.mark.parametrize("third", [State.INVITED, *JOINED])

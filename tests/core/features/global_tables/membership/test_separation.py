@@ -4,7 +4,7 @@ import pytest
 
 from stator_core.features.global_tables.membership import separation
 from stator_core.model.replicas.agreement import Member, State
-from stator_core.model.replicas.marks import FORGOTTEN, SEPARATED, mark_of
+from stator_core.model.replicas.marks import FORGOTTEN, SEPARATED
 from support.global_tables.agreements import agreement_at, replica
 from support.table_bodies import NOW
 
@@ -24,7 +24,7 @@ def without(kind, *regions):
 def test_the_mark_outlasts_the_agreement(kind):
     table, _ = without(kind, "south", "east", "north")
 
-    assert (table.replication, mark_of(table, kind).regions) == (None, "east and north and south")
+    assert (table.replication, table.marks.get(kind).regions) == (None, "east and north and south")
 
 
 def test_each_region_is_named_until_it_has_a_replica_again():
@@ -33,7 +33,7 @@ def test_each_region_is_named_until_it_has_a_replica_again():
     agreement.add(Member("new", "east", "east:1", "new", "west", True, 1))
     assert separation.noted(table, agreement, NOW) is table, "an invitation may be refused"
     agreement.move("new", State.FILLING)
-    assert mark_of(separation.noted(table, agreement, NOW), SEPARATED).regions == "south"
+    assert separation.noted(table, agreement, NOW).marks.get(SEPARATED).regions == "south"
 
 
 def test_a_region_that_is_not_wanted_is_not_named_again():
@@ -41,7 +41,7 @@ def test_a_region_that_is_not_wanted_is_not_named_again():
 
     table = separation.noted(separation.limited_to(table, ["east"]), agreement, NOW)
 
-    assert mark_of(table, SEPARATED).regions == "east"
+    assert table.marks.get(SEPARATED).regions == "east"
 
 
 def test_a_replica_that_leaves_names_none():
@@ -49,4 +49,4 @@ def test_a_replica_that_leaves_names_none():
 
     agreement.move("west", State.LEAVING)
 
-    assert mark_of(separation.noted(table, agreement, NOW), SEPARATED) is None
+    assert separation.noted(table, agreement, NOW).marks.get(SEPARATED) is None

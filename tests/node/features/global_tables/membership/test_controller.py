@@ -259,7 +259,7 @@ async def test_settings_that_change_repeatedly_while_regions_are_apart_end_as_th
 async def test_a_table_that_is_guarded_in_one_region_is_in_all_and_still_replicates(west, east):
     await linked(west, east)
 
-    west.node.life.save(west.table.guarded(0.0))
+    west.node.life.save(west.table.changed(has_guard=True))
     await asyncio.sleep(10)
     await east.put("a")
     await asyncio.sleep(3)

@@ -113,7 +113,7 @@ async def test_what_cannot_become_strong_stays_as_it_was(west, east, south):
     before = west.table
     assert "Only an empty table" in await refusal(make_strong(west, east, south))
     await together(west)
-    assert (west.table.changed(history=()), east.table, south.table) == (before, None, None)
+    assert (west.table.changed(marks={}), east.table, south.table) == (before, None, None)
     await west.put("b")
     await east.create(LocalSecondaryIndexes=[INDEX])
     assert "already existed as tables" in await refusal(make_strong(west, east, south))

@@ -1,0 +1,77 @@
+"""Descriptors as the releases wrote them become today's, with every field in its place."""
+
+import copy
+from pathlib import Path
+
+import orjson
+
+from stator_core.model.tables.deletion import Deletion, FormerTable, Undeletion
+from stator_core.model.tables.history import InsightUpdate, LimitedChange, PolicyDeletion
+from stator_core.model.tables.replication import Mark, Peer, Replication
+from stator_core.model.tables.table import (
+    Fill,
+    Index,
+    IndexProjection,
+    Insight,
+    KeyAttribute,
+    KeySchema,
+    ResourcePolicy,
+    StreamSpecification,
+    Table,
+    TableTrigger,
+    VectorDefinition,
+    from_json,
+    to_json,
+)
+
+KEY = KeyAttribute("k", "S")
+PLAIN = Table("Music", 1, "id", "arn", KeySchema((KEY,)), (KEY,), 1.5, "ACTIVE").changed(
+    stream=StreamSpecification(True, "NEW_IMAGE"), latest_stream_label="label"
+)
+
+
+def written_by(release):
+    return orjson.loads((Path(__file__).parent / f"records/table-{release}.json").read_bytes())
+
+
+def test_a_table_of_0_1_0_gets_no_policy_and_keeps_no_unknown_member():
+    assert to_json(from_json(written_by("0.1.0"))) == to_json(PLAIN)
+
+
+def test_each_disguise_of_0_5_0_becomes_a_field():
+    stored = written_by("0.5.0")
+    untouched, vector = copy.deepcopy(stored), VectorDefinition("v", 3, "COSINE", (KEY,), "k")
+    index = Index("near", "GLOBAL", 2, PLAIN.key_schema, IndexProjection("ALL"), vector=vector)
+    expected = PLAIN.changed(
+        global_indexes=(index,),
+        stream=StreamSpecification(True, "NEW_IMAGE", has_dated_shard_ids=True),
+        key_name="",
+        tags=(("a", "1"),),
+        stream_tags=(("a", "2"),),
+        policies=(ResourcePolicy("{}", "7"),),
+        access_revision=3,
+        fill=Fill(defers_indexes=True),
+        archive_timeline="owner/line",
+        recovery_days=7,
+        replication=Replication("west", (Peer("east", "e:1", "id"),), agreed={"own": "w"}),
+        parted="Alone",
+        marks={"Separated": Mark("east and south", 6.0), "Parted": Mark("west", 7.0)},
+        has_guard=True,
+        has_quota_mark=True,
+        limited_changes=(LimitedChange("class", 1.0),),
+        policy_deletions=(PolicyDeletion(None, 8), PolicyDeletion("label", 9)),
+        insight_updates=(InsightUpdate(1, "THROTTLED_KEYS", 5.0),),
+        insights=(Insight(1, "THROTTLED_KEYS", 5),),
+        triggers=(TableTrigger("uuid", "label", 5),),
+        deletion=Deletion(8.0, "REQUESTED", "DeleteTable"),
+        undeletion=Undeletion(1, "first", (FormerTable("Old", "first", "", 9.0),)),
+    )
+
+    assert to_json(from_json(stored)) == to_json(expected)
+    assert stored == untouched
+
+
+def test_the_tag_of_dated_shards_holds_only_for_the_stream_that_it_names():
+    table = from_json(written_by("0.5.0") | {"latest_stream_label": "later"})
+
+    assert not table.stream.has_dated_shard_ids
