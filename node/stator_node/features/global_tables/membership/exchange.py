@@ -16,7 +16,6 @@ from __future__ import annotations
 import asyncio
 import logging
 
-from stator_core.model.tables.replication import MarkKind
 from stator_core.errors import DynamoDBError
 from stator_core.features.global_tables.membership import (
     membership,
@@ -28,6 +27,7 @@ from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.replicas.marks import FORGOTTEN, SEPARATED
+from stator_core.model.tables.replication import MarkKind
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.membership import advice, joining, rejoining, strong_tables
