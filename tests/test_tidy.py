@@ -353,6 +353,7 @@ def test_no_module_is_dead() -> None:
     imported = set().union(*(imports_of(path) for path in product), set())
     imported.update(*(re.findall(r'run_of\("([\w.]+)"', text_of(path)) for path in product))
     imported.update(re.findall(r'"([\w.]+):[A-Z]+"', text_of("node/stator_node/cli/commands.py")))
+    imported.update(re.findall(r'"([\w.]+):\w+"', text_of("node/stator_node/migrations/steps.py")))
     dead = {
         module_name(path)
         for path in product

@@ -16,7 +16,8 @@ from typing import Final
 from stator_core.errors import ValidationException
 
 FIRST: Final = 1  # that of 0.3.0 and of all releases before it, which name no level
-NEWEST: Final = 3
+OLDEST: Final = 4  # Data of a lower level is migrated to this one before it is opened.
+NEWEST: Final = 4
 FINALIZE: Final = "`stator upgrade finalize` (on Kubernetes, the pool's `spec.formatLevel`)"
 
 

@@ -11,7 +11,7 @@ import pytest
 
 from released import answers, stores, story
 from released.deployments import DEPLOYMENTS, Pool, nobody_at
-from released.releases import FIRST, RELEASES, latest_in_ci, unpack
+from released.releases import RELEASES, latest_in_ci, unpack
 from stator_node.engine.object_store.keyring import make_keys
 from support.blackbox import ServerFailed
 from support.encrypted_stores import files_showing, wait_until_encrypted
@@ -57,7 +57,7 @@ def test_the_folders_are_read_written_and_verified(release, name, tmp_path):
 # Three zones have a pool's folders.
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["one-process", pytest.param("pool", marks=pytest.mark.thorough)])
-def test_the_folders_are_encrypted_and_then_refused_by_the_first_release(release, name, tmp_path):
+def test_the_folders_are_encrypted_and_then_refused_by_their_release(release, name, tmp_path):
     expected = unpack(release, name, tmp_path)
     for *_, answer in expected["exchanges"]:  # A key that a table only named is not its key now.
         answer.get("Table", {}).get("SSEDescription", {}).pop("KMSMasterKeyArn", None)
@@ -74,8 +74,7 @@ def test_the_folders_are_encrypted_and_then_refused_by_the_first_release(release
         assert files_showing(deployment.data, '{"S":"') == []
         if name == "one-process":
             deployment.verify(key)
-        if (name, release) == ("one-process", FIRST):
-            with pytest.raises(ServerFailed, match=r"has format 2; .* Use the version that wrote"):
+            with pytest.raises(ServerFailed, match=r"has format 5; .* Use the version that wrote"):
                 deployment.start(release)
 
 

@@ -305,7 +305,7 @@ spec:
                   format level. That ends the possibility of a rollback. Lowering or removing it changes
                   nothing. A new pool begins at the newest level of its image, even if this is lower.'
                 minimum: 1
-                maximum: 3
+                maximum: 4
               nodeSelector:
                 type: object
                 description: Further labels of the nodes that pods stand on.

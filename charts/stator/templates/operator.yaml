@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/component: operator
   annotations:
     # The newest format level that this release supports, for rollback-protection.yaml.
-    stator.dev/format-level: "3"
+    stator.dev/format-level: "4"
 spec:
   replicas: {{ .Values.operator.replicas }}
   revisionHistoryLimit: 3

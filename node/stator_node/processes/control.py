@@ -27,6 +27,7 @@ from stator_node.engine.transport.tls_renewal import Renewal
 from stator_node.engine.usage.delivery import PUSH_DELTAS
 from stator_node.features.operator_api.flags import OperatorSettings
 from stator_node.interfaces import ApiOperation, Clock, StorageFailed
+from stator_node.migrations import control_records
 from stator_node.processes.features import Features
 from stator_node.processes.tracing import trace_partition_calls
 from stator_node.roles.control import ClusterData, ControlRole, table_lifecycle
@@ -65,6 +66,7 @@ def cluster_control(
     """
 
     store, is_pod = leadership.store, isinstance(settings, SupervisorSettings)
+    control_records.migrate(store)
     catalog, hello = Catalog(store), replace(view.links.hello, epoch=leadership.epoch)
     supervisor = Supervisor(leadership, catalog, view, view.links.clock, configuration)
     partition_calls = PartitionCalls(view, view.links.clock, machine.chance().random)

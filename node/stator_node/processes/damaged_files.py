@@ -24,7 +24,6 @@ from stator_node import periodic
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage.folder import (
-    COPY_VERSION,
     DataFolder,
     FolderDamaged,
     FolderRefused,
@@ -89,13 +88,9 @@ def explained(damage: BaseException, folder: Path, advice: str) -> Problem:
 
 
 def of_control_store(error: Exception, folder: DataFolder) -> str:
-    """Return why a supervisor ends.
-
-    A directory that is no copy yet may be the only one, so the text does not advise deleting it.
-    """
-    with contextlib.suppress(FolderRefused, OSError):
-        if (damage := damage_in(error)) and folder.version >= COPY_VERSION:
-            return PREFIX + explained(damage, folder.path, OF_SUPERVISOR).detail
+    """Return why a supervisor ends."""
+    if damage := damage_in(error):
+        return PREFIX + explained(damage, folder.path, OF_SUPERVISOR).detail
     return f"the control store cannot be read: {error}"
 
 

@@ -29,7 +29,7 @@ from stator_node.engine.local.router import Router
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.local.table_work import LocalTableWork
 from stator_node.engine.operations.streams import StreamOperations
-from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.engine.storage.folder import FolderRefused
 from stator_node.engine.storage.housekeeping import metrics as store_metrics
 from stator_node.engine.storage.housekeeping.housekeeper import Housekeeper
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
@@ -46,7 +46,9 @@ from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.usage.meters import Meters
+from stator_node.features.encryption.flags import keys_of
 from stator_node.interfaces import DiskStore, Executor, StorageFailed
+from stator_node.migrations import control_records
 from stator_node.movable_clock import MovableClock
 from stator_node.processes import damaged_files, process
 from stator_node.processes.features import Features
@@ -56,7 +58,7 @@ from stator_node.processes.tracing import trace_commit
 from stator_node.roles import reopening
 from stator_node.roles.control import ControlRole, LocalData, NoStorageNodes, table_lifecycle
 from stator_node.roles.gateway import GatewayRole
-from stator_node.roles.role import CannotStart, cannot_start
+from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
 from stator_node.scheduler import scheduler_of
 
@@ -77,10 +79,8 @@ async def _serve_once(settings: LocalSettings, lasting: reopening.Lasting) -> in
     if settings.preload:
         importlib.import_module("stator_node.engine.operations.statements")
     verify = f"\nRun `stator verify {settings.folder}` to see what is damaged."
-    with cannot_start(FolderRefused):
-        folder = machine.part(DataFolder)(
-            settings.folder, create=True, now=machine.clock().now(), level=NEWEST
-        )
+    keys = keys_of(settings).or_made_in(settings.folder)
+    folder = process.open_folder(settings.folder, keys, level=NEWEST)
     try:
         budget = MemoryBudget.of(allowance(settings.memory))
         encryption, settings = features.encryption.open_local(folder, settings)
@@ -101,6 +101,7 @@ async def _serve_once(settings: LocalSettings, lasting: reopening.Lasting) -> in
     walker.staging = staging = machine.part(FolderStaging)(store, below, encryption.for_staging())
     try:
         try:
+            control_records.migrate(store)
             level = StoredLevel(folder.level, folder.mark_level)
             control, data = local_control(settings, features, store, walker, level)
         except (Damaged, ValueError, StorageFailed) as error:

@@ -47,6 +47,7 @@ from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import TlsFiles, TlsRefused, for_connecting
+from stator_node.features.encryption.flags import keys_of
 from stator_node.features.operator_api.pool_facts import pool_facts
 from stator_node.interfaces import DiskStore, StorageDamaged, StorageFailed
 from stator_node.movable_clock import MovableClock
@@ -81,9 +82,11 @@ async def _serve(settings: LocalSettings, lasting: reopening.Lasting) -> int:
     clock = AgreedClock(SystemClock())
     _check_not_of_one_process(settings.folder)
     features = Features(settings)
-    with cannot_start(FolderRefused):
-        folder = DataFolder(settings.folder / "control", create=True, now=clock.now())
-        make_private(settings.folder)
+    keys = keys_of(settings).or_made_in(settings.folder)
+    folder = process.open_folder(
+        settings.folder / "control", keys, of_nodes=_node_folders(settings)
+    )
+    make_private(settings.folder)
     with folder:
         try:
             encryption, settings = features.encryption.open_local(folder, settings)
@@ -168,12 +171,16 @@ class ClusterFileWriter:
         )
 
 
+def _node_folders(settings: LocalSettings) -> list[Path]:
+    return [folder_of(settings.folder, number) for number in range(1, settings.zones + 1)]
+
+
 def _cluster_id(settings: LocalSettings, control: DataFolder) -> str:
     """Return the id in the nodes' directories, because they outlive a lost control directory.
 
     Raises CannotStart.
     """
-    folders = [folder_of(settings.folder, number) for number in range(1, settings.zones + 1)]
+    folders = _node_folders(settings)
     with cannot_start(FolderRefused):
         found = {each.cluster_id for folder in folders if (each := node_identity.read(folder))}
     if len(found) > 1:
@@ -287,11 +294,10 @@ class _Zones:
 
     async def _lead(self, store: DiskStore, pool_key: PoolKey) -> Leadership:
         """Take the lead and wait for the nodes' reports, without which no table is known."""
-        view, clock, mark_copy = self._view, self._clock, self._folder.mark_copy
+        view, clock = self._view, self._clock
         context = Surroundings(
             CONFIGURATION.dead_node_seconds,
             is_alone=True,
-            before_move=mark_copy,
             has_started=lambda node_id: node_id in self._node_ids.values(),
         )
         calls = PartitionCalls(view, clock, view.links.chance)
@@ -349,7 +355,7 @@ class _Zones:
 async def _copy_level(level: FormatLevel, control: DataFolder) -> None:
     """Mark the control directory with the cluster's format level.
 
-    An older version then ends at once. Otherwise it would restart its refusing nodes for ever.
+    A version without that level then ends at once, and does not restart refusing nodes for ever.
     """
     try:
         await StoredLevel(control.level, control.mark_level).raise_to(level.number)

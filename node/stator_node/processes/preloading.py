@@ -14,7 +14,7 @@ from stator_node.roles.settings import LocalSettings
 # record of such a part, so one that is missing here only makes a start slower.
 OF_EVERY_START: Final = (
     *(b"table/", b"identifiers", b"figures/", b"stream/", b"expiries/", b"stamps", b"probe"),
-    *(b"memo/", b"account/", b"past/", b"check/", b"deleted/", b"clock/"),
+    *(b"memo/", b"account/", b"past/", b"check/", b"deleted/", b"clock/", b"migrations"),
 )
 
 

@@ -1,4 +1,4 @@
-"""What every server process has in common: its event loop, its signals, and its exit code.
+"""What every server process has in common: its event loop, directory, signals and exit code.
 
 Invariant: SIGTERM and SIGINT only set an event. The process decides what then stops, in what order.
 """
@@ -11,17 +11,23 @@ import os
 import signal
 import sys
 import time
-from collections.abc import Awaitable, Coroutine, Iterator
+from collections.abc import Awaitable, Coroutine, Iterator, Sequence
+from pathlib import Path
 from typing import Any, Final, TypeVar
 
 import uvloop
 
 from stator_core.exposition import Family, one
+from stator_core.format_level import OLDEST
 from stator_node import freed_memory, machine, maintenance, open_files
+from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.features.encryption.flags import KeySettings
 from stator_node.health import Health, HealthServer
+from stator_node.migrations import folders
+from stator_node.migrations.steps import FOLDER_STEPS
 from stator_node.problems import Problems
 from stator_node.processor_waits import ProcessorWaits
-from stator_node.roles.role import CannotStart
+from stator_node.roles.role import CannotStart, cannot_start
 from stator_node.scheduler import running_scheduler, scheduler_of
 from stator_node.telemetry.log_level import DEFAULT_LEVEL, LOG_LEVEL
 from stator_node.telemetry.loop_lag import LoopLag
@@ -60,6 +66,26 @@ async def _with_scheduler(serve: Coroutine[Any, Any, int]) -> int:
     scheduler = scheduler_of(asyncio.get_running_loop(), time.perf_counter)
     scheduler.waits, scheduler.cpu_time = ProcessorWaits(), time.thread_time
     return await serve
+
+
+def open_folder(
+    path: Path,
+    keys: KeySettings,
+    *,
+    of_nodes: Sequence[Path] = (),
+    cluster_id: str | None = None,
+    level: int = OLDEST,
+) -> DataFolder:
+    """Migrate and lock a directory, or make it at this `level`. Raises CannotStart.
+
+    `of_nodes` are the directories of the processes that this one starts. All migrate, or none.
+    """
+    with cannot_start(FolderRefused):
+        folders.migrate([path, *of_nodes], keys, cluster_id)
+        now = machine.clock().now()
+        return machine.part(DataFolder)(
+            path, create=True, now=now, level=level, steps=list(FOLDER_STEPS)
+        )
 
 
 def stop_on_signals(stopped: asyncio.Event) -> None:

@@ -31,7 +31,7 @@ from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.settings import STORE
 from stator_node.engine.object_store.store import open_store
 from stator_node.engine.storage import node_identity
-from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.engine.storage.folder import FolderRefused
 from stator_node.engine.storage.housekeeping import metrics as store_metrics
 from stator_node.engine.storage.housekeeping.housekeeper import Housekeeper
 from stator_node.engine.storage.memory_budget import MemoryBudget, node_budget
@@ -57,6 +57,7 @@ from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
+from stator_node.features.encryption.flags import keys_of
 from stator_node.features.encryption.opening import Encryption
 from stator_node.health import Health
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
@@ -66,7 +67,7 @@ from stator_node.printing import announce, host_and_port
 from stator_node.processes import damaged_files, process
 from stator_node.processes.features import Features
 from stator_node.processes.tracing import Tracing
-from stator_node.roles.role import CannotStart, cannot_start
+from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import NodeSettings, RegionSettings
 from stator_node.roles.storage import StorageRole
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS
@@ -141,8 +142,7 @@ async def _serve_folder(
     settings: NodeSettings, health: Health, stopped: asyncio.Event, fence: Fence
 ) -> int:
     """Serve what is in the directory until there is a reason not to. Returns the exit code."""
-    with cannot_start(FolderRefused):
-        folder = machine.part(DataFolder)(settings.folder, create=True, now=machine.clock().now())
+    folder = process.open_folder(settings.folder, keys_of(settings), cluster_id=settings.cluster_id)
     try:
         identity = NodeIdentity(settings.cluster_id, settings.zone, folder.folder_id)
         node_identity.take(folder.path, identity)

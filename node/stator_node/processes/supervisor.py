@@ -40,6 +40,7 @@ from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
 from stator_node.engine.transport.tls_renewal import renewing
+from stator_node.features.encryption.flags import keys_of
 from stator_node.features.log_level.rounds import follow_rounds
 from stator_node.health import Health
 from stator_node.interfaces import DiskStore, StorageDamaged, StorageFailed
@@ -49,7 +50,7 @@ from stator_node.processes import cluster_file, damaged_files, process
 from stator_node.processes.cluster_file import ClusterFile, Place
 from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
-from stator_node.roles.role import CannotStart, Role, cannot_start
+from stator_node.roles.role import CannotStart, Role
 from stator_node.roles.settings import SupervisorSettings
 
 logger = logging.getLogger(__name__)
@@ -72,11 +73,8 @@ async def _serve(settings: SupervisorSettings) -> int:
     health, health_door = await process.open_health(
         settings.host, settings.health_port, settings.telemetry
     )
-    with cannot_start(FolderRefused):
-        # As in a directory of `stator local --zones 3`, so that `stator cluster` finds its way.
-        folder = machine.part(DataFolder)(
-            settings.folder / "control", create=True, now=machine.clock().now()
-        )
+    # As in a directory of `stator local --zones 3`, so that `stator cluster` finds its way.
+    folder = process.open_folder(settings.folder / "control", keys_of(settings))
     try:
         encryption = features.encryption.open(folder, settings)
         below = machine.part(ControlStore)(folder.database_path, forgetful=encryption.forgetful)
@@ -164,7 +162,6 @@ class _Supervising:
             placement_of(settings).dead_node_seconds,
             unanswered=lambda: pods.unanswered,
             is_dead=lambda leader: is_first and leader.endswith(of_folder),  # We hold its lock.
-            before_move=self._folder.mark_copy,
             on_standby=self._on_standby,
             fitness=self._fitness,
         )

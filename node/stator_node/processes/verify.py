@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import contextlib
 import re
-import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -36,7 +35,7 @@ from stator_core.model.tables.table import Index, Table
 from stator_node.engine.local.expiries import mark_key, setting_of
 from stator_node.engine.local.streams import read_feeds
 from stator_node.engine.storage import log_files, log_holes, table_files
-from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.engine.storage.folder import Folder, FolderRefused, data_folders
 from stator_node.engine.storage.linked_database import readable
 from stator_node.engine.storage.losses import accepted_loss, lost_writes
 from stator_node.engine.storage.rocksdb import COLUMNS, RocksItemStore
@@ -46,6 +45,7 @@ from stator_node.features.encryption.encrypted_folder import checked_key_files, 
 from stator_node.features.encryption.key_sources.key_source import KeySource
 from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import Family, ItemStore, StorageFailed, StorageLocked
+from stator_node.migrations import formats
 from stator_node.processes import verify_copies, verify_replicas
 from stator_node.processes.verify_collections import Collections
 
@@ -90,7 +90,7 @@ def run(
     accepts_loss: bool = False,
 ) -> int:
     """Verify directories and write the findings for a person. Returns the exit code."""
-    folders = dict.fromkeys(each for given in (path, *others) for each in _data_folders(given))
+    folders = dict.fromkeys(each for given in (path, *others) for each in data_folders(given))
     found = {each: _run_one(each, output, source, accepts_loss) for each in folders}
     sound = {each: it for each, it in found.items() if it is not None and not it.damage}
     nodes = [each for each, findings in sound.items() if findings.has_replicas]
@@ -98,17 +98,11 @@ def run(
     return 0 if are_equal and len(sound) == len(found) else 1
 
 
-def _data_folders(path: Path) -> list[Path]:
-    """Return the data directories in a path, such as that of `--zones 3` or of a supervisor."""
-    places = (path, path / "control", *sorted(path.glob("node-*")))
-    return [it for it in places if (it / "FORMAT").exists() or (it / "rocksdb").exists()] or [path]
-
-
 def _run_one(
     path: Path, output: TextIO, source: KeySource | None, accepts_loss: bool
 ) -> Findings | None:
     try:
-        with DataFolder(path, create=False, now=time.time()) as folder:
+        with formats.opened(path) as folder:
             findings = verify(folder.database_path, opener := _opener(folder, source))
             if accepts_loss and findings.lacks_writes:
                 output.writelines(f"giving up: {each}\n" for each in findings.damage)
@@ -133,7 +127,7 @@ def _compare(nodes: list[Path], output: TextIO, source: KeySource | None) -> boo
     try:
         with contextlib.ExitStack() as opened:
             for path in nodes:
-                folder = opened.enter_context(DataFolder(path, create=False, now=time.time()))
+                folder = opened.enter_context(formats.opened(path))
                 database = opened.enter_context(readable(folder.database_path))
                 below = RocksItemStore(database, create=False, read_only=True)
                 opened.callback(below.close)
@@ -155,7 +149,7 @@ def _write(findings: Findings, output: TextIO) -> None:
     output.writelines(f"damaged: {each}\n" for each in findings.damage)
 
 
-def _opener(folder: DataFolder, source: KeySource | None) -> Opener:
+def _opener(folder: Folder, source: KeySource | None) -> Opener:
     """Return the function that opens a directory's store.
 
     Raises FolderRefused for a wrong key, as that function does for a table's key that is away.

@@ -10,7 +10,6 @@ import shutil
 import signal
 from collections import Counter
 from functools import cached_property, partial
-from math import inf
 
 from simulation.cluster_observer import ClusterObserver, ObservedDisk
 from simulation.invariants.durability_checker import check_durable
@@ -209,7 +208,6 @@ class Region:
         self.label = name[:2] + (str(generation + 1) if generation else "")
         self.is_lost = False
         self.kept_seconds = run.plan.limits.get("kept_seconds", DAY)
-        self.keeps_since = inf if "format_level" in run.plan.limits else -inf
         self.earlier_owners = set()  # of the pools that had its archive before
         self.has_lost_a_copy = False  # A second loss is more than three copies promise to survive.
         self.dead = []  # the nodes that `lose_node` has left as silent members

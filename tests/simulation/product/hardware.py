@@ -46,7 +46,6 @@ from stator_node.engine.storage.worker.range_walks import (
 from stator_node.engine.storage.worker.worker_walks import WorkerWalker
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.resource_use import ResourceUse
-from stator_node.engine.supervisor.cluster_level import first_level
 from stator_node.engine.supervisor.disk_watch import FileProbe
 from stator_node.features.access.audit.json_lines import Lines
 from stator_node.features.encryption.key_sources.kms_key_source import KmsKeySource
@@ -136,8 +135,6 @@ def _limits(limits):
     if "backfill_seconds" in limits:
         found[FillTurns] = partial(SlowTurns, limits["backfill_seconds"])
         found[SlicedWalk] = partial(SlowWalk, limits["backfill_seconds"])
-    if "format_level" in limits:
-        found[first_level] = lambda _: limits["format_level"]
     return found
 
 

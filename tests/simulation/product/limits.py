@@ -6,7 +6,6 @@ import pkgutil
 import pytest
 
 from stator_core.clock import stamp_at
-from stator_core.format_level import FIRST, NEWEST
 from stator_node.engine.feeds.portions import Limit
 
 # Members of Raft's `Settings` and of the planner's `Configuration`, names of `CONSTANTS`, and the
@@ -47,7 +46,6 @@ LIMITS = (
     {"large_pool_replicas": (0,), "reports_per_second": (1, 4)},
     {"pod_log_bytes_max": (2_000, 50_000), "pod_tail_bytes_max": (0, 5_000)},
     {"link_streams": (1, 3, 256), "stream_sweep_seconds": (0.3, 3.0)},
-    {"format_level": tuple(range(FIRST, NEWEST))},
     {"kept_seconds": (0, 0, 6, 30)},  # for which deleted tables are kept, instead of a day
 )
 ALWAYS = {"key_wait_seconds": 0}  # A start would wait in real time, so it fails and is repeated.
@@ -113,7 +111,6 @@ CONSTANTS = {
         f"{ENGINE}.supervisor.supervisor.PLAN_IN_THREAD_REPLICAS",
     ],
     "reports_per_second": [f"{ENGINE}.cluster_client.view.REPORTS_PER_SECOND"],
-    "format_level": ["stator_node.processes.local.NEWEST"],
 }
 
 

@@ -70,6 +70,7 @@ RECORD_KINDS: Final[dict[str, Reconciled | Setting | Harmless]] = {
     "early-purge": Harmless("an Event is missed, or posted again"),
     "deletion": Harmless("its event is audited again, with the same id"),
     "key-away": Harmless("the key is tried again"),
+    "migrations": Harmless("the records went back with it, and a step may run twice"),
     "object": Harmless("the operator prefers a status or an annotation that is further along"),
     "object-numbers": Harmless("Kubernetes has a greater one, so no absence counts as a deletion"),
     "past": Harmless("the missed minutes are a gap in the metrics"),

@@ -1,1 +1,1 @@
-"""`stator upgrade`: show the format level, or finalize an upgrade."""
+"""`stator upgrade`: check a data directory, show the format level, or finalize an upgrade."""

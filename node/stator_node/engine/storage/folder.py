@@ -1,6 +1,7 @@
 """The data directory: its lock and its format version.
 
-    FOLDER/FORMAT     one JSON line: format version and level, a random id, creation time, checksum
+    FOLDER/FORMAT     one JSON line: format version and level, a random id, creation time, whether
+                      it is encrypted, the steps of migrations that it has had, checksum
     FOLDER/LOCK       locked (flock) by the process that uses the directory; holds its process id
     FOLDER/rocksdb/   the database (`rocksdb.py`)
     FOLDER/rocksdb.synced   how far its writes were synced (`sync_mark.py`)
@@ -9,8 +10,8 @@
     FOLDER/staging/   table files on their way into the database (`folder_staging.py`)
     FOLDER/worker/    there for a moment, when a worker process starts (`worker_walks.py`)
 
-Opened by `local.py` and `verify.py` before anything else touches the directory. Invariant: two
-processes never have one directory open, and a directory of a newer format is left untouched.
+A process opens it before anything else touches the directory. Invariant: two processes never have
+one directory open, and a directory of another format is left untouched.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ import logging
 import os
 import stat
 import zlib
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -33,10 +35,8 @@ from stator_node.interfaces import StorageFailed
 
 logger = logging.getLogger(__name__)
 
-FORMAT_VERSION = 1
-ENCRYPTED_VERSION = 2  # version 1 with encrypted entries, which older releases must not touch
-COPY_VERSION = 3  # a supervisor's whose record has begun to move; older releases must not serve it
-LEVEL_VERSION = 4  # names a format level above the first, so that 0.3.0 refuses the directory
+FORMAT_VERSION = 5
+MIGRATING = "migrating"  # the member of FORMAT that is true while a migration is under way
 DATABASE = "rocksdb"
 KEYS = "keys"
 VECTOR_GRAPHS = "vectors"  # the files of `features/vectors/graph_files.py`
@@ -58,98 +58,97 @@ class FolderDamaged(FolderRefused):
     """One of the directory's small files is not as it was written."""
 
 
-class DataFolder:
-    """A locked data directory. Use as a context manager, or call `close`."""
+class Folder:
+    """A data directory with the members of its FORMAT. Only its lock's holder may change them."""
+
+    def __init__(self, path: Path, content: dict[str, Any]) -> None:
+        self.path = path
+        self.database_path = path / DATABASE
+        self.folder_id: str = content["folder_id"]
+        self._content = content
+
+    @property
+    def level(self) -> int:
+        return int(self._content["level"])
+
+    @property
+    def steps(self) -> list[str]:
+        return list(self._content["steps"])
+
+    @property
+    def is_migrating(self) -> bool:
+        return bool(self._content.get(MIGRATING))
+
+    @property
+    def is_encrypted(self) -> bool:
+        """Whether the directory has ever been opened with a key."""
+        return self._content["encrypted"] or any((self.path / KEYS).glob("[0-9]*"))
+
+    def change_format(self, changes: dict[str, object]) -> None:
+        """Store members of FORMAT, atomically and durably. Raises OSError."""
+        content = self._content | changes
+        write_with_checksum(self.path / "FORMAT", content)
+        self._content = content
+
+
+class DataFolder(Folder):
+    """A locked data directory of today's format. Use as a context manager, or call `close`."""
 
     def __init__(
-        self, path: Path, *, create: bool, now: float, level: int = format_level.FIRST
+        self,
+        path: Path,
+        *,
+        create: bool,
+        now: float,
+        level: int = format_level.OLDEST,
+        steps: Sequence[str] = (),
     ) -> None:
         """Lock the directory and check its format, making it first if `create`.
 
-        Raises FolderRefused. `now` (epoch seconds) and the format `level` are written into a new
-        directory. That of a cluster begins at the first level, and receives the cluster's.
+        Raises FolderRefused. A new directory gets `now` (epoch seconds), the format `level`, and
+        the `steps` that it never needs. That of a cluster begins at the oldest level, and receives
+        the cluster's.
         """
-        self.path = path
-        self._lock: int | None = None
         try:
             if create:
                 path.mkdir(parents=True, exist_ok=True)
             elif not path.is_dir():
                 raise FolderRefused(f"there is no data directory at {path}")
-            self._refuse_foreign(create=create)
         except OSError as error:
             raise FolderRefused(f"cannot use {path} as data directory: {error}") from error
-        is_read_only = not create and not os.access(path, os.W_OK)
-        if not is_read_only or (path / "LOCK").exists():  # No process runs without that file.
-            self._lock = self._acquire_lock(is_read_only=is_read_only)
-        try:
-            self.folder_id = self._check_format(now, level)
+        check_is_ours(path, may_be_new=create)
+        with contextlib.ExitStack() as held:
+            lock = held.enter_context(locked(path))
+            if not (path / "FORMAT").exists():
+                _write_format(path, now, level, steps)
+            content = read_format(path)
+            check_format(path, content)
+            super().__init__(path, content)
+            if self.is_migrating:
+                raise FolderRefused(
+                    f"the migration of {path} was interrupted: start its server, which finishes it"
+                )
+            _sign(lock)
             if create:
                 make_private(path)
-        except BaseException:
-            self.close()
-            raise
-
-    @property
-    def database_path(self) -> Path:
-        return self.path / DATABASE
-
-    @property
-    def version(self) -> int:
-        return int(without_checksum(self.path / "FORMAT")["format"])
-
-    @property
-    def level(self) -> int:
-        return int(without_checksum(self.path / "FORMAT").get("level", format_level.FIRST))
+            self._held = held.pop_all()
 
     def mark_level(self, level: int) -> None:
-        """Store a higher format level, which shuts older releases out. Raises StorageFailed."""
-        self._raise({"format": LEVEL_VERSION, "level": level})
-
-    @property
-    def is_encrypted(self) -> bool:
-        """Whether the directory has ever been opened with a key."""
-        return self._is_marked_encrypted() or any((self.path / KEYS).glob("[0-9]*"))
-
-    def mark_encrypted(self) -> None:
-        """Mark the directory as encrypted.
-
-        Call before the first encrypted entry. Raises OSError.
-        """
-        if not self._is_marked_encrypted():
-            is_first = self.version == FORMAT_VERSION
-            self._change_format({"format": ENCRYPTED_VERSION} if is_first else {"encrypted": True})
-
-    def mark_copy(self) -> None:
-        """Mark the directory before its control record is moved or replaced.
-
-        Raises StorageFailed.
-        """
-        self._raise({"format": COPY_VERSION})
-
-    def _raise(self, numbers: dict[str, int]) -> None:
-        """Raise these members of FORMAT. From version 3 on, encryption is a member of its own."""
+        """Store a higher format level. Raises StorageFailed."""
         try:
-            stored = without_checksum(self.path / "FORMAT")
-            if any(stored.get(name, 0) < number for name, number in numbers.items()):
-                self._change_format({**numbers, "encrypted": self._is_marked_encrypted()})
+            if level > self.level:
+                self.change_format({"level": level})
         except OSError as error:
             raise StorageFailed(f"cannot write {self.path / 'FORMAT'}: {error}") from error
 
-    def _is_marked_encrypted(self) -> bool:
-        content = without_checksum(self.path / "FORMAT")
-        return bool(content.get("encrypted", content["format"] == ENCRYPTED_VERSION))
-
-    def _change_format(self, changes: dict[str, object]) -> None:
-        write_with_checksum(
-            self.path / "FORMAT", {**without_checksum(self.path / "FORMAT"), **changes}
-        )
+    def mark_encrypted(self) -> None:
+        """Call this before the first encrypted entry. Raises OSError."""
+        if not self._content["encrypted"]:
+            self.change_format({"encrypted": True})
 
     def close(self) -> None:
         """Give the lock back. Safe to call twice."""
-        if self._lock is not None:
-            os.close(self._lock)
-            self._lock = None
+        self._held.close()
 
     def __enter__(self) -> DataFolder:
         return self
@@ -157,72 +156,82 @@ class DataFolder:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _refuse_foreign(self, *, create: bool) -> None:
-        """Refuse a directory that is not Stator's, before even a lock file is put there."""
-        if (self.path / "FORMAT").exists():
-            return
-        if self.database_path.exists():
-            raise FolderRefused(
-                f"{self.path} holds a database but no FORMAT file; it was damaged or is not "
-                "Stator's. Restore FORMAT from a copy, or choose another directory"
-            )
-        if not create:
-            raise FolderRefused(f"{self.path} is not a Stator data directory: no FORMAT file")
-        if (self.path / "control" / "FORMAT").exists():
-            raise FolderRefused(
-                f"{self.path} holds the data of a cluster; start with --zones 3, or choose a new "
-                "or an empty directory"
-            )
-        for found in sorted(self.path.iterdir()):
-            if found.name not in OWN_NAMES and not found.name.startswith("."):
-                raise FolderRefused(
-                    f"{self.path} is not a Stator data directory and not empty (it holds "
-                    f"{found.name}); choose a new or an empty directory"
-                )
 
-    def _acquire_lock(self, *, is_read_only: bool) -> int:
-        lock_path = self.path / "LOCK"
-        flags = os.O_RDONLY if is_read_only else os.O_RDWR | os.O_CREAT
-        try:
-            descriptor = os.open(lock_path, flags | os.O_CLOEXEC, 0o600)
-        except OSError as error:
-            raise FolderRefused(f"cannot open {lock_path}: {error}") from error
-        try:
-            fcntl.flock(
-                descriptor, (fcntl.LOCK_SH if is_read_only else fcntl.LOCK_EX) | fcntl.LOCK_NB
-            )
-        except OSError:
-            holder = os.read(descriptor, 32).decode("ascii", "replace").strip() or "unknown"
-            os.close(descriptor)
+def data_folders(path: Path) -> list[Path]:
+    """Return the data directories in a path, such as that of `--zones 3` or of a supervisor."""
+    places = (path, path / "control", *sorted(path.glob("node-*")))
+    return [it for it in places if (it / "FORMAT").exists() or (it / DATABASE).exists()] or [path]
+
+
+def check_is_ours(path: Path, *, may_be_new: bool) -> None:
+    """Refuse a directory that is not Stator's, before even a lock file is put there."""
+    try:
+        names = sorted(found.name for found in path.iterdir())
+        has_cluster = "control" in names and (path / "control" / "FORMAT").exists()
+    except OSError as error:
+        raise FolderRefused(f"cannot use {path} as data directory: {error}") from error
+    if "FORMAT" in names:
+        return
+    if DATABASE in names:
+        raise FolderRefused(
+            f"{path} holds a database but no FORMAT file; it was damaged or is not "
+            "Stator's. Restore FORMAT from a copy, or choose another directory"
+        )
+    if not may_be_new:
+        raise FolderRefused(f"{path} is not a Stator data directory: no FORMAT file")
+    if has_cluster:
+        raise FolderRefused(
+            f"{path} holds the data of a cluster; start with --zones 3, or choose a new "
+            "or an empty directory"
+        )
+    for name in names:
+        if name not in OWN_NAMES and not name.startswith("."):
             raise FolderRefused(
-                f"the data directory {self.path} is in use by process {holder}; "
-                "stop that process or choose another directory"
-            ) from None
-        # On a full or read-only disk the lock holds all the same, without its holder's name.
+                f"{path} is not a Stator data directory and not empty (it holds "
+                f"{name}); choose a new or an empty directory"
+            )
+
+
+@contextlib.contextmanager
+def locked(path: Path) -> Iterator[int | None]:
+    """Hold a directory's lock, and yield its descriptor. Raises FolderRefused.
+
+    The readers of a read-only directory share it.
+    """
+    lock_path, is_read_only = path / "LOCK", not os.access(path, os.W_OK)
+    if is_read_only and not lock_path.exists():  # No process runs without that file.
+        yield None
+        return
+    flags = os.O_RDONLY if is_read_only else os.O_RDWR | os.O_CREAT
+    try:
+        descriptor = os.open(lock_path, flags | os.O_CLOEXEC, 0o600)
+    except OSError as error:
+        raise FolderRefused(f"cannot open {lock_path}: {error}") from error
+    try:
+        fcntl.flock(descriptor, (fcntl.LOCK_SH if is_read_only else fcntl.LOCK_EX) | fcntl.LOCK_NB)
+    except OSError:
+        holder = os.read(descriptor, 32).decode("ascii", "replace").strip() or "unknown"
+        os.close(descriptor)
+        raise FolderRefused(
+            f"the data directory {path} is in use by process {holder}; "
+            "stop that process or choose another directory"
+        ) from None
+    try:
+        yield descriptor
+    finally:
+        os.close(descriptor)
+
+
+def _sign(lock: int | None) -> None:
+    """Name this process in the lock. On a full disk the lock holds all the same."""
+    if lock is not None:
         with contextlib.suppress(OSError):
-            os.ftruncate(descriptor, 0)
-            os.pwrite(descriptor, f"{os.getpid()}\n".encode("ascii"), 0)
-        return descriptor
-
-    def _check_format(self, now: float, level: int) -> str:
-        path = self.path / "FORMAT"
-        try:
-            return _read_format(path) if path.exists() else self._write_format(now, level)
-        except OSError as error:
-            raise FolderRefused(f"cannot use {path}: {error}") from error
-
-    def _write_format(self, now: float, level: int) -> str:
-        folder_id = str(machine.new_uuid())
-        content = {"format": FORMAT_VERSION, "folder_id": folder_id, "created": now}
-        if level > format_level.FIRST:
-            content |= {"format": LEVEL_VERSION, "level": level}
-        sync_mark.path_of(self.database_path).touch(0o600)
-        write_with_checksum(self.path / "FORMAT", content)
-        return folder_id
+            os.ftruncate(lock, 0)
+            os.pwrite(lock, f"{os.getpid()}\n".encode("ascii"), 0)
 
 
 def make_private(folder: Path) -> None:
-    """Deny other users access to a directory that was made by hand or by an earlier release.
+    """Deny other users access to a directory that was made with another umask.
 
     New files are covered by the umask in `__main__.py`. Somebody else may own a volume's root, so
     our directories in it are restricted too. A directory with the setgid bit stays open to its
@@ -268,21 +277,45 @@ def without_checksum(path: Path) -> dict[str, Any]:
     return content
 
 
-def _read_format(path: Path) -> str:
-    content = without_checksum(path)
+def read_format(folder: Path) -> dict[str, Any]:
+    """Return the members of a directory's FORMAT, of whatever version. Raises FolderRefused."""
+    path = folder / "FORMAT"
     try:
-        version, folder_id = content["format"], content["folder_id"]
-    except KeyError as error:
-        raise FolderDamaged(f"{path} is damaged: {error}") from error
-    if version not in (FORMAT_VERSION, ENCRYPTED_VERSION, COPY_VERSION, LEVEL_VERSION):
+        content = without_checksum(path)
+    except OSError as error:
+        raise FolderRefused(f"cannot use {path}: {error}") from error
+    if missing := {"format", "folder_id"} - content.keys():
+        raise FolderDamaged(f"{path} is damaged: it lacks {', '.join(sorted(missing))}")
+    return content
+
+
+def check_format(folder: Path, content: dict[str, Any]) -> None:
+    """Raise FolderRefused unless this version reads a directory with such a FORMAT."""
+    if (version := content["format"]) > FORMAT_VERSION:
         raise FolderRefused(
-            f"{path.parent} has format {version}; this version of Stator reads and writes formats "
-            f"{FORMAT_VERSION} to {LEVEL_VERSION}. Use the version that wrote it, or a newer one"
+            f"{folder} has format {version}; this version of Stator reads and writes format "
+            f"{FORMAT_VERSION}. Use the version that wrote it, or a newer one"
         )
-    if (level := content.get("level", format_level.FIRST)) > format_level.NEWEST:
+    if version < FORMAT_VERSION or content["level"] < format_level.OLDEST:
+        raise FolderRefused(f"{folder} must be migrated first: start its server, which does that")
+    if content["level"] > format_level.NEWEST:
         raise FolderRefused(
-            f"{path.parent} is at format level {level}; this version of Stator supports levels up "
-            f"to {format_level.NEWEST}. Use the version that wrote it, or a newer one"
+            f"{folder} is at format level {content['level']}; this version of Stator supports "
+            f"levels up to {format_level.NEWEST}. Use the version that wrote it, or a newer one"
         )
-    assert isinstance(folder_id, str)
-    return folder_id
+
+
+def _write_format(folder: Path, now: float, level: int, steps: Sequence[str]) -> None:
+    content = {
+        "format": FORMAT_VERSION,
+        "folder_id": str(machine.new_uuid()),
+        "created": now,
+        "level": level,
+        "encrypted": False,
+        "steps": list(steps),
+    }
+    try:
+        sync_mark.path_of(folder / DATABASE).touch(0o600)
+        write_with_checksum(folder / "FORMAT", content)
+    except OSError as error:
+        raise FolderRefused(f"cannot use {folder / 'FORMAT'}: {error}") from error

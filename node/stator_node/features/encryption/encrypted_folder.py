@@ -1,7 +1,7 @@
 """Opens an encrypted data directory: its data keys, its store, and the key manager's tasks.
 
 A directory becomes one in this order, and may stop anywhere: its own key set is stored, FORMAT says
-2, entries are encrypted, the plain ones are purged, and `keys/whole` is written.
+so, entries are encrypted, the plain ones are purged, and `keys/whole` is written.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import time
 
 from stator_node import periodic
 from stator_node.engine.storage.control_store import ControlStore
-from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.engine.storage.folder import DataFolder, Folder, FolderRefused
 from stator_node.engine.storage.queued_store import QueuedStore
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.features.encryption.data_keys import FOLDER_KEY_SET
@@ -31,7 +31,7 @@ START_SECONDS = 15.0  # A start waits this long for a KMS that fails.
 RETRY_SECONDS = 0.25
 
 
-def checked_key_files(folder: DataFolder) -> FolderKeyFiles:
+def checked_key_files(folder: Folder) -> FolderKeyFiles:
     """Raises FolderRefused if a key file is damaged, or the directory's own is gone."""
     key_files = FolderKeyFiles(folder.path)
     if folder.is_encrypted and FOLDER_KEY_SET not in key_files.read():
@@ -41,7 +41,7 @@ def checked_key_files(folder: DataFolder) -> FolderKeyFiles:
     return key_files
 
 
-def open_key_sets(folder: DataFolder, source: KeySource) -> DataKeySets:
+def open_key_sets(folder: Folder, source: KeySource) -> DataKeySets:
     """Open a directory's key sets, waiting a while for a KMS that fails.
 
     It writes only to a directory that is not encrypted yet. Raises FolderRefused, StorageFailed.

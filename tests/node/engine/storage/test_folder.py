@@ -8,14 +8,15 @@ from pathlib import Path
 
 import pytest
 
+from stator_core import format_level
 from stator_core.format_level import NEWEST
 from stator_node.engine.storage.folder import (
-    FORMAT_VERSION,
     DataFolder,
     FolderRefused,
     with_checksum,
 )
 from support.storage.damaged_files import flip
+from support.storage.earlier_folders import change_format
 
 NOW = 1_700_000_000.0
 
@@ -65,22 +66,10 @@ def test_closing_twice_is_fine(tmp_path: Path) -> None:
 
 def test_a_newer_format_is_left_alone_and_named(tmp_path: Path) -> None:
     make(tmp_path)
-    newer = with_checksum({"format": 5, "folder_id": "x", "created": NOW})
+    newer = with_checksum({"format": 6, "folder_id": "x", "created": NOW})
     (tmp_path / "FORMAT").write_text(newer)
-    assert "has format 5" in refusal(tmp_path)
+    assert "has format 6" in refusal(tmp_path)
     assert (tmp_path / "FORMAT").read_text() == newer
-
-
-@pytest.mark.parametrize(
-    "marks", ["copy", "copy encrypted", "encrypted copy", "encrypted copy encrypted copy"]
-)
-def test_a_supervisors_copy_has_format_3_and_stays_encrypted(tmp_path: Path, marks: str) -> None:
-    with DataFolder(tmp_path, create=True, now=NOW) as folder:
-        for mark in marks.split():
-            getattr(folder, f"mark_{mark}")()
-    with DataFolder(tmp_path, create=False, now=NOW) as again:
-        assert (again.version, again.folder_id) == (3, folder.folder_id)
-        assert again.is_encrypted == ("encrypted" in marks)
 
 
 def test_every_flipped_bit_of_format_is_damage_and_not_another_format(tmp_path: Path) -> None:
@@ -138,29 +127,39 @@ def test_the_format_file_is_one_line_that_a_person_can_read(tmp_path: Path) -> N
     (line,) = (tmp_path / "FORMAT").read_text().splitlines()
     content = json.loads(line)
     del content["crc32"]
-    assert content == {"format": FORMAT_VERSION, "folder_id": folder_id, "created": NOW}
+    assert content == {
+        "format": 5,
+        "folder_id": folder_id,
+        "created": NOW,
+        "level": 4,
+        "encrypted": False,
+        "steps": [],
+    }
 
 
-def test_a_newer_format_level_is_refused(tmp_path):
-    DataFolder(tmp_path, create=True, now=NOW, level=NEWEST + 1).close()
-    assert f"is at format level {NEWEST + 1}" in refusal(tmp_path)
+@pytest.mark.parametrize(
+    "level, words", [(NEWEST + 1, f"is at format level {NEWEST + 1}"), (3, "must be migrated")]
+)
+def test_a_format_level_that_is_not_supported_is_refused(level, words, tmp_path):
+    make(tmp_path)
+    change_format(tmp_path, level=level)
+    assert words in refusal(tmp_path)
 
 
-def test_only_a_new_folder_gets_the_level_that_it_is_opened_with(tmp_path):
+def test_only_a_new_folder_gets_the_level_that_it_is_opened_with(tmp_path, monkeypatch):
+    monkeypatch.setattr(format_level, "NEWEST", 5)
     make(tmp_path / "old")
     before = (tmp_path / "old" / "FORMAT").read_text()
-    for name, level in (("old", 1), ("new", 2)):
-        with DataFolder(tmp_path / name, create=True, now=NOW, level=2) as folder:
+    for name, level in (("old", 4), ("new", 5)):
+        with DataFolder(tmp_path / name, create=True, now=NOW, level=5) as folder:
             assert folder.level == level
     assert (tmp_path / "old" / "FORMAT").read_text() == before
 
 
 @pytest.mark.parametrize("order", [1, -1])
-def test_the_level_and_the_other_marks_keep_each_other(tmp_path, order):
+def test_the_level_and_the_mark_of_encryption_keep_each_other(tmp_path, order):
     with DataFolder(tmp_path, create=True, now=NOW) as folder:
-        for mark in (folder.mark_encrypted, lambda: folder.mark_level(2), folder.mark_copy)[
-            ::order
-        ]:
+        for mark in (folder.mark_encrypted, lambda: folder.mark_level(5))[::order]:
             mark()
     content = json.loads((tmp_path / "FORMAT").read_text())
-    assert (content["format"], content["level"], content["encrypted"]) == (4, 2, True)
+    assert (content["level"], content["encrypted"]) == (5, True)

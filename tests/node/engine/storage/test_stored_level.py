@@ -14,10 +14,10 @@ def test_a_level_that_cannot_be_written_does_not_hold(tmp_path):
         level = StoredLevel(folder.level, folder.mark_level)
         (tmp_path / "FORMAT.new").mkdir()
         with pytest.raises(StorageFailed, match="FORMAT"):
-            asyncio.run(level.raise_to(2))
-        assert (level.number, folder.level) == (1, 1)
+            asyncio.run(level.raise_to(5))
+        assert (level.number, folder.level) == (4, 4)
 
         (tmp_path / "FORMAT.new").rmdir()
-        for wanted in (2, 1):
+        for wanted in (5, 4):
             asyncio.run(level.raise_to(wanted))
-            assert (level.number, folder.level) == (2, 2)
+            assert (level.number, folder.level) == (5, 5)

@@ -13,7 +13,7 @@ from support.virtual_hosts import in_virtual_time
 @in_virtual_time
 async def test_a_new_cluster_begins_at_the_newest_level():
     async with at_first_level(is_new=True) as cluster:
-        await cluster.until(lambda: stored_levels(cluster) == [3, 3, 3])
+        await cluster.until(lambda: stored_levels(cluster) == [4, 4, 4])
 
 
 @in_virtual_time

@@ -99,7 +99,7 @@ def test_a_migration_leaves_nothing_plain_and_all_items(sealed) -> None:
     path, source = sealed
 
     assert files_showing(path, VALUE, PARTITION_KEY) == []
-    assert without_checksum(path / "FORMAT")["format"] == 2
+    assert without_checksum(path / "FORMAT")["encrypted"]
     assert verified(path, source) == (0, f"{path}: 1 tables, 300 items, 0 index entries; sound\n")
 
 

@@ -171,9 +171,9 @@ def test_the_format_level_is_raised_once_no_old_process_runs():
             with old_gateway(cluster.pods[0]) as links:
                 await cluster.until(lambda: links.is_up(cluster.pods[0].node_id))
                 assert "old-gateway" in (await ask.refusal("PUT", "format-level", level=2))[2]
-            assert (await ask.refusal("PUT", "format-level", level=4))[1] == "PoolTooOld"
+            assert (await ask.refusal("PUT", "format-level", level=5))[1] == "PoolTooOld"
             facts = await ask("GET", "pool")
-            assert (facts["format_level"], facts["newest_format_level"]) == (1, 3)
+            assert (facts["format_level"], facts["newest_format_level"]) == (1, 4)
             await asyncio.sleep(1)
             for level in (2, 1):
                 assert await ask("PUT", "format-level", level=level) == {"format_level": 2}

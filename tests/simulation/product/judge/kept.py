@@ -25,7 +25,7 @@ def must_be_kept(kept):
     is_in_period = region.run.now < began + region.kept_seconds - CLOCK_SECONDS
     is_excused = was_short or kept.purge or may_be_forgotten(region, kept.deletion)
     is_excused = is_excused or _has_lost_all_replicas(kept)
-    return region.keeps_since < began and is_in_period and not is_excused
+    return is_in_period and not is_excused
 
 
 def _has_lost_all_replicas(kept):

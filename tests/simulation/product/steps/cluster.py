@@ -97,12 +97,6 @@ async def drain(scene):
         await scene.client.command(pool, "drain", node=node["node_id"], cancel=True)
 
 
-@operation("format_level", causes=("record", "description"), weight=3)
-async def finalize_upgrade(scene):
-    await scene.client.call(region := scene.region(), "StatorFinalizeUpgrade")
-    region.keeps_since = min(region.keeps_since, scene.run.now)
-
-
 def skip_time(region, seconds):
     """Make the maintenance of so many seconds due: scrubs, trims, sweeps and removals."""
     for each in region.processes():

@@ -1,0 +1,56 @@
+"""`stator upgrade check`: say whether anything would refuse a directory's migration.
+
+It only reads and takes no lock, so it can run beside the directory's process, on a read-only mount.
+"""
+
+from __future__ import annotations
+
+import sys
+import time
+from pathlib import Path
+from typing import Final
+
+from stator_node import open_files
+from stator_node.cli.upgrade.arguments import CheckSettings
+from stator_node.engine.storage.folder import FolderRefused, check_is_ours, data_folders
+from stator_node.features.encryption.flags import KeySettings
+from stator_node.migrations import checks, folders
+
+# A running process replaces the database's files, so one look may find them inconsistent.
+LOOKS_MAX: Final = 5
+PAUSE_SECONDS: Final = 0.1
+
+
+def run(settings: CheckSettings) -> int:
+    """Returns the exit code."""
+    if not settings.folder.exists():
+        print(f"There is no {settings.folder}, so there is nothing to migrate.")
+        return 0
+    open_files.raise_limit()
+    keys, paths = settings.keys.or_made_in(settings.folder), data_folders(settings.folder)
+    obstacles = [found for path in paths if (found := _obstacle(path, keys))]
+    try:
+        checks.check_cluster(paths, settings.cluster_id)
+    except FolderRefused as refusal:
+        obstacles.append(str(refusal))
+    for obstacle in obstacles:
+        print(f"stator: {obstacle}", file=sys.stderr)
+    if not obstacles:
+        print(f"Nothing stands in the way of migrating {settings.folder}.")
+    return 1 if obstacles else 0
+
+
+def _obstacle(path: Path, keys: KeySettings) -> str | None:
+    looks = 0
+    while True:
+        looks += 1
+        try:
+            check_is_ours(path, may_be_new=True)
+            if (path / "FORMAT").exists() and folders.is_due(path):
+                checks.check(path, keys)
+        except FolderRefused as refusal:
+            if refusal.__cause__ is None or looks == LOOKS_MAX:  # Only a failed read has a cause.
+                return str(refusal)
+            time.sleep(PAUSE_SECONDS)
+        else:
+            return None

@@ -1,0 +1,117 @@
+"""Finds whatever would refuse a directory's migration, or its opening afterwards.
+
+Invariant: nothing here writes to the directory or takes its lock.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pkgutil
+import shutil
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from stator_core.model.formats.item_format import Damaged
+from stator_core.model.formats.log_format import LogDamaged
+from stator_node.engine.storage import log_files, log_holes, node_identity
+from stator_node.engine.storage.folder import DATABASE, Folder, FolderRefused, without_checksum
+from stator_node.engine.storage.linked_database import WRITTEN_AT_OPENING, readable
+from stator_node.engine.storage.losses import lost_writes
+from stator_node.engine.storage.rocksdb import REOPEN_BYTES_FREE_MIN, RocksItemStore
+from stator_node.features.encryption.encrypted_folder import open_key_sets
+from stator_node.features.encryption.flags import KeySettings
+from stator_node.features.encryption.key_sets import DataKeySets
+from stator_node.features.encryption.opening import key_source
+from stator_node.features.encryption.store import EncryptedStore
+from stator_node.interfaces import StorageDamaged, StorageFailed
+from stator_node.migrations import formats
+from stator_node.migrations.steps import CHECKS, FOLDER_STEPS
+
+
+def check_cluster(paths: Sequence[Path], cluster_id: str | None) -> None:
+    """Refuse the volume of another cluster, which may still need it. Raises FolderRefused."""
+    for path in paths:
+        if (file := path / node_identity.FILE_NAME).exists():
+            try:
+                found = without_checksum(file)["cluster_id"]
+            except OSError as error:
+                raise FolderRefused(f"cannot use {file}: {error}") from error
+            cluster_id = cluster_id or found
+            if found != cluster_id:
+                raise FolderRefused(
+                    f"{path} is of cluster {found}, and this is cluster {cluster_id}: it is not "
+                    "migrated; give the process another directory, or this one its own cluster"
+                )
+
+
+def check(path: Path, keys: KeySettings) -> None:
+    """Raise FolderRefused with the reason and the step that ends it."""
+    folder = formats.unlocked(path)
+    if unknown := sorted(set(folder.steps) - FOLDER_STEPS.keys()):
+        raise FolderRefused(
+            f"{path} has had migrations that this version of Stator does not know "
+            f"({', '.join(unknown)}). Use the version that wrote it, or a newer one"
+        )
+    if folder.is_migrating:
+        return  # It was checked before its first change, and has no way back.
+    try:
+        _check_room(folder)
+        _check_database(folder, _key_sets(folder, keys))
+    except (StorageFailed, Damaged, LogDamaged) as error:
+        raise FolderRefused(
+            f"{path} cannot be migrated, and is unchanged: {error}. Run `stator verify {path}` to "
+            "see what is damaged. Move the directory of a cluster's node away, and it is rebuilt"
+        ) from error
+    except OSError as error:
+        raise FolderRefused(f"{path} cannot be migrated, and is unchanged: {error}") from error
+
+
+def check_writable(path: Path) -> None:
+    """Raises FolderRefused."""
+    for each in (path, path / DATABASE):
+        if each.exists() and not os.access(each, os.W_OK):
+            raise FolderRefused(
+                f"{each} is read-only, so it cannot be migrated: let this user write to it"
+            )
+
+
+def _check_room(folder: Folder) -> None:
+    # Opening the database writes what its logs hold into table files.
+    logs = folder.database_path.glob("*.log")
+    needed = REOPEN_BYTES_FREE_MIN + sum(log.stat().st_size for log in logs)
+    if (free := shutil.disk_usage(folder.path).free) < needed:
+        raise FolderRefused(
+            f"{folder.path} needs {needed >> 20} MiB of room to be migrated, and has {free >> 20}: "
+            "make room on its volume, or enlarge that"
+        )
+
+
+def _key_sets(folder: Folder, keys: KeySettings) -> DataKeySets | None:
+    if not folder.is_encrypted:
+        return None
+    if (source := key_source(keys)) is None:
+        raise FolderRefused(f"{folder.path} is encrypted: name its key with --encryption-key")
+    return open_key_sets(folder, source)
+
+
+def _check_database(folder: Folder, key_sets: DataKeySets | None) -> None:
+    if damages := log_files.damages(folder.database_path):
+        raise StorageDamaged("; ".join(damages))
+    behind_hole = log_holes.behind_hole(folder.database_path)
+    lost_writes.check(folder.database_path, behind_hole)
+    if not (folder.database_path / "CURRENT").exists():
+        return  # Its first start ended before it had made the database.
+    with _read_only(folder.database_path, behind_hole) as database:
+        store = database if key_sets is None else EncryptedStore(database, key_sets)
+        for name in CHECKS:
+            pkgutil.resolve_name(name)(folder, store)
+
+
+@contextlib.contextmanager
+def _read_only(database: Path, behind_hole: Sequence[Path]) -> Iterator[RocksItemStore]:
+    with (
+        readable(database, without=[*behind_hole, database / WRITTEN_AT_OPENING]) as links,
+        contextlib.closing(RocksItemStore(links, create=False, read_only=True)) as store,
+    ):
+        yield store

@@ -1,0 +1,51 @@
+"""`stator upgrade check` names what would refuse a migration, and changes nothing."""
+
+import os
+
+import pytest
+
+from stator_node.cli import commands
+from stator_node.engine.storage.folder import locked
+from support.storage.damaged_files import flip
+from support.storage.earlier_folders import change_format, contents, recorded
+
+
+@pytest.fixture
+def check(capsys, tmp_path):
+    def run(folder, *flags):
+        before = contents(tmp_path)
+        code = commands.run(["upgrade", "check", f"--folder={folder}", *flags])
+        assert contents(tmp_path) == before
+        return code, capsys.readouterr().err.splitlines()
+
+    return run
+
+
+def test_it_needs_neither_the_lock_nor_the_right_to_write(check, tmp_path, monkeypatch):
+    with locked(data := recorded(tmp_path)):
+        monkeypatch.setattr(os, "access", lambda *_: False)
+        assert check(data) == (0, [])
+
+
+def test_it_takes_the_keys_of_the_server(check, tmp_path):
+    data = recorded(tmp_path, "kept-one-process-encrypted")
+
+    assert check(data) == (1, [f"stator: {data} is encrypted: name its key with --encryption-key"])
+    assert check(data, f"--encryption-key={tmp_path / 'key'}") == (0, [])
+
+
+def test_it_names_the_reason_of_each_directory(check, tmp_path):
+    data = recorded(tmp_path, "three-zones")
+    change_format(data / "node-1", format=6)
+    flip(next((data / "node-2").glob("rocksdb/MANIFEST-*")), 20)
+
+    code, (newer, damaged, foreign) = check(data, "--cluster-id=other")
+
+    assert code == 1 and "node-1 has format 6" in newer and "this is cluster other" in foreign
+    assert "node-2 cannot be migrated" in damaged and "MANIFEST" in damaged
+
+
+def test_a_new_volume_has_nothing_to_migrate_and_a_foreign_one_is_refused(check, tmp_path):
+    assert check(tmp_path / "absent") == check(tmp_path) == (0, [])
+    (tmp_path / "letters.txt").touch()
+    assert check(tmp_path)[0] == 1
