@@ -102,15 +102,6 @@ class ScriptedArchive:
         if self.is_unable:
             raise ServiceUnavailable("a node is silent")
 
-    def all_cover_records(self):
-        return True
-
-    def all_bundle(self):
-        return True
-
-    def all_confirm(self):
-        return False
-
     async def close(self, table):
         self.closed.append(table.name)
 
@@ -123,6 +114,11 @@ class ScriptedArchive:
 
     async def settled_covers(self, _timelines):
         return {}
+
+    async def stored_covers(self, timelines, above):
+        stamp, _ = await self.checkpoint(self.table, above)
+        reports = [self._report(each, [stamp]) for each in timelines if not self.is_silent]
+        return {each.timeline: [cover(stamp, stamp)] for each in reports}
 
     async def write_slice(self, table, began, start):
         name = f"{objects.slices_of(table.archive_timeline, began)}slice"

@@ -12,7 +12,7 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.json_types import Members
-from stator_core.model.tables.deletion import KEPT_TABLES_FORMAT_LEVEL, FormerTable
+from stator_core.model.tables.deletion import FormerTable
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.former import former_tables
 from stator_core.model.tables.status import DELETED
@@ -83,13 +83,8 @@ class Choice:
         return f"No deleted table {name} is kept."
 
 
-def why_none_is_kept(format_level: int, kept_seconds: int) -> str:
+def why_none_is_kept(kept_seconds: int) -> str:
     """Return what to change so that a client's DeleteTable keeps its table; empty if it does."""
-    if format_level < KEPT_TABLES_FORMAT_LEVEL:
-        return (
-            f"Deleted tables are kept from format level {KEPT_TABLES_FORMAT_LEVEL} on, and the "
-            f"level is {format_level}: `stator upgrade finalize` raises it."
-        )
     if not kept_seconds:
         return (
             "DeleteTable keeps no table here: set `--keep-deleted-seconds`, or a pool's "

@@ -1,6 +1,6 @@
 """How far the migration of one table has come: its stored form, and its state.
 
-Invariant: what is stored is never ahead of the target, and any older version is safe to go on from.
+Invariant: what is stored is never ahead of the target, and any earlier save is safe to go on from.
 """
 
 from __future__ import annotations

@@ -58,9 +58,9 @@ def _without_broken_parts(
 ) -> Template | None:
     """Read the files again without the optional part that is at fault, or else without any.
 
-    Version 0.3.0 ignored these parts, and whatever it loaded must still load. A mistake in one can
-    surface anywhere, such as in a table's name, so only another reading shows which part it is.
-    Returns None if the files are refused without them too, or if they name a protection.
+    A mistake in one can surface anywhere, such as in a table's name, so only another reading shows
+    which part it is. Returns None if the files are refused without them too, or if they name a
+    protection.
     """
 
     def read_without(omits: Callable[[str], bool]) -> Template | None:

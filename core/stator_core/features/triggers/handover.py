@@ -62,7 +62,7 @@ def _is_done(old: Trigger, progress: Progress | None, now: float) -> bool:
         return False
     if now - old.ended >= STREAM_RETENTION_SECONDS:
         return True
-    # Without any lag, it may still wait for its key, or an older node for a window's last call.
+    # Without any lag, it may still wait for its key.
     return not (
         progress is None or progress.lag_seconds or progress.problem or progress.sends_items
     )

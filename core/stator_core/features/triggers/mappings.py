@@ -203,7 +203,7 @@ def place_of(trigger: Trigger) -> str:
 def with_limit(trigger: Trigger, target: Target) -> Target:
     """Return the target with the mapping's MaximumConcurrency, if any.
 
-    Nodes that know no limit for the whole pool each keep it by themselves.
+    One process may make all of these calls, so that is its bound too.
     """
     limit = trigger.shown.get("MaximumConcurrency")
     return target if limit is None else replace(target, concurrency=limit, limit=limit)

@@ -96,7 +96,7 @@ class Target:
 
     @property
     def has_own_scheme(self) -> bool:
-        """Whether it is bound by a URL such as sqs+https://. Version 0.2.0 knows none of these."""
+        """Whether it is bound by a URL such as sqs+https://."""
         return self.protocol not in ("invoke", "cloudevents", "kinesis")
 
     @property
@@ -148,36 +148,12 @@ def target_json(target: Target) -> Json:
     return {name: each for name, each in asdict(target).items() if name != "limit"}
 
 
-def definition_json(definition: Definition) -> Json:
-    """Return a definition as JSON, without the members that `additions_of` returns."""
-    target = definition.target
-    told = target_json(target) if target and not target.has_own_scheme else None
-    members = asdict(definition) | {"target": told}
-    del members["function_arn"], members["on_failure"], members["has_fed_index"]
-    return members
-
-
-def additions_of(definition: Definition, *, with_limit: bool) -> Json:
-    target = definition.target
-    return {
-        "function_arn": definition.function_arn,
-        "limit": target.limit if target and with_limit else None,
-        "target": target_json(target) if target and target.has_own_scheme else None,
-        "on_failure": definition.on_failure and target_json(definition.on_failure),
-        "has_fed_index": definition.has_fed_index,
-    }
-
-
-def definition_of(told: Json, additions: Json | None = None) -> Definition:
-    more = additions or {}
-    target = told["target"] or more.get("target")
+def definition_of(told: Json) -> Definition:
     return replace(
         Definition(**told),
         settings=_settings_of(told["settings"]),
-        target=target and Target(**target | {"limit": more.get("limit")}),
-        function_arn=more.get("function_arn", ""),
-        on_failure=Target(**more["on_failure"]) if more.get("on_failure") else None,
-        has_fed_index=more.get("has_fed_index", False),
+        target=told["target"] and Target(**told["target"]),
+        on_failure=told["on_failure"] and Target(**told["on_failure"]),
     )
 
 

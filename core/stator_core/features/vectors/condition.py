@@ -132,37 +132,17 @@ def matches(condition: Condition, entry: Item) -> bool:
     )
 
 
-def equalities_of(condition: Condition) -> Item | None:
-    """Return the value that each attribute must have, or None if the condition says more."""
-    equalities: Item = {}
-    for each in _required(condition):
-        if not isinstance(each, Test) or each.operator != "=" or each.name in equalities:
-            return None
-        equalities[each.name] = each.values[0]
-    return equalities
-
-
-def to_json(condition: Condition) -> Any:
-    """Encode a condition as nested lists, or as an object if it has only equalities.
-
-    Every version with vectors reads such an object.
-    """
-    equalities = equalities_of(condition)
-    return _as_lists(condition) if equalities is None else equalities
+def to_json(condition: Condition) -> list[Any]:
+    """Encode a condition as nested lists."""
+    if isinstance(condition, Test):
+        return [condition.operator, condition.name, *condition.values]
+    return [condition.operator, *map(to_json, condition.parts)]
 
 
 def from_json(sent: Any) -> Condition:
-    if isinstance(sent, dict):
-        return Joined("AND", tuple(Test("=", name, (value,)) for name, value in sent.items()))
     if sent[0] in _OPERATORS:
         return Test(sent[0], sent[1], tuple(sent[2:]))
     return Joined(sent[0], tuple(map(from_json, sent[1:])))
-
-
-def _as_lists(condition: Condition) -> list[Any]:
-    if isinstance(condition, Test):
-        return [condition.operator, condition.name, *condition.values]
-    return [condition.operator, *map(_as_lists, condition.parts)]
 
 
 @text_cache(CHARACTERS_KEPT)
@@ -180,9 +160,6 @@ def _condition(tree: ConditionTree, substitutions: Substitutions) -> Condition:
             parts = tuple([_condition(each, substitutions) for each in trees])
             return Joined("AND" if isinstance(tree, And) else "OR", parts)
     kind, operands = operator_of(tree), operands_of(resolved_leaf(tree, substitutions.names))
-    # An older version has accepted `:value = name`.
-    if kind == "=" and isinstance(operands[0], Value):
-        operands = operands[::-1]
     values = [substitutions.values[it.placeholder] for it in operands[1:] if isinstance(it, Value)]
     match operands[0]:
         case Path((str(name),)) if kind in _OPERATORS and len(values) == len(operands) - 1:

@@ -1,7 +1,7 @@
 """Finds statements that are meant to deny access and never can: a Deny of `tables/Secrets`.
 
-Older versions accepted them. So `documents.parse` does too: a request that writes one is refused,
-and one that is stored or declared is loaded with a warning.
+A request that writes one is refused. `documents.parse` accepts them, so that one which is stored or
+declared is loaded with a warning, and its other statements hold.
 """
 
 from __future__ import annotations

@@ -48,7 +48,7 @@ def for_new_stream(text: str, old_arn: str, old_label: str, arn: str, label: str
     text = text.replace(old_label, label)
     try:
         documents.parse(text, Kind.RESOURCE, stored=True)
-    except PolicyRefused:  # An older version has stored texts that are no policies.
+    except PolicyRefused:  # A stored text need not be a policy.
         return text
     return with_new_streams(text, {f"{old_arn}/stream/{old_label}": arn})  # for parts of the label
 

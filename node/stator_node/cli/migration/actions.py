@@ -31,10 +31,6 @@ FAILED: Final = 1
 NEEDS_DECISION: Final = 3
 INTERRUPTED: Final = 4
 SAFE: Final = "It is safe to switch: point the writers at the target."
-EARLIER_RUN: Final = (
-    "the run is of an earlier release, which cannot prove that a switch is safe: "
-    "interrupt it, and start it again with this release"
-)
 
 _printing = threading.Lock()
 
@@ -118,9 +114,8 @@ def _finish(settings: MigrateSettings, stop: Stop) -> None:
                 seconds_left -= passed
             if seconds_left <= 0:
                 break
-            for name, entry in left.items():
-                if not entry.is_of_earlier_release:
-                    items[name].ask_to_finish(True)
+            for name in left:
+                items[name].ask_to_finish(True)
             if time.monotonic() - reported_at >= settings.report_seconds:
                 reported_at = time.monotonic()
                 for name, entry in left.items():
@@ -206,7 +201,7 @@ def _report(entry: Entry, target: Endpoint) -> str:
     if _is_finished(entry) and (progress := entry.progress()):
         return progress.line(target.now())
     if entry.is_running(target.now()):
-        return f"{entry.report}; {EARLIER_RUN}" if entry.is_of_earlier_release else entry.report
+        return entry.report
     ago = max(target.now() - entry.saved_at, 0)
     return f"no run is at work; the last said {ago:.0f} s ago: {entry.report}"
 

@@ -28,7 +28,6 @@ from stator_node.features.cache.subscriber import HELD_SECONDS, Granted, Subscri
 from stator_node.interfaces import Operation
 from stator_node.pending import Pending, all_ended
 
-CACHES: Final = "caches"  # in the report of every node that grants leases
 CONFIRM_SECONDS: Final = 0.25  # After this, the confirmed partitions are granted without the rest.
 TELL_SECONDS: Final = 0.05  # how long a write through a cache waits for the cache's other nodes
 SLOW_SECONDS: Final = 10.0  # how long writes do not wait for a node that has missed that limit
@@ -53,7 +52,6 @@ class Subscribers:
         node.requests.register(
             {OperationCode.CACHE_WATCH: self._watch, OperationCode.CACHE_TELL: self._tell}
         )
-        node.requests.reported[CACHES] = lambda: 1
 
     def _watch(self, request: Request) -> None:
         watch = messages.watch_of(request.body)

@@ -25,12 +25,7 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.features.cache.counters import Counters
 from stator_node.features.cache.freshness import Hashes, hashes_of
 from stator_node.features.cache.subscriber import HELD_SECONDS
-from stator_node.features.cache.subscribers import (
-    CACHES,
-    CONFIRM_SECONDS,
-    LISTED_SECONDS,
-    TELL_SECONDS,
-)
+from stator_node.features.cache.subscribers import CONFIRM_SECONDS, LISTED_SECONDS, TELL_SECONDS
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending, all_ended
 
@@ -151,9 +146,9 @@ class Subscription:
                 self._watch(node_id, source)
 
     def _source(self, node_id: str) -> Source | None:
-        """Return a storage node's state, or None if it is unknown or too old, or we have left."""
+        """Return a storage node's state, or None if it has not reported, or we have left."""
         node = self._view.nodes.get(node_id)
-        if self._has_left or node is None or CACHES not in node.report:
+        if self._has_left or node is None or not node.report:
             return None
         return self._sources.setdefault(node_id, Source())
 

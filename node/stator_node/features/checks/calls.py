@@ -52,10 +52,6 @@ class Calls(ABC):
 
     feeds_indexes: bool  # whether global indexes follow the feed, and so may lag
 
-    def obstacle(self) -> str:
-        """Return why no request may be sent now, if there is a reason."""
-        return ""
-
     @abstractmethod
     def partition_of(self, key: bytes) -> object:
         """Return what is equal for keys that are believed to lie in one partition."""

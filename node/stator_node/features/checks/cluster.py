@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import orjson
 
@@ -22,7 +22,6 @@ from stator_node.engine.cluster_client.partition_call import (
     Scattered,
     span_of,
 )
-from stator_node.engine.cluster_client.view import SUPPORTED_LEVEL
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.operations.key_guard import OutsideRange
@@ -34,8 +33,6 @@ if TYPE_CHECKING:
     from stator_node.engine.replicas.hosted_replica import HostedReplica
     from stator_node.engine.storage_node.node import Node
 
-OLDER_NODES: Final = "Some storage nodes run an older release. Upgrade them, and the check goes on"
-
 
 class ClusterCalls(Calls):
     feeds_indexes = True
@@ -43,9 +40,6 @@ class ClusterCalls(Calls):
     def __init__(self, calls: PartitionCalls, seconds: float = STEP_SECONDS_MAX + 1) -> None:
         self._calls = calls
         self._seconds = seconds
-
-    def obstacle(self) -> str:
-        return "" if self._calls.view.all_know(SUPPORTED_LEVEL) else OLDER_NODES
 
     def partition_of(self, key: bytes) -> tuple[int, Generation | None]:
         """Return the identifier and the generation of the partition that holds a key.

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from stator_core.errors import DynamoDBError, ServiceUnavailable, ValidationException
+from stator_core.errors import DynamoDBError, ServiceUnavailable
 from stator_core.features.checks.entries import Observation, from_rows, to_rows
 from stator_core.features.checks.records import compared_regions, is_joining
 from stator_core.features.checks.spans import Reached, Span
@@ -56,14 +56,10 @@ class Regions:
             raise ServiceUnavailable(f"Region {region} is compared once its replica is ACTIVE")
         try:
             answer = await self._ask_region(region, {MESSAGE: asked}) if self._ask_region else None
-        except ValidationException:
-            answer = {}
         except DynamoDBError as error:
             raise ServiceUnavailable(f"In Region {region}: {error.message}") from None
         if answer is None:
             raise ServiceUnavailable(f"This server has no address of Region {region}")
-        if MESSAGE not in answer:
-            raise ServiceUnavailable(f"Region {region} runs a release that cannot compare tables")
         return dict(answer[MESSAGE])
 
     async def receive(self, sender: str, asked: Members) -> Members:
@@ -72,13 +68,8 @@ class Regions:
         peer = table.replication.peer(sender) if table and table.replication else None
         if not (table and table.is_served and peer and peer.table_id == asked["table_id"]):
             raise ServiceUnavailable(f"No active replica of this table is shared with {sender}")
-        if obstacle := self._calls.obstacle():
-            raise ServiceUnavailable(obstacle)
-        try:
-            self._catalog.check_key(table)
-            return {MESSAGE: await self._answer(table, asked)}
-        except ValidationException as error:  # The sender would take this for an older version's.
-            raise ServiceUnavailable(error.message) from None
+        self._catalog.check_key(table)
+        return {MESSAGE: await self._answer(table, asked)}
 
     async def _answer(self, table: Table, asked: Members) -> Members:
         offset = table.identifier - asked["identifier"]

@@ -59,7 +59,7 @@ NO_RECORD: Final = Record()
 @dataclass(slots=True)
 class _Running:
     task: asyncio.Task[None]
-    since: float  # monotonic: when it last had to wait for an upgrade or its table, or began
+    since: float  # monotonic: when it last had to wait for its table, or began
     reason: str = ""  # why it waits
 
 
@@ -222,9 +222,9 @@ class CheckService:
         running, pauses = self._running[identifier], doubling_pauses(0.1, 2.0)
         deadline = self._clock.monotonic() + (0 if check.undecided else PATIENCE_SECONDS)
         while True:
-            table, obstacle = self._role.catalog.tables.get(name), self._calls.obstacle()
-            if table is None or table.identifier != identifier or not table.is_served or obstacle:
-                running.reason = obstacle or f"Table {name} is not ACTIVE"
+            table = self._role.catalog.tables.get(name)
+            if table is None or table.identifier != identifier or not table.is_served:
+                running.reason = f"Table {name} is not ACTIVE"
                 running.since = self._clock.monotonic()
                 return BUSY_SECONDS
             fitted = check.narrowed_to(table).widened_to(table, self._lanes())

@@ -90,8 +90,7 @@ class KeptTableOperations:
         return choice.among(self._tables(), self._why_none_is_kept())
 
     def _why_none_is_kept(self) -> str:
-        life = self._life
-        return requests.why_none_is_kept(life.format_level(), life.kept_seconds("REQUESTED"))
+        return requests.why_none_is_kept(self._life.kept_seconds("REQUESTED"))
 
     def _summary(self, kept: Table) -> Members:
         return requests.summary(kept, self._life.statistics(kept))

@@ -22,9 +22,7 @@ if TYPE_CHECKING:
 SHAPE: Final = Structure("StatorUpdateLogLevelInput", {"Level": STRING, "Minutes": INTEGER})
 ROUND_SECONDS_MAX: Final = 2.0
 LOOK_SECONDS: Final = 0.2
-OLDER: Final = "it runs an older version"
 SILENT: Final = "it does not answer"
-SILENT_OR_OLDER: Final = "it does not answer, or runs an older version"
 
 Change = tuple[str, int]  # a level, and for how many seconds
 
@@ -73,7 +71,7 @@ class LogLevels:
     ) -> list[Members]:
         """Add to `states` until all have answered or the time is up. Return who is missing."""
         nodes, linked = list(view.nodes.values()), set[str]()
-        able = {each.node_id for each in nodes if LOG_ROUND in each.report}
+        heard = {each.node_id for each in nodes if each.report}
         until = self._clock.monotonic() + ROUND_SECONDS_MAX
 
         async def ask(node_id: str) -> None:
@@ -83,18 +81,14 @@ class LogLevels:
                 linked.update(answer["linked"])
 
         while True:
-            await asyncio.gather(*map(ask, sorted(able)))
-            if able | linked <= states.keys() or self._clock.monotonic() >= until:
+            await asyncio.gather(*map(ask, sorted(heard)))
+            if heard | linked <= states.keys() or self._clock.monotonic() >= until:
                 break
             await asyncio.sleep(LOOK_SECONDS)
         missing = [
-            {
-                "Name": each.node_id,
-                "Host": each.pod,
-                "Reason": OLDER if each.report and each.node_id not in able else SILENT,
-            }
+            {"Name": each.node_id, "Host": each.pod, "Reason": SILENT}
             for each in nodes
             if each.node_id not in states
         ]
         others = sorted(linked - states.keys())
-        return missing + [{"Name": name, "Reason": SILENT_OR_OLDER} for name in others]
+        return missing + [{"Name": name, "Reason": SILENT} for name in others]

@@ -42,11 +42,6 @@ class Entry(NamedTuple):
     finish_until: float = 0.0
     finishes: int = 0  # how many `finish` commands have begun
 
-    @property
-    def is_of_earlier_release(self) -> bool:
-        """Whether an older version wrote it. A run of format 1 would finish without comparing."""
-        return self.stored is not None and self.stored[:1] == b"\x01"
-
     def progress(self) -> Progress | None:
         return None if self.stored is None else progress_format.decode(self.stored)
 

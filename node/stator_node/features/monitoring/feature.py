@@ -142,7 +142,7 @@ class Monitoring(Feature):
         role.run(lambda: answer_questions(role.callers, remote.ask))
 
     def storage(self, role: StorageRole) -> None:
-        from stator_node.features.monitoring.timings import REPORTED, NodeTimings
+        from stator_node.features.monitoring.timings import NodeTimings
 
         node, host = role.node, role.node.host
 
@@ -157,7 +157,6 @@ class Monitoring(Feature):
         role.add_metrics(host.meters.families)
         timings = NodeTimings(host)
         node.requests.register({OperationCode.TIMINGS: timings.answer})
-        node.requests.reported[REPORTED] = lambda: True
         role.at_stop(timings.tasks.cancel)
 
 

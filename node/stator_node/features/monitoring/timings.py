@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from stator_node.engine.transport.links import Links
     from stator_node.engine.transport.server import Request
 
-REPORTED: Final = "timed"  # A node that knows the request has this in its report, as of 0.5.0.
 ECHO: Final = b""  # Any other request names a node of each zone, and asks for a measurement.
 SAMPLES: Final = 5
 SAMPLING_SECONDS_MAX: Final = 2.0
@@ -53,9 +52,7 @@ class PoolTimings:
     async def _measure(self) -> dict[str, Members]:
         links = self._view.links
         nodes = [
-            each
-            for each in self._view.nodes.values()
-            if each.report.get(REPORTED) and links.is_up(each.node_id)
+            each for each in self._view.nodes.values() if each.report and links.is_up(each.node_id)
         ]
         body = orjson.dumps({each.zone: each.node_id for each in nodes})
         answers = await asyncio.gather(*(_request(links, each.node_id, body) for each in nodes))

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 import orjson
 from xxhash import xxh3_128_hexdigest
 
-from stator_core.errors import ServiceUnavailable
-from stator_core.features.triggers.progress import DEAD_LETTERS, DROPPED, UNREPORTED, Progress
-from stator_core.features.triggers.trigger import Definition, additions_of, definition_json
+from stator_core.features.triggers.progress import Progress
+from stator_core.features.triggers.trigger import Definition
 from stator_core.model.feeds.stream_shards import Shard
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -19,15 +18,11 @@ from stator_node.engine.cluster_client.reports import cover_all_hashes
 from stator_node.engine.feeds.sources import LedPartitions
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.triggers.delivery.deliverers import Deliverers
-from stator_node.features.triggers.turns.keeper import TURNS
 
 if TYPE_CHECKING:
     from stator_node.engine.cluster_client.view import ClusterView
 
-TRIGGERS: Final = "triggers"  # in the report of every node that keeps their cursors
 ANSWER_SECONDS = 1.0
-NOT_ALL_ABLE = "Some storage nodes are of a version without triggers: try again after the upgrade."
-OLDER_NODE = "Storage node {} is of a release without this kind of target: finish the upgrade"
 
 
 class Reports(NamedTuple):
@@ -41,9 +36,6 @@ class Reports(NamedTuple):
 
 
 class Leaders(Protocol):
-    def check_able(self) -> None:
-        """Raise ServiceUnavailable while a table's description must not name a trigger."""
-
     def have(self, table: Table) -> bool:
         """Return whether each of its partitions has a leader, and that has its triggers."""
 
@@ -66,9 +58,6 @@ class LocalLeaders:
         self._partitions = partitions
         self._deliverers = deliverers
         self._unwatch: Callable[[], None] | None = None
-
-    def check_able(self) -> None:
-        """Do nothing, because no other process could be too old for triggers."""
 
     def have(self, table: Table) -> bool:
         return True
@@ -97,13 +86,7 @@ class LocalLeaders:
 class ClusterLeaders:
     def __init__(self, view: ClusterView) -> None:
         self._view = view
-        # The partitions in each node's last report. An older version's is None: it names none.
-        self._reported: dict[str, set[int] | None] = {}
-
-    def check_able(self) -> None:
-        self._view.check_informed()
-        if not self._view.all_know(TRIGGERS):
-            raise ServiceUnavailable(NOT_ALL_ABLE)
+        self._reported: dict[str, set[int]] = {}  # the partitions in each node's last report
 
     def have(self, table: Table) -> bool:
         leaders = self._view.leaders_of(table.identifier)
@@ -111,21 +94,19 @@ class ClusterLeaders:
         return is_led and all(each.table.triggers == table.triggers for each in leaders)
 
     def have_reported(self, table: Table) -> bool:
-        ranges = []
-        for each in self._view.leaders_of(table.identifier):
-            led = self._reported.get(each.node_id, ())
-            if led is None or each.descriptor.partition_id in led:
-                ranges.append(each.descriptor.range)
-        return cover_all_hashes(ranges)
+        return cover_all_hashes(
+            leader.descriptor.range
+            for leader in self._view.leaders_of(table.identifier)
+            if leader.descriptor.partition_id in self._reported.get(leader.node_id, ())
+        )
 
     def shards_of(self, table: Table) -> list[Shard]:
         return [shard for each in self._view.feeds_of(table.identifier) for shard in each.shards]
 
     async def tell(self, definitions: Sequence[Definition]) -> Reports:
-        has_turns = self._view.all_know(TURNS)  # Otherwise an older node might be their keeper.
-        version = xxh3_128_hexdigest(orjson.dumps((definitions, has_turns)))
+        version = xxh3_128_hexdigest(orjson.dumps(definitions))
         reports: list[dict[str, Progress]] = []
-        reported: dict[str, set[int] | None] = {}
+        reported: dict[str, set[int]] = {}
 
         async def ask(node_id: str, **members: Any) -> bool:
             body = orjson.dumps({"version": version, **members})
@@ -135,28 +116,12 @@ class ClusterLeaders:
                 return False
             said = orjson.loads(answer.body)
             if said["version"] != version:
-                return not members and await ask(
-                    node_id,
-                    definitions=[*map(definition_json, definitions)],
-                    additions={
-                        it.uuid: additions_of(it, with_limit=has_turns) for it in definitions
-                    },
-                )
-            reported[node_id] = set(said["led"]) if "led" in said else None
-            reports.append(
-                report := {uuid: Progress(**it) for uuid, it in said["progress"].items()}
-            )
-            if not said.get("knows_schemes"):  # It has said that nothing is bound.
-                for it in definitions:
-                    its = report.get(it.uuid)
-                    if its and its.problem and it.target and it.target.has_own_scheme:
-                        its.problem = OLDER_NODE.format(node_id)
-                    if its and it.on_failure:  # Nor has it told the destination.
-                        given_up = (its.counts.get(name, 0) for name in (DEAD_LETTERS, DROPPED))
-                        its.counts[UNREPORTED] = sum(given_up)
+                return not members and await ask(node_id, definitions=definitions)
+            reported[node_id] = set(said["led"])
+            reports.append({uuid: Progress(**it) for uuid, it in said["progress"].items()})
             return True
 
-        nodes = [node.node_id for node in self._view.fresh() if TRIGGERS in node.report]
+        nodes = [node.node_id for node in self._view.fresh()]
         is_whole = all(await asyncio.gather(*map(ask, nodes)))
         self._reported = reported
         return Reports(reports, is_whole and bool(nodes))

@@ -1,12 +1,8 @@
 """Runs a storage node's deliverers, and answers TRIGGERS: what `leaders.py` tells and asks.
 
-    request   {"version", "definitions"?}   all `Definition`s, where the node has another version
-    answer    {"version", "progress"}       with that version: a `Progress` by UUID
-
-With the definitions comes "additions", by UUID: their members that version 0.2.0 does not know.
-Its answer lacks "knows_schemes", by which a node says that it reads a target among them.
-The answer's "led", which 0.3.0 and earlier lack, names the partitions in the progress.
-That of 0.4.0 leaves out those of deleted tables.
+    request   {"version", "definitions"?}      all `Definition`s, where the node has another version
+    answer    {"version", "progress", "led"}   with that version: a `Progress` by UUID, and the
+                                               partitions that those are of
 
 The definitions are only in memory, since a target's headers may be secret.
 """
@@ -30,7 +26,6 @@ from stator_node.engine.transport.server import Request
 from stator_node.features.triggers.dead_letter_table import DeadLetterTables
 from stator_node.features.triggers.delivery.context import Call, DeliveryContext
 from stator_node.features.triggers.delivery.deliverers import Deliverers
-from stator_node.features.triggers.leaders import TRIGGERS
 from stator_node.features.triggers.turns import cluster_keeper
 from stator_node.features.triggers.turns.taking import Turns
 from stator_node.interfaces import Caller
@@ -55,21 +50,17 @@ class TriggerRequests:
         self._version = ""
         self._deliverers.watch(node.led_partitions)
         node.requests.register({OperationCode.TRIGGERS: self._answer})
-        node.requests.reported[TRIGGERS] = lambda: 1
         node.background += when_cancelled(self._deliverers.stop), when_cancelled(turns.stop)
 
     def _answer(self, request: Request) -> None:
         told = orjson.loads(request.body)
         if "definitions" in told:
-            more = told.get("additions", {})
-            self._deliverers.define(
-                definition_of(it, more.get(it["uuid"])) for it in told["definitions"]
-            )
+            self._deliverers.define(map(definition_of, told["definitions"]))
             self._version = told["version"]
         is_current = told["version"] == self._version
         answer = {"version": self._version, "progress": is_current and self._deliverers.report()}
         led = sorted(self._deliverers.partitions())
-        request.answer(Status.RESULT, orjson.dumps(answer | {"knows_schemes": True, "led": led}))
+        request.answer(Status.RESULT, orjson.dumps(answer | {"led": led}))
 
     def _cursor_of(self, table: Table, partition_id: int, name: str) -> int:
         """Return how far a partition has delivered.

@@ -118,7 +118,6 @@ class TriggerService:
         uuid = trigger.uuid
         self._check_key(trigger)
         if uuid not in self.triggers:
-            self._leaders.check_able()
             others = sum(each.table_id == trigger.table_id for each in self.triggers.values())
             if others >= TRIGGERS_OF_A_TABLE_MAX and replacing is None:
                 raise LimitExceededException(f"A table has at most {others} triggers")

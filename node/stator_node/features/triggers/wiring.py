@@ -21,7 +21,7 @@ from stator_node.features.triggers.leaders import Leaders, LocalLeaders
 from stator_node.features.triggers.renewed_target import READ_SECONDS, RenewedTarget
 from stator_node.features.triggers.service import TriggerService
 from stator_node.features.triggers.targets import binding, invoke, protocols
-from stator_node.features.triggers.turns.keeper import TURNS, MemoryKeeper
+from stator_node.features.triggers.turns.keeper import MemoryKeeper
 from stator_node.features.triggers.turns.taking import Turns
 from stator_node.roles.control import ControlRole, LocalData
 
@@ -77,7 +77,7 @@ async def _call_in_turn(
             raise NoTurn(reason)
 
     target = definition.target
-    if target is None or target.limit is None or not role.view.all_know(TURNS):
+    if target is None or target.limit is None:
         return await call(definition, event)
     try:
         async with turns.turn(target, give_up):

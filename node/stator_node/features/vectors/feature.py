@@ -6,9 +6,8 @@ import os
 from collections.abc import Iterable
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
-from stator_core.errors import ServiceUnavailable
 from stator_node.engine.storage.folder import VECTOR_GRAPHS
 from stator_node.engine.storage.memory_budget import (
     PROCESS_BYTES,
@@ -25,12 +24,9 @@ if TYPE_CHECKING:
     from stator_core.model.tables.table import Table
     from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.interfaces import ApiOperation
-    from stator_node.roles.control import ClusterData, ControlRole, LocalData
+    from stator_node.roles.control import ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.storage import StorageRole
-
-VECTORS: Final = "vectors"  # in the report of every node that knows vector indexes
-OLDER_NODES: Final = "A vector index can be made once all storage nodes run this release."
 
 
 class Vectors(Feature):
@@ -57,13 +53,6 @@ class Vectors(Feature):
         role.life.check_vectors = role.deferred.require
         self._search = role.deferred.before(lambda body, by: self._local(body, by))
 
-    def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
-        def check() -> None:
-            if not data.view.all_know(VECTORS):
-                raise ServiceUnavailable(OLDER_NODES)
-
-        role.life.check_vectors = check
-
     def _add_local(self, role: ControlRole, data: LocalData) -> None:
         from stator_node.features.vectors import local, searches
 
@@ -82,10 +71,8 @@ class Vectors(Feature):
         role.sources.add_samples(operation.samples)
 
     def storage(self, role: StorageRole) -> None:
-        from stator_node.features.vectors import hosted, searches
+        from stator_node.features.vectors import hosted
 
-        role.node.requests.reported[VECTORS] = lambda: 1
-        role.node.requests.reported[searches.CONDITIONS] = lambda: 1
         hosted.HostedIndexes(role, vector_allowance(self._memory))
 
 

@@ -11,9 +11,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Any
 
-from stator_core.errors import ServiceUnavailable
 from stator_core.features.vectors import search_vectors
-from stator_core.features.vectors.condition import equalities_of
 from stator_core.features.vectors.search import Search
 from stator_core.model.samples import Point, Sample, Series, of_vector_index, value
 from stator_core.model.tables.table import Index, Table
@@ -21,9 +19,6 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, Tasks
-
-CONDITIONS = "vector_conditions"  # in the report of every node that takes more than equalities
-OLDER_NODES = "A search takes only = and AND until all storage nodes run this release."
 
 # What each partition has found. Raises DynamoDBError.
 Find = Callable[[Table, Index, Search], Awaitable[list[bytes]]]
@@ -66,8 +61,6 @@ def in_partitions(calls: PartitionCalls) -> Find:
     from stator_node.engine.routing.router import partition_holding
 
     async def find(table: Table, index: Index, search: Search) -> list[bytes]:
-        if equalities_of(search.condition) is None and not calls.view.all_know(CONDITIONS):
-            raise ServiceUnavailable(OLDER_NODES)
         shares, start = [], search.start
         while start < search.end:
             partition = await partition_holding(calls.view, index.identifier, start)

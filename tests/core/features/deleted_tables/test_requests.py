@@ -52,12 +52,11 @@ def test_a_table_that_is_not_kept_gets_its_fate_and_the_choices(second, fate):
 
 
 @pytest.mark.parametrize(
-    "level, seconds, remedy",
-    [(2, 60, "upgrade finalize"), (3, 0, "--keep-deleted-seconds"), (3, 60, "stator undelete")],
+    "seconds, remedy", [(0, "--keep-deleted-seconds"), (60, "stator undelete")]
 )
-def test_a_server_that_keeps_nothing_says_what_to_change(level, seconds, remedy):
+def test_a_server_that_keeps_nothing_says_what_to_change(seconds, remedy):
     with pytest.raises(ResourceNotFoundException, match=remedy):
-        Choice("Music", None).among([], why_none_is_kept(level, seconds))
+        Choice("Music", None).among([], why_none_is_kept(seconds))
 
 
 @pytest.mark.parametrize(

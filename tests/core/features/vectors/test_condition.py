@@ -34,7 +34,6 @@ def sent(wanted):
     "text, found",
     [
         ("#p = :20", "c"),
-        (":20 = price", "c"),
         ("price <> :20", "abde"),
         ("price < :20", "ab"),
         ("price <= :20", "abc"),
@@ -66,7 +65,13 @@ def test_what_a_condition_matches_at_the_node_that_gets_it(text, found):
     [
         *("price.a = :9", "price[0] = :9", "attribute_exists(kind.a)", "size(kind) = :9"),
         *("begins_with(kind, :hat)", "contains(kind, :hat)", "price = kind", ":9 < price"),
-        *(":9 = :20", "price IN (:9, kind)", "kind < :hat", "kind BETWEEN :hat AND :shop"),
+        *(
+            ":9 = price",
+            ":9 = :20",
+            "price IN (:9, kind)",
+            "kind < :hat",
+            "kind BETWEEN :hat AND :shop",
+        ),
         *("shop = :shop", "attribute_exists(shop)", "price = :9 OR price = :20"),
         pytest.param(" AND ".join(["price = :9"] * 50), id="51 conditions"),
     ],
@@ -90,8 +95,6 @@ def test_a_condition_must_fit_its_index(text, said):
         condition.checked_hash_value(parsed(text), INDEX)
 
 
-def test_equalities_are_sent_as_every_release_reads_them():
-    equalities = {"shop": SHOP, "price": {"N": "9"}}
-    assert condition.to_json(parsed("shop = :shop AND (price = :9)")) == equalities
+def test_a_condition_is_sent_as_nested_lists():
     assert sent(condition.ANY_ENTRY) == condition.ANY_ENTRY
     assert condition.to_json(parsed("NOT price < :9")) == ["NOT", ["<", "price", {"N": "9"}]]

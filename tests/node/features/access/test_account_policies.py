@@ -1,4 +1,4 @@
-"""Account policies: what they bound, what a mistake does, and what earlier releases get."""
+"""Account policies: what they bound, and what a mistake does."""
 
 import asyncio
 import json
@@ -21,7 +21,7 @@ from stator_node.features.access.accounts.account_store import stored_account
 from stator_node.features.access.manifests.files import read
 from support.access import web_identity
 from support.access.access_policies import allow, deny, document, only_keys
-from support.access.accounts import NUMBER, TABLE, Iam, trust
+from support.access.accounts import NUMBER, TABLE, Iam
 from support.access.session_gateway import Gateway
 from support.blackbox import ROOT, boto3_client, wait_for
 from support.global_tables.two_regions import Client
@@ -111,29 +111,11 @@ def test_they_bound_sessions_that_exist_and_sts_but_no_administrator():
 
 def test_they_hold_after_a_restart_and_for_a_gateway_with_or_without_a_supervisor():
     iam = ann_under(document(deny(PUT)))
-    told = json.loads(iam.book.tell({"version": "", "uses": {}, "applies_account_policies": True}))
+    told = json.loads(iam.book.tell({"version": "", "uses": {}}))
 
-    assert told["format"] == 2
     restarted, of_replicas = Iam(iam.store).book.account, stored_account(iam.store, NUMBER, "1")
     for account in (restarted, of_replicas, Account.from_members(told)):
         assert [reason(account, each) for each in (GET, PUT)] == ["", DENIED]
-
-
-def test_a_gateway_of_an_earlier_release_refuses_everybody_while_there_is_one(caplog):
-    iam = ann_under(document(deny(PUT)))
-    iam.CreateRole(RoleName="r", AssumeRolePolicyDocument=trust())
-    ask = lambda known: json.loads(
-        iam.book.tell({"version": known, "uses": {}, "takes_changes": 1})
-    )
-
-    told = ask(iam.book.account.version)
-    assert (told["format"], "account_policies" in told) == (1, False)
-    assert "explicit deny" in reason(Account.from_members(told), GET)
-    assert '"Deny"' in str(told["roles"]["r"]["inline"])
-    assert ask(told["version"]) == {} and caplog.text.count("upgrade it") == 1
-
-    iam.book.declare({})
-    assert reason(Account.from_members(ask(told["version"])), PUT) == ""
 
 
 @pytest.mark.parametrize(

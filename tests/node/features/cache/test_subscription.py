@@ -22,7 +22,6 @@ from stator_node.features.cache.counters import Counters
 from stator_node.features.cache.freshness import hashes_of
 from stator_node.features.cache.subscriber import HELD_SECONDS
 from stator_node.features.cache.subscribers import (
-    CACHES,
     CONFIRM_SECONDS,
     LISTED_SECONDS,
     TELL_SECONDS,
@@ -172,7 +171,7 @@ RENEWAL = News("session", 0, b"", [GRANT], [], [])
 class ScriptedLeader:
     """A cache node's view of one storage node, whose answers the test gives."""
 
-    def __init__(self, report=(CACHES,)):
+    def __init__(self, report=("zone",)):
         self.nodes, self.asked = {"n1": SimpleNamespace(report=report)}, []
         self.links = SimpleNamespace(ask=lambda *asked: self.asked.append(asked[-2:]))
         self.partitions_of, self.leader = lambda *_: [MUSIC.descriptor], lambda _: "n1"
@@ -221,14 +220,14 @@ async def test_an_entry_is_served_after_a_renewal_only_if_no_change_can_have_bee
 
 
 @in_virtual_time
-async def test_a_lease_is_asked_for_once_with_time_for_a_quorum_and_not_of_an_older_node():
-    leader, older = ScriptedLeader(), ScriptedLeader(report=())
+async def test_a_lease_is_asked_for_once_with_time_for_a_quorum_and_not_of_an_unheard_node():
+    leader, unheard = ScriptedLeader(), ScriptedLeader(report=())
 
     waits = [leader.subscription.acquire(hashes_of(KEY)) for _ in range(2)]
 
     ((seconds, _),) = leader.asked
     assert seconds > CONFIRM_SECONDS and all(waits)
-    assert (older.subscription.acquire(hashes_of(KEY)), older.asked) == (None, [])
+    assert (unheard.subscription.acquire(hashes_of(KEY)), unheard.asked) == (None, [])
 
 
 async def running_beside():

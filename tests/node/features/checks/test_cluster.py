@@ -1,11 +1,10 @@
-"""A check in a cluster that has lost nodes, or is being upgraded."""
+"""A check in a cluster that has lost nodes."""
 
 import asyncio
 
 import pytest
 
 from node.features.checks.checked import cluster, faults, song
-from stator_node.engine.cluster_client.view import SUPPORTED_LEVEL
 from support.virtual_hosts import in_virtual_time
 
 
@@ -25,22 +24,6 @@ async def test_a_check_is_undecided_without_two_zones_and_ends_without_one():
         assert faults((await it.until("IDLE"))["LastCheck"]) == {"all Missing": 1}
         assert it.problems == []
         await it.assert_right()
-
-
-@pytest.mark.long
-@in_virtual_time
-async def test_a_check_waits_for_older_nodes_and_says_so_without_an_alarm():
-    async with cluster(2) as it:
-        reported = it.server.pods[1].node.requests.reported
-        level = reported.pop(SUPPORTED_LEVEL)
-        await asyncio.sleep(2)
-        it.ask("StatorCheckTable")
-        it.skipped += 3 * 86_400
-        await asyncio.sleep(70)
-
-        assert "older release" in it.ask()["Reason"] and it.problems == []
-        reported[SUPPORTED_LEVEL] = level
-        assert (await it.until("IDLE"))["LastCheck"]["Result"] == "CONSISTENT"
 
 
 @in_virtual_time

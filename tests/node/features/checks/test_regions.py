@@ -85,12 +85,9 @@ async def test_a_strong_table_is_compared_amid_writes_and_without_its_witness(we
 
 
 @in_regions
-async def test_a_region_of_an_older_release_is_named_and_a_stranger_is_refused(west, east):
+async def test_a_stranger_is_refused(west, east):
     await linked(west, east)
-    (here,) = await checks_of(west)
-    here.ask("StatorCheckTable")
-
-    assert "east runs a release that cannot" in (await here.until("UNDECIDED"))["Reason"]
+    await checks_of(west)
     asked = {"table": "Music", "table_id": east.table.table_id, "identifier": 1, "marks": {}}
     with pytest.raises(ServiceUnavailable, match="No active replica"):
         await west.tables.receive("south", {"check": asked})

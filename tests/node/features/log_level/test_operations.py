@@ -26,9 +26,9 @@ def test_wrong_members_are_refused(level, minutes):
         change_of({"Level": level, "Minutes": minutes})
 
 
-def test_older_and_silent_processes_are_named_in_time_and_rounds_only_grow():
+def test_silent_processes_are_named_in_time_and_rounds_only_grow():
     later = {LOG_ROUND: {"round": 10**15, "override": None}}
-    reports, asked = {"well": later, "silent": later, "older": {"zone": "a"}, "unheard": {}}, {}
+    reports, asked = {"well": later, "silent": later, "unheard": {}}, {}
 
     async def ask(node_id, _code, body, _seconds):
         asked[node_id] = json.loads(body)["round"]
@@ -46,8 +46,7 @@ def test_older_and_silent_processes_are_named_in_time_and_rounds_only_grow():
 
     assert {it["Name"]: it["Reason"] for it in virtual_time.run(run())["NotReached"]} == {
         "silent": operations.SILENT,
-        "older": operations.OLDER,
         "unheard": operations.SILENT,
-        "gateway-1": operations.SILENT_OR_OLDER,
+        "gateway-1": operations.SILENT,
     }
     assert asked == {"well": 10**15 + 1, "silent": 10**15 + 1}

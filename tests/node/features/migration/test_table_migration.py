@@ -12,7 +12,7 @@ from simulation.migration.hard_service import key_of
 from simulation.migration.hard_stream import DAY, Liberties, refusal
 from simulation.migration.migration_world import SimulatedMigration
 from stator_node.cli.migration import actions
-from stator_node.cli.migration.actions import EARLIER_RUN, FAILED, NEEDS_DECISION, SAFE
+from stator_node.cli.migration.actions import FAILED, NEEDS_DECISION, SAFE
 from support.migration.modelled_migration import in_virtual_time, ready
 
 NEVER = 10**9  # empty pages
@@ -179,18 +179,6 @@ def test_a_migration_with_progress_of_version_1_goes_on_where_it_was(world):
     assert world.perform("run", finish=True) == 0
 
     assert stream.counts["records"] - records == 2 and not world.has_said("repaired")
-
-
-@in_virtual_time
-def test_a_run_of_an_earlier_release_is_not_asked_to_finish(world):
-    ready(world).kill()
-    as_version_1(world, {})
-    asked = []
-    world.target.before["GetItem"] = lambda: asked.append(world.target.progress.get("finish_until"))
-
-    assert world.perform("finish", wait_seconds=5) == FAILED
-
-    assert world.has_said(EARLIER_RUN) and all(each in (None, {"N": "0"}) for each in asked)
 
 
 @pytest.mark.parametrize("ahead", [-120, 120])

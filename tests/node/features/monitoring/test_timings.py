@@ -6,19 +6,19 @@ from types import SimpleNamespace
 import pytest
 
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.features.monitoring.timings import REPORTED, REST_SECONDS, NodeTimings, PoolTimings
+from stator_node.features.monitoring.timings import REST_SECONDS, NodeTimings, PoolTimings
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 from support.storage.slow_syncs import SlowSyncs
 
 
 def view_of(cluster, asking):
-    """The asking pod stands in for the supervisor, and is itself of an earlier release."""
+    """The asking pod stands in for the supervisor, and has itself not reported."""
     nodes = {
         pod.node_id: SimpleNamespace(
             node_id=pod.node_id,
             zone=pod.node.host.links.hello.zone,
-            report={} if pod is asking else {REPORTED: True},
+            report={} if pod is asking else {"life": 1},
         )
         for pod in cluster.pods
     }

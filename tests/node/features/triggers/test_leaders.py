@@ -10,7 +10,7 @@ from stator_core.engine.partitions.descriptor import HashRange
 from stator_core.features.triggers.trigger import Definition, Settings
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.transport.frame_format import Status
-from stator_node.features.triggers.leaders import TRIGGERS, ClusterLeaders
+from stator_node.features.triggers.leaders import ClusterLeaders
 from stator_node.pending import as_pending
 from support.virtual_time import run
 
@@ -28,29 +28,24 @@ class StorageNode:
         if "definitions" in asked:
             self.told += 1
             self._version = asked["version"] if self._remembers else None
-        body = orjson.dumps({"version": self._version, "progress": {}})
+        body = orjson.dumps({"version": self._version, "progress": {}, "led": []})
         return as_pending(SimpleNamespace(status=self._status, body=body))
 
 
-def is_whole(nodes, definition=DEFINITION, *, has_turns=True):
+def is_whole(nodes, definition=DEFINITION):
     def request(node_id, _partition, _code, _flags, body, _seconds):
         return nodes[node_id].answer(orjson.loads(body))
 
-    fresh = [SimpleNamespace(node_id=each, report={TRIGGERS: 1}) for each in range(len(nodes))]
+    fresh = [SimpleNamespace(node_id=each) for each in range(len(nodes))]
     links = SimpleNamespace(request=request)
-    view = SimpleNamespace(all_know=lambda _: has_turns, fresh=lambda: fresh, links=links)
+    view = SimpleNamespace(fresh=lambda: fresh, links=links)
     return run(ClusterLeaders(view).tell([definition])).is_whole
 
 
-def test_definitions_are_sent_again_only_after_a_change_or_an_upgrade():
+def test_definitions_are_sent_again_only_after_a_change():
     node, changed = StorageNode(), replace(DEFINITION, function="g")
-    for definition, has_turns, told in (
-        (DEFINITION, False, 1),
-        (DEFINITION, False, 1),
-        (changed, False, 2),
-        (changed, True, 3),
-    ):
-        assert is_whole([node], definition, has_turns=has_turns)
+    for definition, told in ((DEFINITION, 1), (DEFINITION, 1), (changed, 2)):
+        assert is_whole([node], definition)
         assert node.told == told
 
 

@@ -2,20 +2,13 @@
 
 import asyncio
 import contextlib
-from dataclasses import replace
-from types import SimpleNamespace
 
-import orjson
 import pytest
 
 from stator_core.engine.partitions.descriptor import Generation
 from stator_core.engine.quorum_recovery.plan import Action, Result, Step
-from stator_core.errors import ServiceUnavailable
-from stator_core.features.triggers.trigger import Target
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.quorum_recovery import steps
-from stator_node.features.triggers import node_requests
-from stator_node.features.triggers.leaders import TRIGGERS
 from support.triggers.triggering import AWAY, in_a_cluster, number_of, poisoned, split
 
 pytestmark = pytest.mark.long
@@ -114,45 +107,6 @@ async def test_a_deleted_tables_last_records_arrive(music):
     music.function.handler = lambda _: None
 
     await music.has_taken(1)
-
-
-@in_a_cluster
-async def test_none_is_made_while_a_node_is_of_a_release(music):
-    reported = music.process.pods[0].node.requests.reported
-    able = reported.pop(TRIGGERS)
-    await asyncio.sleep(2)
-    with pytest.raises(ServiceUnavailable, match="after the upgrade"):
-        await music.add()
-    assert not music.service.triggers and not music.table.triggers
-
-    reported[TRIGGERS] = able
-    await asyncio.sleep(2)
-    await music.add()
-    assert music.status.is_settled
-
-
-def without(member, members):
-    return {name: each for name, each in members.items() if name != member}
-
-
-@in_a_cluster
-async def test_a_target_that_a_release_does_not_know_waits_there_and_others_go_on(music):
-    as_released = SimpleNamespace(
-        loads=lambda body: without("additions", orjson.loads(body)),
-        dumps=lambda answer: orjson.dumps(without("knows_schemes", answer)),
-    )
-    music.kept.functions.of_flags["queue"] = Target("http://queue", "sqs")
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(node_requests, "orjson", as_released)
-        await music.add()
-        await music.map(FunctionName="queue", MaximumRetryAttempts=0)
-        await music.put(1)
-        await music.until(lambda: "finish the upgrade" in str(music.status.progress.problem))
-        await music.has_taken(1)
-
-    await music.change(settings=replace(music.trigger.settings, batch_size=9))  # It is told anew.
-    await music.has_taken(1, 1)
-    assert not music.status.counts["Errors"]
 
 
 async def split_amid_items(music, *, is_ended):

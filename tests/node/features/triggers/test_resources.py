@@ -53,7 +53,7 @@ async def test_a_deny_of_sending_to_a_functions_target_counts_for_its_mappings(m
         bound["f"] = bound["g"]
         assert sending(music, "Update", UUID=made["UUID"], Enabled=True) == needs
 
-    assert sending(music, "Update", lambda _: None, UUID=made["UUID"]) == []  # an older supervisor
+    assert sending(music, "Update", lambda _: None, UUID=made["UUID"]) == []  # nobody can be asked
     with pytest.raises(ServiceUnavailable):
         sending(music, "Update", lambda _: Away("no answer"), UUID=made["UUID"])
 

@@ -18,7 +18,7 @@ from stator_node.engine.feeds.index_feeder import IndexConsumer
 from stator_node.features.vectors import feature, loaded_range, memory, threads
 from stator_node.features.vectors.arrays import parts
 from stator_node.features.vectors.graph_files import GraphFiles
-from stator_node.features.vectors.searches import CONDITIONS, Searches, in_partitions
+from stator_node.features.vectors.searches import Searches, in_partitions
 from support import small_cluster, virtual_hosts
 from support.api.control_plane import attributes
 from support.small_cluster import CALLER, CONFIGURATION, QUIET, QuietCluster
@@ -325,36 +325,13 @@ def test_saved_graphs_are_kept_while_the_key_is_away_and_go_with_their_index(mon
 
 
 @pytest.mark.long
-def test_no_vector_index_is_made_while_a_node_would_not_know_it():
-    async def main():
-        async with Things() as cluster:
-            role = SimpleNamespace(life=cluster.tables)
-            feature.Vectors().cluster_control(role, SimpleNamespace(view=cluster.view))
-            told = cluster.pods[1].node.requests.reported.pop(feature.VECTORS)
-            await cluster.create_table("Plain")
-            with pytest.raises(ServiceUnavailable, match="once all storage nodes run this release"):
-                await cluster.begin()
-            cluster.pods[1].node.requests.reported[feature.VECTORS] = told
-            await asyncio.sleep(1)
-            await cluster.begin()
-
-    virtual_hosts.run(main())
-
-
-@pytest.mark.long
-def test_a_wider_condition_is_sent_to_both_halves_once_all_nodes_know_it():
+def test_a_wider_condition_is_sent_to_both_halves():
     wide = {"SearchConditionExpression": "NOT tenant IN (:a, :b)"}
     wide["ExpressionAttributeValues"] = {":a": {"S": "a"}, ":b": {"S": "b"}}
 
     async def main():
         async with Things() as cluster:
-            told = cluster.pods[1].node.requests.reported.pop(CONDITIONS)
             await cluster.begin()
-            with pytest.raises(ServiceUnavailable, match="until all storage nodes run this"):
-                await cluster.search(index="all", **wide)
-            assert await cluster.search(index="all", where={"tenant": {"S": "a"}})
-
-            cluster.pods[1].node.requests.reported[CONDITIONS] = told
             await cluster.split("all", 100)
             await asyncio.sleep(1)
             others = {name: it for name, it in cluster.vectors.items() if tenant_of(name) in "cd"}

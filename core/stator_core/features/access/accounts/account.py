@@ -39,8 +39,6 @@ from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
 from stator_core.text_cache import text_cache
 
-FORMAT: Final = 1
-FORMAT_WITH_ACCOUNT_POLICIES: Final = 2  # A reader of format 1 would pass over them.
 BYTES_MAX: Final = 4 * 1024 * 1024  # of the JSON of what the API made, and of what is declared
 POLICY_CHARACTERS_KEPT: Final = 4 << 20
 _NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*"}}'
@@ -87,11 +85,6 @@ class Account:
 
         Raises KeyError, TypeError or ValueError.
         """
-        if members["format"] == FORMAT:
-            members = {**members, AccountPolicy.KIND: {}}
-        elif members["format"] != FORMAT_WITH_ACCOUNT_POLICIES:
-            raise ValueError(f"it is of the unknown format {members['format']}")
-        members = {FormerName.KIND: {}, **members}
         entities = (
             entity_of(kind, name, each) for kind in KINDS for name, each in members[kind].items()
         )
@@ -115,22 +108,7 @@ class Account:
             kind: {each.name: each.members() for each in self.every(of)}
             for kind, of in KINDS.items()
         }
-        if not self.former_names:
-            del parts[FormerName.KIND]
-        if self.account_policies:
-            return {"format": FORMAT_WITH_ACCOUNT_POLICIES, **head, **parts}
-        del parts[AccountPolicy.KIND]
-        return {"format": FORMAT, **head, **parts}
-
-    def refusing_everybody(self, version: str) -> Account:
-        """Return the snapshot for a gateway that is too old to apply account policies.
-
-        Every user and role is denied everything, in a form that every version understands.
-        """
-        denial = {"GatewayIsTooOldForAccountPolicies": DENY_ALL}
-        holders = *self.users.every(), *self.roles.every()
-        changes = [(each.KIND, each.name, replace(each, inline=denial)) for each in holders]
-        return replace(self.changed(changes, version), account_policies=ByName())
+        return head | parts
 
     def every(self, kind: type[E]) -> Iterable[E]:
         return self._part(kind).every()

@@ -202,7 +202,7 @@ def check_effective(document: str, arn: str, account: str) -> None:
 def check_not_public(document: str, present: str | None) -> None:
     """Raise ValidationException for an Allow of everybody that nothing in its policy narrows.
 
-    The `present` policy may be put again, because an older version may have accepted it.
+    The `present` policy may always be put again, since that changes nothing.
     """
     of_strangers = [
         each

@@ -41,13 +41,6 @@ class Resource(NamedTuple):
     policy: str | None = None
     keys: Tags = ()  # of the request's context
 
-    def told(self) -> tuple[Any, ...]:
-        """Return the resource's form in JSON.
-
-        Older versions read only three members, and never ask for a resource that has `keys`.
-        """
-        return tuple(self) if self.keys else self[:3]
-
 
 class Away(NamedTuple):
     """The result of a lookup in a Region that did not answer."""
@@ -55,7 +48,7 @@ class Away(NamedTuple):
     why: str
 
 
-# None means that the process that was asked runs an older version.
+# None means that nobody can be asked: the Region is unknown, or has no such kind of resource.
 Found = list[Resource] | Away | None
 
 
@@ -63,9 +56,7 @@ def found_of(told: Any) -> Found:
     """Read a lookup's result from its JSON. Raises TypeError or ValueError."""
     if told is None or isinstance(told, str):
         return None if told is None else Away(told)
-    return [
-        Resource(arn, _pairs(tags), policy, *map(_pairs, keys)) for arn, tags, policy, *keys in told
-    ]
+    return [Resource(arn, _pairs(tags), policy, _pairs(keys)) for arn, tags, policy, keys in told]
 
 
 def _pairs(told: Any) -> Tags:
@@ -131,10 +122,7 @@ def _on_peers(need: Permission, peers: Found, account: str) -> Iterator[Permissi
 
 
 def _sending_to(targets: Found) -> Iterator[Permission]:
-    """Yield the permissions to send to a function's targets, whose ARNs determine the action.
-
-    An older version that cannot answer the lookup has no such targets.
-    """
+    """Yield the permissions to send to a function's targets, whose ARNs determine the action."""
     if isinstance(targets, Away):
         raise ServiceUnavailable(targets.why)
     for each in targets or ():

@@ -113,7 +113,7 @@ def _sending(
 
     The server's own key sends, so only a Deny counts. The operation's `own` permission stands for
     that on the target until the lookup replaces it. A destination that is not bound gets nothing,
-    and anybody may name it, as in older versions.
+    and anybody may name it.
     """
     needs = [table_lookup.looked_up(own, FUNCTION_TARGET, function)]
     arn = mappings.destination_of(asked)

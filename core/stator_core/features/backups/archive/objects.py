@@ -135,9 +135,9 @@ def encode_timeline(timeline: Timeline) -> bytes:
         "earliest": timeline.earliest,
         "days": timeline.days,
     }
-    if timeline.unsure:  # Older versions ignore this member.
+    if timeline.unsure:
         head["unsure"] = [list(each) for each in timeline.unsure]
-    if timeline.left:  # They ignore this one too.
+    if timeline.left:
         head["left"] = timeline.left
     return encode(TIMELINES + timeline.name, head)
 

@@ -6,8 +6,8 @@
 
 Records are written after the changes that they hold, and apart from the items. So bundles and the
 watermark have one more cover, under the name `OWNER/records`: up to its end, every change of a
-table's description or of the account is in a stored record. Older versions ignore it, and do not
-renew it. So it counts only if the newest record `is_covered`.
+table's description or of the account is in a stored record. It counts only if the newest record
+`is_covered`.
 
 Golden bytes in tests/core/features/backups/archive/test_pool_objects.py pin both: DO NOT CHANGE
 THEM, make a version 2. The readers raise NotRestorable.
@@ -53,7 +53,7 @@ class PoolRecord:
     account: str = ""  # the 12-digit account number
     label: str = ""  # the name by which people know the pool
     interval_seconds: int = INTERVAL_SECONDS  # its default between bundles
-    changed: Changed | None = None  # since the record before; older versions do not say
+    changed: Changed | None = None  # since the record before, if that is known
     is_covered: bool = False  # Every process that writes bundles renews the records' cover.
 
 
@@ -93,11 +93,11 @@ def outdated(stamps: Sequence[int], horizon: int) -> list[int]:
 def encode_record(record: PoolRecord) -> bytes:
     tables = [table.to_json(each) for each in record.tables]
     head: dict[str, object] = {"account": record.account, "label": record.label, "tables": tables}
-    if record.interval_seconds != INTERVAL_SECONDS:  # Older versions ignore this member.
+    if record.interval_seconds != INTERVAL_SECONDS:
         head["interval"] = record.interval_seconds
-    if record.changed is not None:  # Likewise.
+    if record.changed is not None:
         head["changed"] = [f"{each:x}" for each in record.changed]
-    if record.is_covered:  # Likewise.
+    if record.is_covered:
         head["covered"] = True
     parts = [(kind.encode(), content) for kind, content in sorted(record.parts.items())]
     return object_format.encode(record_name(record.owner, record.stamp), head, parts)

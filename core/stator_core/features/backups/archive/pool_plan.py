@@ -21,7 +21,7 @@ from stator_core.features.backups.requests.recovery import why_unsure
 from stator_core.model.tables.status import is_of_rehearsal
 from stator_core.model.tables.table import Table
 
-# Older versions stored no watermark. In their archives, a window that ends this much before the
+# An archive without records has no watermark either. There a window that ends this much before the
 # others belongs to an idle table.
 IDLE: Final = stamp_at(10_000)
 LATE: Final = stamp_at(60_000)
@@ -119,8 +119,8 @@ def instant_of(
 ) -> int:
     """Return the last instant up to `limit` that the archive has of all tables of a record.
 
-    The record is known to have every change of tables and of the account up to `holds_until`. The
-    archives of older versions do not say. If the result lies before the record, ask that of then.
+    The record is known to have every change of tables and of the account up to `holds_until`, if
+    the archive says so. If the result lies before the record, ask that of then.
     """
     if not (ends := _ends(record, windows)):
         return limit or max([record.stamp, *(each.pin.moment.stamp for each in backups)])

@@ -7,9 +7,6 @@
 Invariant: a record is judged once. Its outcome is stored with its write, in a memo of a series
 (`transactions/series.py`). A repeat is told that outcome and writes nothing, so it neither replaces
 a client's later write nor fails on the item that it wrote itself.
-
-The first version with bulk puts sends no positions or marks, ignores those that it gets, and names
-only records with a condition.
 """
 
 from __future__ import annotations
@@ -37,9 +34,6 @@ from stator_core.model.formats.transaction_format import (
     ANCHOR_BYTES,
     DIGEST_BYTES,
     MEMO,
-    NO_DIGEST,
-    Memo,
-    memo_write,
 )
 from stator_core.model.keys.keys import item_key
 from stator_core.model.tables.table import Table
@@ -97,11 +91,8 @@ def name_of(operation: str, object_name: str, index: int) -> bytes:
     return blake2b(orjson.dumps((operation, object_name, index)), digest_size=DIGEST_BYTES).digest()
 
 
-def series_of(plan: str, share: int | None = None) -> bytes:
-    """Return the series of one share's records.
-
-    Without `share`, return the series of the tasks that were not given one.
-    """
+def series_of(plan: str, share: int) -> bytes:
+    """Return the series of one share's records."""
     return blake2b(orjson.dumps((plan, share)), digest_size=series.SERIES_BYTES).digest()
 
 
@@ -121,12 +112,12 @@ def decode(table: Table, body: bytes) -> Request:
     asked = orjson.loads(body)
     if asked["version"] != VERSION:
         raise ValueError(f"a bulk put has version {asked['version']}, this code reads {VERSION}")
-    puts, positions = [], asked.get("positions") or [NO_DIGEST.hex()] * len(asked["puts"])
-    for (record, name), position in zip(asked["puts"], positions, strict=True):
+    puts = []
+    for (record, name), position in zip(asked["puts"], asked["positions"], strict=True):
         request = request_of(record, table.name)
         key = item_key(table, request.item)
         puts.append(Put(key, request, record, bytes.fromhex(name), bytes.fromhex(position)))
-    return Request(puts, [bytes.fromhex(each) for each in asked.get("marks", ())])
+    return Request(puts, [bytes.fromhex(each) for each in asked["marks"]])
 
 
 def outcomes_of(answer: bytes) -> list[Outcome]:
@@ -153,16 +144,13 @@ def write(
     told, size = [], 0
     for put in request.puts:
         memo_key = _memo_key(put)
-        if put.name and (memo := steps.remembered(memo_key, write_view)) is not None:
+        if (memo := steps.remembered(memo_key, write_view)) is not None:
             answer = memo.answer
         elif put.position < marks[put.position[: series.SERIES_BYTES]]:
             answer = _COUNTED_BEFORE  # Its memo is gone, because another worker has got beyond it.
         else:
             writes, answer = _evaluated(table, put.request, write_view)
-            if put.name:
-                writes.append(_memo(memo_key, put.position, answer, write_view))
-            if writes:
-                stage(writes)
+            stage([*writes, series.remembering(memo_key, put.position, answer, write_view)])
         told.append(answer)
         if (size := size + len(answer)) > ANSWER_BYTES_MAX or write_view.is_step_full():
             break
@@ -175,19 +163,12 @@ def reads_of(table: Table, request: Request, anchor: bytes) -> Iterator[tuple[St
     for named in dict.fromkeys(each[: series.SERIES_BYTES] for each in positions):
         yield "transactions", series.mark_key(anchor, named)
     for put in request.puts:
-        if put.name:
-            yield "transactions", _memo_key(put)
+        yield "transactions", _memo_key(put)
         yield from point_reads(table, put.request, put.key, needs_item=False)
 
 
 def _memo_key(put: Put) -> bytes:
     return MEMO + put.key[:ANCHOR_BYTES] + put.name
-
-
-def _memo(key: bytes, position: bytes, answer: bytes, write_view: WriteView) -> StoredWrite:
-    if position == NO_DIGEST:  # No mark will release it, so it is kept only as long as a token.
-        return memo_write(key, Memo(write_view.now + steps.TOKEN_SPAN, answer=answer))
-    return series.remembering(key, position, answer, write_view)
 
 
 def _evaluated(

@@ -88,8 +88,7 @@ def definition(source: Table, body: Members) -> Members:
 def _encryption(source: Table) -> Members | None:
     """Return the SSESpecification that the source really had.
 
-    Up to 0.5.0 a table could name a key where nothing was encrypted. It then had no key, and later
-    the default one.
+    A stored description may name a key although the table has none, or has the default one.
     """
     if named_key(source) is None or source.key_name:
         return source.sse

@@ -1,8 +1,7 @@
 """Parses a price file: TOML with a Region and the prices of both table classes, in dollars.
 
 In: its bytes, in whatever way an editor has saved them. Out: `Prices`, or the line and the cause of
-the first mistake. Every price of DynamoDB must be there: filling gaps from another Region's would
-mislead. The sections of the extras and the archive may be left out, as older versions' files do.
+the first mistake. Every price must be there: filling gaps from another Region's would mislead.
 """
 
 from __future__ import annotations
@@ -91,9 +90,6 @@ def parse(text: str) -> Prices:
         raise BadPrices(line, f"{_PLACE.sub('', str(error))}: {example}") from None
     except (RecursionError, ValueError):
         raise BadPrices(1, "a value is too long, or nested too deeply") from None
-    if isinstance(found.setdefault("archive", ArchivePrices()._asdict()), dict):
-        found["archive"].setdefault("million_reads", ArchivePrices().million_reads)
-    found.setdefault("extras", ExtraPrices()._asdict())
     _check_names(found, Prices._fields, lines, 1, "the file")
     region = found["region"]
     if not (isinstance(region, str) and region.isprintable()) or not (

@@ -174,11 +174,9 @@ class AccountStore:
         for key, told in asked["uses"].items():
             use = Use(*told)
             self.directory.uses[key] = max(use, self.directory.uses.get(key, use))
-        if self.account.account_policies and not asked.get("applies_account_policies"):
-            return self._tell_earlier_release(asked["version"])
         if asked["version"] == self.account.version:
             return b"{}"
-        if asked.get("takes_changes") and asked["version"] in self._changes:
+        if asked["version"] in self._changes:
             return orjson.dumps(self._changes_since(asked["version"]))
         self._told = self._told or orjson.dumps(self.account.members())
         return self._told
@@ -199,16 +197,6 @@ class AccountStore:
         with suppress(StorageFailed):  # It is reported, and the next round tries again.
             self._records.save(uses)
             self.directory.uses.clear()
-
-    def _tell_earlier_release(self, known: str) -> bytes:
-        version = f"{self.account.version} refusing everybody"
-        if known == version:
-            return b"{}"
-        logger.error(
-            "a gateway of an earlier release cannot apply the account policies, so it refuses "
-            "every user and role: upgrade it"
-        )
-        return orjson.dumps(self.account.refusing_everybody(version).members())
 
     def _changes_since(self, version: str) -> Members:
         told: list[tuple[str, str, Members | None]] = []

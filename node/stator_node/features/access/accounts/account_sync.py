@@ -1,13 +1,10 @@
 """Brings the account from the supervisor to a gateway, every second and after each change.
 
-    asked     {"version": of the snapshot that the gateway has, "uses": {KEY: Use},
-               "takes_changes": true, "applies_account_policies": true}
+    asked     {"version": of the snapshot that the gateway has, "uses": {KEY: Use}}
     answered  {} if that is the newest, else {"version": V, "changes": [[KIND, NAME, JSON or null]]}
               if the supervisor has them all, else the JSON of the `Account`
 
-Older versions neither ask for changes nor answer with them. A gateway that would not apply the
-account's policies gets an account in which everybody is refused. While no supervisor answers, the
-account comes from `replica_account.py`.
+While no supervisor answers, the account comes from `replica_account.py`.
 
 Invariants: one request is under way at a time, so an older snapshot never follows a newer; a
 snapshot is as old as its question; whoever answers has made sure that it still leads.
@@ -41,7 +38,6 @@ ROUND_SECONDS: Final = 1.0
 AGAIN_SECONDS: Final = 0.1  # while nobody answers
 ANSWER_SECONDS_MAX: Final = 3.0
 FIRST_SECONDS_MAX: Final = 1.0
-_EARLIER_RELEASE: Final = b"does not know operation"
 
 Ask = Callable[[OperationCode, bytes, float], Awaitable[Answer]]  # the last: seconds to wait
 
@@ -107,8 +103,6 @@ class AccountSync:
             members = {
                 "version": known.version if known else "",
                 "uses": {key: tuple(use) for key, use in uses.items()},
-                "takes_changes": True,
-                "applies_account_policies": True,
             }
             answer = await self._ask(
                 OperationCode.ACCOUNT, orjson.dumps(members), ANSWER_SECONDS_MAX
@@ -131,9 +125,7 @@ class AccountSync:
 
     def _read(self, answer: Answer, known: Account | None) -> Account | None:
         if answer.status is not Status.RESULT:
-            # A supervisor without IAM has no users. One that had some was rolled back: it is away.
-            has_none = known is None or not (known.keys or known.roles)
-            return self._nobody if has_none and _EARLIER_RELEASE in answer.body else None
+            return None
         try:
             members = orjson.loads(answer.body)
             if known is not None and "changes" in members:

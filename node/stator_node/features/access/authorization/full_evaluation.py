@@ -254,7 +254,7 @@ class FullEvaluation:
         own = [need for need in needs if need.table is not None and need.table.name == name]
         found: Found = None
         if not any("/stream/" in need.resource for need in own):  # A lookup lacks their policies.
-            with suppress(DynamoDBError):  # An older version's supervisor has no lookups.
+            with suppress(DynamoDBError):
                 found = await self._recorded(name, caller)
         if found == [] and caller.principal is None and not any(need.policy for need in own):
             return  # The table was deleted, and an administrator may make another of its name.

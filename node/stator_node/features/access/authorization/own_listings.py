@@ -1,7 +1,7 @@
 """Answers ListTables and ListStreams for a principal with a table prefix, such as a team's user.
 
 Such a principal needs the action only on `table/PREFIX*`, and is shown the tables of that prefix
-on which it has it. Its policy allows no listing of all tables, so an older version refuses it.
+on which it has it.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """Looks up the ARNs, tags and policies that gateways need to authorize. Runs with the catalog.
 
     asked      {"Lookups": [[REGION, KIND, NAME]]}
-    answered   {"Found": [[[ARN, TAGS, POLICY, perhaps KEYS]], or why the Region is away, or null]}
+    answered   {"Found": [[[ARN, TAGS, POLICY, KEYS]], or why the Region is away, or null]}
 
-Another Region is sent {"resources": [[KIND, NAME]]}. An older version ignores that member.
+Another Region is sent {"resources": [[KIND, NAME]]}.
 """
 
 from __future__ import annotations
@@ -101,7 +101,7 @@ class ResourceLookup:
         if find is None:
             return None
         found = find(name)
-        return [each.told() for each in (await found if isinstance(found, Awaitable) else found)]
+        return [tuple(each) for each in (await found if isinstance(found, Awaitable) else found)]
 
     def _tables_named(self, name: str) -> Iterable[Resource]:
         for table in map(as_authorized, self._named(name)):

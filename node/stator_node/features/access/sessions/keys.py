@@ -66,7 +66,7 @@ class SessionKeys:
     def issue(self, account: Account, session: Session) -> AccessKey:
         """Return new credentials for a session. Raises DynamoDBError."""
         if not account.secret:
-            raise ServiceUnavailable("Sessions need a supervisor of this release.")
+            raise ServiceUnavailable("Sessions need a supervisor, and this gateway has none.")
         key_id = identifier(PREFIX, self._noise(11), 16)
         token = token_encryption.encrypt_token(
             account.secret, key_id, session, self._noise(token_encryption.NONCE_BYTES)

@@ -17,7 +17,7 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import NO_LEADER, PartitionCalls
 from stator_node.engine.cluster_client.reports import NodeView
-from stator_node.engine.cluster_client.view import SUPPORTED_LEVEL, ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.partitions import (
     CONFIRM_SECONDS,
@@ -29,13 +29,11 @@ from stator_node.features.backups.archive.partitions import (
 from stator_node.interfaces import Clock
 
 ARCHIVE = "archive"  # A node with an archive reports under this key the owner that it knows.
-BUNDLES = "archive_bundles"  # A node that writes bundles reports this key too.
 ANSWER_SECONDS = 1.0
 CHECKPOINT_SECONDS = 3.0
 SLICE_SECONDS = 120.0
 LOOK_SECONDS = 0.05
-COVERING_LEVEL = 3  # Nodes that support this format level repeat the records' cover.
-NOT_ALL_ABLE = "Some storage nodes are of an older version, or have no archive yet: try again."
+NOT_ALL_ABLE = "Some storage nodes have no archive yet: try again once all have its flags."
 
 
 class ClusterPartitions:
@@ -58,7 +56,7 @@ class ClusterPartitions:
 
     def check_able(self) -> None:
         self._view.check_informed()
-        if not self._view.all_know(ARCHIVE):
+        if any(ARCHIVE not in node.report for node in self._view.fresh()):
             raise ServiceUnavailable(NOT_ALL_ABLE)
 
     async def close(self, table: Table) -> None:
@@ -67,17 +65,10 @@ class ClusterPartitions:
 
     async def checkpoint(self, table: Table, above: int) -> Checkpoint:
         told = await self._checkpoints(table, above)
-        return Checkpoint(max(each["stamp"] for each in told), min(e["vouched"] for e in told))
-
-    def all_bundle(self) -> bool:
-        return all(BUNDLES in node.report for node in self._view.fresh())
-
-    def all_cover_records(self) -> bool:
-        levels = (node.report.get(SUPPORTED_LEVEL, 0) for node in self._view.fresh())
-        return all(each >= COVERING_LEVEL for each in levels)
+        return Checkpoint(max(each["stamp"] for each in told), min(e["watermark"] for e in told))
 
     async def store_idle_covers(self, timelines: Sequence[str], above: int) -> list[str]:
-        asked = [timelines, above, *self._of_records()]
+        asked = [timelines, above, self.records_until()]
         told = await self._ask_all(OperationCode.ARCHIVE_COVERS, asked, ANSWER_SECONDS)
         answers = {node_id: each for node_id, each in told.items() if each}
         covers = _together(each[0] for each in answers.values())
@@ -97,12 +88,9 @@ class ClusterPartitions:
         told = await self._ask_all(OperationCode.ARCHIVE_SETTLE, timelines, SLICE_SECONDS)
         return _together(filter(None, told.values()))
 
-    def all_confirm(self) -> bool:
-        return all(SUPPORTED_LEVEL in node.report for node in self._view.fresh())
-
     async def stored_covers(self, timelines: Sequence[str], above: int) -> CoversByTimeline:
         code, seconds = OperationCode.ARCHIVE_CONFIRM, CONFIRM_SECONDS + ANSWER_SECONDS
-        told = await self._ask_all(code, [timelines, above, *self._of_records()], seconds)
+        told = await self._ask_all(code, [timelines, above, self.records_until()], seconds)
         return _together(filter(None, told.values()))
 
     async def _checkpoints(self, table: Table, above: int) -> list[Any]:
@@ -112,7 +100,7 @@ class ClusterPartitions:
                 *(self._checkpoint(table, p.range.start, above) for p in known)
             )
             covers = [
-                Cover(c["first"], c["last"] + 1, 0, c["stamp"], c["vouched"]) for c in checkpoints
+                Cover(c["first"], c["last"] + 1, 0, c["stamp"], c["watermark"]) for c in checkpoints
             ]
             if reach(covers, 0).until:  # Else the view has missed a split.
                 return checkpoints
@@ -139,14 +127,12 @@ class ClusterPartitions:
     async def progress(
         self, owner: str, requests: dict[str, CheckpointRequest], interval_seconds: float
     ) -> list[Progress]:
+        settings = self._may_begin, interval_seconds, self.records_until()
+        body = orjson.dumps([owner, requests, *settings], default=list)
+
         async def of(node: NodeView) -> Any:
-            # Older nodes begin if `all(more)`, so the interval changes nothing for them.
-            settings = [self._may_begin, interval_seconds, *self._of_records()]
-            more = settings if BUNDLES in node.report else []
-            body = orjson.dumps([owner, requests, *more], default=list)
             code = OperationCode.ARCHIVE_PROGRESS
-            told = await self._view.ask(node.node_id, code, body, ANSWER_SECONDS)
-            return (told or ((), False)) if more else (told or (), True)
+            return await self._view.ask(node.node_id, code, body, ANSWER_SECONDS) or ((), False)
 
         fresh = self._view.fresh()
         asked = [of(node) for node in fresh if requests or node.report.get(ARCHIVE, owner) != owner]
@@ -157,9 +143,6 @@ class ClusterPartitions:
 
     def stop(self) -> None:
         """Do nothing, because the nodes go on archiving by themselves."""
-
-    def _of_records(self) -> list[int]:
-        return [until] if (until := self.records_until()) else []
 
     def _lacks_store(self, node_id: str) -> bool:
         node = self._view.nodes.get(node_id)
@@ -173,9 +156,9 @@ class ClusterPartitions:
         return orjson.loads(await asked)
 
     async def _ask_all(self, code: OperationCode, asked: object, seconds: float) -> dict[str, Any]:
-        """Ask every node that writes bundles. Return the answers by node, None for a failure."""
+        """Ask every node that has an archive. Return the answers by node, None for a failure."""
         body = orjson.dumps(asked)
-        nodes = [each.node_id for each in self._view.fresh() if BUNDLES in each.report]
+        nodes = [each.node_id for each in self._view.fresh() if ARCHIVE in each.report]
         told = await asyncio.gather(*(self._view.ask(each, code, body, seconds) for each in nodes))
         return dict(zip(nodes, told, strict=True))
 

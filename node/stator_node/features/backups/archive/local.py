@@ -61,12 +61,6 @@ class LocalPartitions:
     async def checkpoint(self, table: Table, above: int) -> Checkpoint:  # All share one commit.
         return await take_checkpoint(self.commit, self.commit.stamps, self.clock, above)
 
-    def all_bundle(self) -> bool:
-        return True
-
-    def all_cover_records(self) -> bool:
-        return True
-
     async def store_idle_covers(self, timelines: Sequence[str], above: int) -> list[str]:
         covers, again = await self.archivers.idle_covers(set(timelines), above)
         self.archivers.relay(covers)
@@ -74,9 +68,6 @@ class LocalPartitions:
 
     async def settled_covers(self, timelines: Sequence[str]) -> CoversByTimeline:
         return await self.archivers.settled_covers(set(timelines))
-
-    def all_confirm(self) -> bool:
-        return True
 
     async def stored_covers(self, timelines: Sequence[str], above: int) -> CoversByTimeline:
         return await self.archivers.stored_covers(set(timelines), above)

@@ -2,17 +2,16 @@
 
     ARCHIVE_CUT       [timeline, hash, above]           the checkpoint, and who has a slice
     ARCHIVE_SLICE     [directory, start, applied, epoch]   the slice, a problem, or null: not here
-    ARCHIVE_PROGRESS  [owner, requests by timeline]     a `Progress` of each archiver
-                      [the same, whether to begin]      [those, whether it is no copy]
-                      [the same, the interval]          the same
-    ARCHIVE_COVERS    [timelines, above]                [covers, those to ask again, if it is busy]
+    ARCHIVE_PROGRESS  [owner, requests by timeline, whether to begin, the interval, records]
+                                                        [each `Progress`, whether it is no copy]
+    ARCHIVE_COVERS    [timelines, above, records]       [covers, those to ask again, if it is busy]
     ARCHIVE_RELAY     covers for its next bundle        true
     ARCHIVE_SETTLE    timelines                         idle covers that follow the segments
-    ARCHIVE_CONFIRM   [timelines, above]                idle covers that the store has
+    ARCHIVE_CONFIRM   [timelines, above, records]       idle covers that the store has
     ARCHIVE_PROBE     whether to write                  whether the store has answered
 
-PROGRESS with an interval, COVERS and CONFIRM may end with the timestamp up to which the pool's
-records are complete. The node keeps the owner for a supervisor whose record is lost.
+`records` is the timestamp up to which the pool's records are complete, or 0. The node keeps the
+owner for a supervisor whose record is lost.
 """
 
 from __future__ import annotations
@@ -26,7 +25,6 @@ from typing import Any
 import orjson
 
 from stator_core.features.backups.archive import pool_objects
-from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS
 from stator_core.model.formats.item_format import Damaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -39,9 +37,9 @@ from stator_node.engine.storage_node.requests.partition_requests import (
 )
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
-from stator_node.features.backups.archive.cluster import ARCHIVE, BUNDLES
+from stator_node.features.backups.archive.cluster import ARCHIVE
 from stator_node.features.backups.archive.partitions import CheckpointRequest
-from stator_node.features.backups.archive.probes import TAKES_PROBES, is_answered
+from stator_node.features.backups.archive.probes import is_answered
 from stator_node.features.backups.archive.problems import NoArchive, WatchedObjects
 from stator_node.features.backups.archive.writing.archivers import Archivers
 from stator_node.features.backups.archive.writing.slices import Slices
@@ -88,8 +86,6 @@ class ArchiveRequests:
         )
         if archive is not None:
             requests.reported[ARCHIVE] = lambda: self._owner
-            requests.reported[BUNDLES] = lambda: True
-        requests.reported[TAKES_PROBES] = lambda: True
         wake = self.archivers.wake
         node.led_partitions.watch(lambda table: table.archive_timeline, wake, outlasts_table=True)
         node.background.append(when_cancelled(tasks.cancel))
@@ -107,7 +103,7 @@ class ArchiveRequests:
         return orjson.dumps(
             {
                 "stamp": cut.stamp,
-                "vouched": cut.watermark,  # Older versions read this name.
+                "watermark": cut.watermark,
                 "first": start,
                 "last": end - 1,
                 "epoch": epoch,
@@ -159,22 +155,22 @@ class ArchiveRequests:
         return hosted.raft, hosted.state.descriptor.range_epoch
 
     def _progress(self, request: Request) -> None:
-        owner, requests, *more = orjson.loads(request.body)
-        self.archivers.interval_seconds = more[1] if more[1:] else INTERVAL_SECONDS
-        self._note_records(more[2:])
+        owner, requests, may_begin, interval_seconds, records_until = orjson.loads(request.body)
+        self.archivers.interval_seconds = interval_seconds
+        self._note_records(records_until)
         if owner != self._owner:
             with suppress(StorageFailed):  # The next request brings the owner again.
                 self._host.sync.write_now([("meta", OWNER_KEY, owner.encode())])
                 self._owner = owner
         told = self.archivers.progress(
             {timeline: CheckpointRequest(*each) for timeline, each in requests.items()},
-            may_begin=all(more[:1]),
+            may_begin=may_begin,
         )
-        answer = [told, self.archivers.is_original] if more else told
+        answer = told, self.archivers.is_original
         request.answer(Status.RESULT, orjson.dumps(answer, default=list))
 
-    def _note_records(self, told: list[int]) -> None:
-        self.archivers.follow_records(lambda: max(told, default=0))
+    def _note_records(self, until: int) -> None:
+        self.archivers.follow_records(lambda: until)
 
     def _answer(self, work: Callable[[Any], Awaitable[object]], request: Request) -> None:
         async def answer(asked: object) -> None:
@@ -183,8 +179,9 @@ class ArchiveRequests:
         self.archivers.tasks.start(answer(orjson.loads(request.body)))
 
     async def _idle_covers(self, asked: list[Any]) -> object:
-        self._note_records(asked[2:])
-        covers, again = await self.archivers.idle_covers(set(asked[0]), asked[1])
+        timelines, above, records_until = asked
+        self._note_records(records_until)
+        covers, again = await self.archivers.idle_covers(set(timelines), above)
         return pool_objects.to_json(covers), again, self.archivers.is_about_to_write()
 
     async def _relay(self, covers: Any) -> bool:
@@ -195,8 +192,9 @@ class ArchiveRequests:
         return pool_objects.to_json(await self.archivers.settled_covers(set(timelines)))
 
     async def _stored_covers(self, asked: list[Any]) -> object:
-        self._note_records(asked[2:])
-        return pool_objects.to_json(await self.archivers.stored_covers(set(asked[0]), asked[1]))
+        timelines, above, records_until = asked
+        self._note_records(records_until)
+        return pool_objects.to_json(await self.archivers.stored_covers(set(timelines), above))
 
     async def _probe(self, writes: bool) -> bool:
         # A probe is small, so its success must not hide that the archivers' own requests fail.

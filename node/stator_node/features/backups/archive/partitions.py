@@ -76,12 +76,6 @@ class Partitions(Protocol):
         Waits until they feed the table's timeline. Raises DynamoDBError.
         """
 
-    def all_bundle(self) -> bool:
-        """Return whether all nodes write bundles. Those of older versions write only segments."""
-
-    def all_cover_records(self) -> bool:
-        """Return whether all nodes' bundles repeat `records_until`. Older versions' do not."""
-
     async def store_idle_covers(self, timelines: Sequence[str], above: int) -> list[str]:
         """Checkpoint these timelines' partitions, and queue their idle covers for one bundle.
 
@@ -90,9 +84,6 @@ class Partitions(Protocol):
 
     async def settled_covers(self, timelines: Sequence[str]) -> CoversByTimeline:
         """Have segments take all changes, and return the idle covers of those that answer."""
-
-    def all_confirm(self) -> bool:
-        """Return whether all nodes answer `stored_covers`. Those of older versions do not."""
 
     async def stored_covers(self, timelines: Sequence[str], above: int) -> CoversByTimeline:
         """Return new idle covers once the store has them and all changes before them.

@@ -25,7 +25,6 @@ from stator_node.engine.object_store.retries import SAME_NAME_SECONDS
 from stator_node.engine.tables.catalog import Catalog
 
 PROBES = "probes/"
-TAKES_PROBES = "archive_probes"  # in the report of a node that answers ARCHIVE_PROBE
 OVERWRITES = "the store ignores If-None-Match: use one that can create an object only if absent"
 ROUND_SECONDS = 2.0
 RESTING_ROUNDS = 15
@@ -107,6 +106,6 @@ class NodeProbes:
         if not any(table.archive_timeline for table in self._catalog.tables.values()):
             return {}
         request = OperationCode.ARCHIVE_PROBE, orjson.dumps(writes), ANSWER_SECONDS
-        nodes = [each.node_id for each in self._view.fresh() if TAKES_PROBES in each.report]
+        nodes = [each.node_id for each in self._view.fresh()]
         answers = await asyncio.gather(*(self._view.ask(each, *request) for each in nodes))
         return dict(zip(nodes, map(bool, answers), strict=True))

@@ -117,12 +117,12 @@ class RestoreTaskFacts(TaskFacts):
     moment: list[Any]
     share: Sequence[int]
     is_at_full_speed: bool
-    by_files: NotRequired[bool]
+    by_files: bool
 
 
 class ExportTaskFacts(TaskFacts, TransferFacts):
     moment: list[Any]
-    asked: NotRequired[Json]  # the request's S3SseAlgorithm, if it has one
+    asked: Json  # the request's S3SseAlgorithm, if it has one
     since: int  # the timestamp after which an incremental export begins
     share: Sequence[int]
 
@@ -131,13 +131,13 @@ class ImportTaskFacts(TaskFacts, TransferFacts, total=False):
     owner: str | None
     object: str  # its name
     objects: list[str]  # in its place, for a large import
-    etags: dict[str, str]  # by name, as they were listed. An older supervisor sends none.
+    etags: dict[str, str]  # by name, as they were listed.
 
 
 class BulkPutTaskFacts(TaskFacts, TransferFacts):
     object: list[Any]  # its name, size and ETag
     rate: float | None  # write units a second
-    series: NotRequired[list[Any]]  # its share's in hexadecimal, and the object's number
+    series: list[Any]  # its share's in hexadecimal, and the object's number
 
 
 RESTORE = Kind[RestoreFacts]("restore")

@@ -1,7 +1,6 @@
 """Writes the items of a restore, import or bulk put: locally, or at a cluster's leaders.
 
     LOAD         a batch of `ingestion/item_batches.py`
-    FILL         a JSON list of items: for nodes of older versions, and from their supervisors
     IS_INDEXED   a hash, in hexadecimal. Answer: where its partition ends, if the global indexes
                  have all of it; else nothing
     BULK_PUT     a request of `bulk_put/writes.py`
@@ -47,10 +46,6 @@ from stator_node.engine.routing.router import partition_holding
 from stator_node.engine.transactions.step_runner import run_step
 from stator_node.pending import Pending, side_by_side, then
 
-TASKS = "tasks"  # in the report of every node that answers TASK and LOAD
-BULK_PUTS = "bulk_puts"  # in the report of every node that answers BULK_PUT
-NAMES_ALL_RECORDS = "bulk_put_series"  # of every node whose tasks have each record remembered
-PASSES_KMS_KEYS = "export_kms_keys"  # of every node whose tasks give the store an export's key
 LOCKED = "a transaction holds one of the items"
 
 Keyed = TypeVar("Keyed", SizedItem, Put)
@@ -174,12 +169,7 @@ class ClusterSink:
 
     def _send(self, table: Table, part: Sequence[SizedItem]) -> Pending[bytes]:
         calls, places = self._partition_calls, (_place(part[0]), _place(part[-1]))
-        if calls.view.all_know(TASKS):
-            return calls.send(
-                table.identifier, places, OperationCode.LOAD, item_batches.encode(part)
-            )
-        listed = b"[%b]" % b",".join([item for _, item, _ in part])
-        return calls.send(table.identifier, places, OperationCode.FILL, listed)
+        return calls.send(table.identifier, places, OperationCode.LOAD, item_batches.encode(part))
 
     async def is_indexed(self, table: Table) -> bool:
         # From the left: the changes from before a split stay in the feed of its left half.

@@ -9,14 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-import orjson
-
 from stator_core.engine.full_disk import check_disk_space
 from stator_core.engine.ingestion import item_batches
 from stator_core.engine.partitions.state import LOCAL_INDEXES, PartitionState, place_key
 from stator_core.errors import ResourceNotFoundException
 from stator_core.features.backups.bulk_put import writes as bulk_writes
-from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.item_executor import ItemExecutor
@@ -27,23 +24,16 @@ from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.requests.item_requests import served_table
 from stator_node.engine.storage_node.requests.partition_requests import OfBytes, RequestKinds
-from stator_node.features.backups.jobs.item_sinks import (
-    BULK_PUTS,
-    NAMES_ALL_RECORDS,
-    load,
-    put_all,
-    put_in_use,
-)
+from stator_node.features.backups.jobs.item_sinks import load, put_in_use
 
 
 def register(node: Node) -> None:
-    reads, writes = (OperationCode.IS_INDEXED,), (OperationCode.LOAD, OperationCode.FILL)
+    reads, writes = (OperationCode.IS_INDEXED,), (OperationCode.LOAD,)
     of_new = partial(_of_new_table, node.room_bytes)
     node.items.register(RequestKinds(of_new, reads, writes, in_steps=writes))
     puts = (OperationCode.BULK_PUT,)
     of_served = partial(_of_served_table, node)
     node.items.register(RequestKinds(of_served, writes=puts, in_steps=puts))
-    node.requests.reported[BULK_PUTS] = node.requests.reported[NAMES_ALL_RECORDS] = lambda: 1
 
 
 def _of_served_table(
@@ -84,26 +74,13 @@ def _of_new_table(
             guard.check_held(key)
         return load(executor, table, items)
 
-    def fill(body: bytes) -> Answer:
-        table, items = loaded_table(), orjson.loads(body)
-        for item in items:
-            guard.check_held(keys.item_key(table, item))
-        return put_all(executor, table, items)
-
     def is_indexed(body: bytes) -> Answer:
         held = state()
         guard.check_held(place_key(held.table.identifier, int(body, 16)))
         is_filled = all(each.filled is None for each in held.cursors)
         is_so = is_filled and not held.table.defers_indexes and has_delivered(executor.store, held)
-        # An older version's supervisor would take a new replica for a restore's leftover, and
-        # delete it.
-        is_so = is_so and held.table.replication is None
         # A promoted survivor may lack items, and the supervisor may not know of the recovery yet.
         is_so = is_so and not held.is_unconfirmed
         return b"%x" % held.descriptor.range.end if is_so else b""
 
-    return {
-        OperationCode.LOAD: load_batch,
-        OperationCode.FILL: fill,
-        OperationCode.IS_INDEXED: is_indexed,
-    }
+    return {OperationCode.LOAD: load_batch, OperationCode.IS_INDEXED: is_indexed}

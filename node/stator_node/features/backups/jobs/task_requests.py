@@ -20,9 +20,9 @@ from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.archive.reading.segment_cache import SegmentCache
-from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS, ClusterSink
+from stator_node.features.backups.jobs.item_sinks import ClusterSink
 from stator_node.features.backups.jobs.restore import restore_task
-from stator_node.features.backups.jobs.tasks import TaskContext, TaskRunner, Work
+from stator_node.features.backups.jobs.tasks import TASKS, TaskContext, TaskRunner, Work
 from stator_node.features.backups.jobs.transfer import (
     bulk_task,
     export_task,
@@ -94,5 +94,5 @@ def register(node: Node, store: Store, folder: Path | None) -> None:
         runner.stop()
 
     node.requests.register({OperationCode.TASK: receive})
-    node.requests.reported[TASKS] = node.requests.reported[PASSES_KMS_KEYS] = lambda: 1
+    node.requests.reported[TASKS] = lambda: 1
     node.background.append(when_cancelled(stop))

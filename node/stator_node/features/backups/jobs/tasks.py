@@ -28,6 +28,7 @@ from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import AnyJob, Job, with_retries
 from stator_node.pending import wait_until_set
 
+TASKS = "tasks"  # in the report of every node that has the object store, and so can run tasks
 STEP_BYTES = 4 << 20  # as a slice of a base
 ANSWER_SECONDS = 1.0
 UNASKED_SECONDS = 30.0

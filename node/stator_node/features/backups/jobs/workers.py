@@ -1,8 +1,8 @@
 """Gives the tasks of jobs to storage nodes, asks them for each step, and moves one that is stuck.
 
-The control role runs a task itself in one process, while a node runs an older version without
-tasks, and where the source is in another Region. It also does once a node has failed at it: a node
-may lack a key or a permission, so only the control role's own failure ends a job.
+The control role runs a task itself in one process, while a node lacks the object store's flags,
+and where the source is in another Region. It also does once a node has failed at it: a node may
+lack a key or a permission, so only the control role's own failure ends a job.
 """
 
 from __future__ import annotations
@@ -25,9 +25,8 @@ from stator_node.engine.cluster_client.reports import cover_all_hashes
 from stator_node.engine.ingestion import file_sinks
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.facts import TaskFacts
-from stator_node.features.backups.jobs.item_sinks import TASKS
 from stator_node.features.backups.jobs.jobs import FOR_TURN, AnyJob
-from stator_node.features.backups.jobs.tasks import ANSWER_SECONDS, Step, TaskRunner
+from stator_node.features.backups.jobs.tasks import ANSWER_SECONDS, TASKS, Step, TaskRunner
 
 if TYPE_CHECKING:
     from stator_node.engine.cluster_client.reports import NodeView
@@ -48,8 +47,7 @@ NO_NODE = "no storage node answers"
 class Task:
     """One share of a job. If it writes, `fills` is its table's identifier, `place` its first hash.
 
-    `reader` is set for a source in another Region. Storage nodes get the task only while all of
-    them have the member `needs` in their reports.
+    `reader` is set for a source in another Region.
     """
 
     share: int
@@ -57,7 +55,6 @@ class Task:
     fills: int | None = None
     place: int | None = None
     reader: Reader | None = None
-    needs: str = TASKS
 
 
 class Workers:
@@ -76,14 +73,9 @@ class Workers:
         """Return how many partitions a new table gets."""
         return 1
 
-    def all_know(self, member: str) -> bool:
-        """Return whether all storage nodes have this member in their reports."""
-        return True
-
     def suit_files(self, table: Table, size: int) -> bool:
         """Return whether so many bytes should fill a new table as table files (`file_sinks.py`)."""
-        is_known = self.all_know(file_sinks.RUNS)
-        return is_known and table.is_plain and file_sinks.is_large(size)
+        return table.is_plain and file_sinks.is_large(size)
 
     def defer_indexes(self, table: Table, size: int) -> bool:
         """Return whether a new table's indexes should be filled after its items."""
@@ -150,9 +142,6 @@ class NodeWorkers(Workers):
 
     def partitions_of(self, table: Table) -> int:
         return table.partitions_on_creation
-
-    def all_know(self, member: str) -> bool:
-        return self.view.all_know(member)
 
     def defer_indexes(self, table: Table, size: int) -> bool:
         return self.suit_files(table, size)
@@ -285,14 +274,14 @@ class _Assignment(_OwnAssignment):
 
     def _assign(self) -> Json | None:
         """Give the task to a process and return None, or return why it waits."""
-        view, tasks, needs = self._view, self._workers.tasks, self._task.needs
-        if not self._asks_nodes or not view.all_know(needs):
+        view, tasks = self._view, self._workers.tasks
+        if not self._asks_nodes or any(TASKS not in node.report for node in view.fresh()):
             self._give_to(OWN)
             return None
         able = [
             node.node_id
             for node in view.fresh()
-            if needs in node.report and view.links.is_up(node.node_id) and not node.report["ending"]
+            if view.links.is_up(node.node_id) and not node.report["ending"]
         ]
         # A task that waits for a hanging disk says nothing of it, so it never counts as stuck.
         able = [each for each in able if not view.nodes[each].has_hanging_disk] or able

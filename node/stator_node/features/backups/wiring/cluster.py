@@ -58,7 +58,7 @@ def archive_and_service(
 
 
 def _stores(own: str, view: ClusterView) -> set[str]:
-    """Return the fingerprints of the stores in use. Nodes of older versions report none."""
+    """Return the fingerprints of the stores in use."""
     return {own, *(each.report.get(STORE, UNNAMED) for each in view.fresh())}
 
 

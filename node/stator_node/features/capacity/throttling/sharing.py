@@ -27,7 +27,6 @@ from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answer
 from stator_node.engine.transport.server import Request
-from stator_node.engine.usage.delivery import COUNTS
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending
 
@@ -73,7 +72,7 @@ class Sharing:
             await periodic.tick(IDLE_ROUND_SECONDS if self._is_idle else ROUND_SECONDS)
 
     async def round(self) -> None:
-        nodes = [node.node_id for node in self._view.fresh() if COUNTS in node.report]
+        nodes = [node.node_id for node in self._view.fresh()]
         code = OperationCode.CLAIM_UNITS
         asked = {node: self._ask(node, code, node not in self._received) for node in nodes}
         claims: dict[str, dict[BucketName, Claim]] = {}

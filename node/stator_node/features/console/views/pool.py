@@ -21,7 +21,7 @@ async def pool(visit: Visit) -> web.Response:
         answer = await visit.api("StatorDescribePool", TableName=table or None, Offset=offset)
     except Problem as problem:
         if isinstance(problem, Refused) and problem.code == "UnknownOperationException":
-            raise Problem("This server is too old to describe its pool, or no Stator.") from None
+            raise Problem("This server is no Stator, so it has no pool to show.") from None
         if visit.is_by_script or problem.status < 500:
             raise  # A page that refreshes itself keeps what it has shown.
         return visit.page("pool/away.html", status=problem.status, problem=problem)

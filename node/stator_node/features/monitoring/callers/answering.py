@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Final
 
@@ -34,7 +33,5 @@ async def answer_questions(counts: CallerCounts, ask: AskSupervisor) -> None:
             if question := orjson.loads(answer.body):
                 summary = counts.summary(question["minutes"], question["table"])
                 reply = {"number": question["number"], "summary": history.to_json(summary)}
-        elif answer.body:  # A supervisor of an older version says that it lacks the operation.
-            await asyncio.sleep(HOLD_SECONDS)
         else:
             await periodic.tick(RETRY_SECONDS)

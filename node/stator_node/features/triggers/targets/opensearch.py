@@ -48,7 +48,6 @@ def target_of(url: str, secrets: Mapping[str, str]) -> Target:
     if not options:
         headers = {name: secrets[name] for name in (USER, PASSWORD) if name in secrets}
         if API_KEY in secrets and not headers:
-            # It is kept as a finished header, so that older storage nodes send it too.
             headers = {"Authorization": f"ApiKey {_encoded(secrets[API_KEY])}"}
     elif options.get("service", "es") not in ("es", SERVERLESS):
         raise ValueError("the service is es or aoss")

@@ -26,7 +26,7 @@ from stator_node.engine.storage_node.requests.partition_requests import (
 )
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
-from stator_node.features.triggers.turns.keeper import ASK_SECONDS, TURNS, MemoryKeeper
+from stator_node.features.triggers.turns.keeper import ASK_SECONDS, MemoryKeeper
 from stator_node.pending import Pending, Tasks, when_cancelled
 
 ANSWER_SECONDS: Final = 1.0
@@ -97,5 +97,4 @@ def serve(node: Node) -> None:
     # As a strong read, an ask reaches only a leader that is sure to lead.
     node.items.register(RequestKinds(of, reads=(OperationCode.TURN_ASK,)))
     node.requests.register({OperationCode.TURN_TELL: tell})
-    node.requests.reported[TURNS] = lambda: 1
     node.background.append(when_cancelled(tasks.cancel))

@@ -9,7 +9,6 @@ from typing import Final, Protocol
 
 from stator_core.features.triggers.turn_ledger import OFFER_SECONDS, Ticket, TurnLedger
 
-TURNS: Final = "turns"  # in the report of every node that answers `cluster_keeper.py`
 ASK_SECONDS: Final = 0.5  # An ask waits so long for its turn. Whoever has a turn repeats as often.
 
 

@@ -74,7 +74,7 @@ def decode(data: bytes) -> Links:
         raise LinksDamaged("the checksum does not match")
     version, width, nodes, lost = _HEADER.unpack_from(body)
     if (version, width) != (VERSION, WIDTH):
-        raise LinksDamaged(f"version {version} and width {width} are not this release's")
+        raise LinksDamaged(f"version {version} and width {width} cannot be read")
     try:
         fingerprints = np.frombuffer(body, "<u8", nodes, _HEADER.size)
         levels = np.frombuffer(body, "<i4", nodes, _HEADER.size + 8 * nodes)

@@ -11,17 +11,13 @@ from support.access.accounts import ARN, NUMBER, TABLE, document
 ANN = User(name="ann", id="1", path="/shop/", groups=("staff",))
 
 
-@pytest.mark.parametrize(
-    "more, form", [([], 1), ([AccountPolicy(name="p", document=document())], 2)]
-)
-def test_only_account_policies_need_a_format_that_old_gateways_refuse(more, form):
+@pytest.mark.parametrize("more", [[], [AccountPolicy(name="p", document=document())]])
+def test_a_snapshot_is_sent_whole(more):
     sent = orjson.loads(orjson.dumps(Account.of(NUMBER, [ANN], more, "v", b"secret").members()))
 
     read = Account.from_members(sent)
 
-    assert (sent["format"], list(read.entities()), read.secret) == (form, [ANN, *more], b"secret")
-    with pytest.raises(ValueError, match="unknown format 3"):
-        Account.from_members(sent | {"format": 3})
+    assert (list(read.entities()), read.secret) == ([ANN, *more], b"secret")
 
 
 @pytest.mark.parametrize(

@@ -79,7 +79,7 @@ def test_a_trust_policy_goes_on_denying_a_deleted_users_name():
     assert not is_trusted(iam)
 
 
-def test_a_user_deleted_under_an_earlier_release_leaves_nothing_and_records_stay_few():
+def test_a_user_who_is_made_again_gets_nothing_and_records_stay_few():
     iam, reads, policies = with_policy()
     for _ in range(5):
         iam.CreateUser(UserName="ann")

@@ -52,10 +52,10 @@ def test_peers_count_in_the_callers_account_and_must_be_known():
         peers(Away("cut off"))
 
 
-@pytest.mark.parametrize("keys, members", [((), 3), ((("a", "b"),), 4)])
-def test_a_resource_without_keys_is_sent_as_earlier_releases_read_it(keys, members):
+@pytest.mark.parametrize("keys", [(), (("a", "b"),)])
+def test_a_resource_is_sent_with_its_keys(keys):
     resource = THEIRS._replace(keys=keys)
 
-    sent = orjson.loads(orjson.dumps(resource.told()))
+    sent = orjson.loads(orjson.dumps(tuple(resource)))
 
-    assert (len(sent), found_of([sent])) == (members, [resource])
+    assert found_of([sent]) == [resource]

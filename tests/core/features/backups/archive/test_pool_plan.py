@@ -101,13 +101,13 @@ def test_a_former_timeline_counts_only_until_the_present_one_begins(order, asked
     assert plan.tables == [pool_plan.TablePlan("a", timeline, at(asked or 100))]
 
 
-def test_in_a_release_s_archive_an_idle_table_holds_no_other_back():
+def test_in_an_archive_without_records_an_idle_table_holds_no_other_back():
     plan = planned({"a": (10, 503), "b": (10, 501), "idle": (10, 20)}, record=0)
     assert times(plan) == [(501, False), (501, False), (20, True)]
     assert plan.warnings == [pool_plan.NO_RECORD]
 
 
-def test_a_release_s_tables_are_the_last_of_each_name_that_was_not_deleted():
+def test_without_a_record_the_tables_are_the_last_of_each_name_that_was_not_deleted():
     older, newer = table("a", table_id="older"), table("a", table_id="newer", created=50.0)
     timelines = [Timeline("l1", newer, 0, 7), Timeline("l2", table("backed-up"), 0, 0)]
     backups = [backup(older, 20), backup(table("backed-up"), 20), backup(table("gone"), 20)]

@@ -20,9 +20,10 @@ def test_marks_and_line_ends_change_nothing(encoding, end):
     assert (prices.region, prices.standard.storage_gb_month) == ("us-east-1", 0.25)
 
 
-def test_a_releases_file_has_no_prices_of_the_archive_or_extras_and_gets_the_built_in_ones():
-    assert parse(TEXT.partition("[extras]")[0]) == parse(TEXT)
-    assert parse(TEXT.partition("[archive]")[0]) == parse(TEXT)
+@pytest.mark.parametrize("section", ["archive", "extras"])
+def test_a_file_that_lacks_a_section_is_refused_with_its_name(section):
+    with pytest.raises(BadPrices, match=section):
+        parse(TEXT.partition(f"[{section}]")[0])
 
 
 @pytest.mark.parametrize(

@@ -77,7 +77,7 @@ def test_in_the_mode_of_throttled_keys_nothing_else_is_counted():
     assert found["throttled", "item"] == {stored("b"): 1}
 
 
-def test_what_is_reported_is_what_older_and_newer_processes_read():
+def test_what_is_reported_is_read_again_unless_its_measure_is_unknown():
     counter = KeyCounter(SONGS)
     counter.see(stored("a"), True, 2, False)
     told = counter.drain()[0]

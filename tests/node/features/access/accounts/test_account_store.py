@@ -103,7 +103,7 @@ def test_all_that_was_answered_outlives_a_power_cut_and_reaches_a_gateway():
     }
 
 
-def test_a_deleted_key_stays_known_and_only_that_of_an_earlier_release_takes_a_record():
+def test_a_deleted_key_stays_known_and_only_one_without_the_prefix_takes_a_record():
     iam = Iam()
     new, old = iam.user_with_key(), "AKIA64XCCQGDAS67Y2RB"
     archived = iam.book.archived()

@@ -1,4 +1,4 @@
-"""A gateway follows its supervisor's account, whether that answers, is away or is of a release."""
+"""A gateway follows its supervisor's account, whether that answers or is away."""
 
 import asyncio
 import json
@@ -15,8 +15,7 @@ from support.access.accounts import NUMBER, Iam, refused
 from support.virtual_time import run
 
 AWAY = Answer(Status.UNAVAILABLE, b"")
-RELEASED = Answer(Status.UNAVAILABLE, b'{"reason":"a supervisor does not know operation 80"}')
-NEWER = Answer(Status.RESULT, b'{"format":3}')
+UNREADABLE = Answer(Status.RESULT, b'{"users":3}')
 
 
 class Gateway:
@@ -70,7 +69,7 @@ def test_a_change_holds_at_the_gateway_that_answers_it():
     run(story())
 
 
-@pytest.mark.parametrize("instead", [AWAY, RELEASED, NEWER])
+@pytest.mark.parametrize("instead", [AWAY, UNREADABLE])
 def test_what_is_known_holds_for_the_patience_and_again_when_the_supervisor_is_back(instead):
     async def story():
         gateway, changes = Gateway(iam := Iam()), []
@@ -92,10 +91,9 @@ def test_what_is_known_holds_for_the_patience_and_again_when_the_supervisor_is_b
     run(story())
 
 
-@pytest.mark.parametrize("settings", [{"instead": RELEASED}, {"has_supervisor": False}])
-def test_without_a_supervisor_that_has_iam_a_key_is_unknown_as_it_always_was(settings):
+def test_without_a_supervisor_a_key_is_unknown():
     async def story():
-        gateway = Gateway(Iam(), **settings)
+        gateway = Gateway(Iam(), has_supervisor=False)
         await asyncio.sleep(100)
 
         assert gateway.directory.find("KEY", "") is None

@@ -21,8 +21,8 @@ POLICY = f"{ARN}policy/reading"
 class Pool:
     """A supervisor's account, and a gateway that fetches after each change."""
 
-    def __init__(self, takes_changes=True):
-        self.iam, self.sent, self.takes_changes = Iam(), 0, takes_changes
+    def __init__(self):
+        self.iam, self.sent = Iam(), 0
         self.operations = self.iam.book.operations()
         self.directory = AccountCache(self.iam.clock)
         self.fetching = AccountSync(self.directory, self.ask, self.iam.clock, NUMBER)
@@ -31,8 +31,6 @@ class Pool:
 
     async def ask(self, _code, body, _seconds):
         asked = json.loads(body)
-        if not self.takes_changes:
-            del asked["takes_changes"]
         told = self.iam.book.tell(asked)
         self.sent += len(told)
         return Answer(Status.RESULT, told)
@@ -109,10 +107,9 @@ def test_a_change_is_the_same_work_among_many_users(users):
     assert many[2] < 1.5 * few[2]
 
 
-@pytest.mark.parametrize("takes_changes", [True, False], ids=["today", "release"])
-def test_a_gateway_has_what_the_supervisor_has(takes_changes):
+def test_a_gateway_has_what_the_supervisor_has():
     async def story():
-        pool = Pool(takes_changes)
+        pool = Pool()
         pool.hire("bob")
         pool.iam.CreateUser(UserName="eve")
         await pool.every_kind_of_change()

@@ -227,7 +227,7 @@ def test_what_is_kept_is_bounded_and_goes_with_the_account() -> None:
     assert not kept._full_evaluation()._evaluator.plans
 
 
-def test_a_policy_that_an_earlier_release_ignored_refuses_nobody() -> None:
+def test_a_policy_that_is_only_stored_refuses_nobody() -> None:
     front = Front(resource_policy=document(deny(Principal="*")))
 
     assert not front.refuses(None)

@@ -181,10 +181,10 @@ async def test_a_supervisor_whose_record_is_lost_finds_retained_points_and_timel
 
 
 @on_a_cluster
-async def test_no_timeline_is_opened_while_an_older_node_is_there(cluster, it):
+async def test_no_timeline_is_opened_while_a_node_has_no_archive(cluster, it):
     del cluster.pods[0].node.requests.reported[ARCHIVE]
     await asyncio.sleep(0.5)
-    with pytest.raises(ServiceUnavailable, match="older version"):
+    with pytest.raises(ServiceUnavailable, match="no archive yet"):
         await it.archive_manager.set_recovery(it.table, 35)
     assert it.table.is_plain
 

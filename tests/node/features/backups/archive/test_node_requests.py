@@ -48,8 +48,8 @@ def test_after_a_split_the_half_that_has_gone_gets_no_checkpoint_and_no_slice():
 
 @on_lone_pod
 async def test_the_owner_outlives_a_restart_and_is_reported_only_with_an_archive(pod):
-    as_a_release = await pod.ask(OperationCode.ARCHIVE_PROGRESS, ["owner", {}])
-    assert as_a_release.body == b"[]"
+    answer = await pod.ask(OperationCode.ARCHIVE_PROGRESS, ["owner", {}, True, 2, 0])
+    assert answer.body.startswith(b"[[],")
     assert ARCHIVE not in pod.node.requests.report()
 
     pod.store.sync()

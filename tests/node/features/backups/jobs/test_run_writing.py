@@ -80,14 +80,6 @@ async def test_a_small_table_goes_through_the_log(fill):
     assert not fill.count["make"]
 
 
-@filling()
-async def test_no_file_is_made_while_a_node_is_of_a_release(fill):
-    del fill.pods[0].node.requests.reported[file_sinks.RUNS]
-    await fill.until(lambda: not fill.process.view.all_know(file_sinks.RUNS))
-    await fill.restored()
-    assert not fill.count["make"]
-
-
 async def cancelled(fill):
     async def cancel(_files):
         await fill.call("StatorCancelRestore", TableName="Copy")

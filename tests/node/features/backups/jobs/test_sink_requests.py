@@ -3,7 +3,6 @@
 from dataclasses import replace
 
 import orjson
-import pytest
 
 from stator_core.engine.ingestion import item_batches
 from stator_core.model.tables.table import Fill
@@ -17,33 +16,27 @@ def load(pod, *names):
     return pod.ask(OperationCode.LOAD, item_batches.encode(items))
 
 
-def fill_as_a_release(pod, *names):
-    return pod.ask(OperationCode.FILL, [{"pk": {"S": name}} for name in names])
-
-
 def set_fill(pod, **members):
     pod.hosted.state = replace(pod.hosted.state, table=replace(TABLE, fill=Fill(**members)))
 
 
-@pytest.mark.parametrize("send", [load, fill_as_a_release])
 @on_lone_pod
-async def test_a_late_copy_of_a_batch_does_not_overwrite_a_clients_item(pod, send):
+async def test_a_late_copy_of_a_batch_does_not_overwrite_a_clients_item(pod):
     set_fill(pod)
-    assert (await send(pod, LOW)).status is Status.RESULT
+    assert (await load(pod, LOW)).status is Status.RESULT
     set_fill(pod, is_done=True)
     await pod.put(Item={"pk": {"S": LOW}, "by": {"S": "client"}})
 
-    assert b"not being filled" in (await send(pod, LOW)).body
+    assert b"not being filled" in (await load(pod, LOW)).body
     assert b"client" in pod.store.get(stored_key(LOW))
 
 
-@pytest.mark.parametrize("send", [load, fill_as_a_release])
 @on_lone_pod
-async def test_nothing_is_written_of_a_batch_that_a_split_has_divided(pod, send):
+async def test_nothing_is_written_of_a_batch_that_a_split_has_divided(pod):
     await pod.split()
     set_fill(pod)
 
-    assert (await send(pod, LOW, HIGH)).status is Status.REDIRECT
+    assert (await load(pod, LOW, HIGH)).status is Status.REDIRECT
     assert pod.store.get(stored_key(LOW)) is None
 
 

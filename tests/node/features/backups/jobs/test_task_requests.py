@@ -9,14 +9,13 @@ from stator_core.model.formats.change_format import Change
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.backups.archive.reading import changed_items
 from stator_node.features.backups.jobs import task_requests
-from stator_node.features.backups.jobs.item_sinks import TASKS
-from stator_node.features.backups.jobs.tasks import Step
+from stator_node.features.backups.jobs.tasks import TASKS, Step
 from support.backups.memory_store import MemoryStore
 from support.engine.lone_pod import on_lone_pod
 
 
 @on_lone_pod
-async def test_a_task_of_a_later_release_fails_and_can_be_ended(pod):
+async def test_a_task_of_an_unknown_kind_fails_and_can_be_ended(pod):
     assert TASKS not in pod.node.requests.report()  # It has no archive yet.
     task_requests.register(pod.node, MemoryStore(), None)
     named = {"id": ["job", "one", 0]}

@@ -17,7 +17,8 @@ from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.engine.replicas import applying
 from stator_node.features.backups.jobs import tasks, workers
 from stator_node.features.backups.jobs.facts import EXPORT
-from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS, ClusterSink
+from stator_node.features.backups.jobs.item_sinks import ClusterSink
+from stator_node.features.backups.jobs.tasks import TASKS
 from stator_node.features.backups.jobs.transfer import export_task
 from stator_node.features.backups.jobs.transfer.import_run import LOGS
 from support import small_cluster, virtual_hosts
@@ -222,15 +223,15 @@ async def test_what_nodes_lack_a_key_for_the_supervisor_does(pool):
 
 
 @in_a_pool
-async def test_while_a_node_is_of_a_release_the_supervisor_works_as_that_expects(pool):
+async def test_while_a_node_has_no_store_the_supervisor_does_the_work(pool):
     del pool.cluster.pods[0].node.requests.reported[TASKS]
-    await pool.until(lambda: not pool.cluster.view.all_know(TASKS))
+    await pool.until(lambda: any(TASKS not in it.report for it in pool.cluster.view.fresh()))
     ask, asked = pool.cluster.links.ask, set()
     pool.cluster.links.ask = lambda *words: (asked.add(words[2]), ask(*words))
     await pool.begin()
     await pool.part_done()
     assert pool.readers == {SUPERVISOR}
-    assert OperationCode.FILL in asked and not asked & {OperationCode.TASK, OperationCode.LOAD}
+    assert OperationCode.LOAD in asked and OperationCode.TASK not in asked
 
     pool.cluster.pods[0].node.requests.reported[TASKS] = lambda: 1
     await pool.check_copy()
@@ -280,18 +281,11 @@ async def test_an_export_has_each_item_once_after_a_node_and_the_supervisor_died
 
 
 @in_a_pool
-async def test_an_export_with_a_kms_key_goes_only_to_nodes_that_pass_it_on(pool):
-    async def readers():
-        pool.reads.clear()
-        pool.bucket.objects.clear()
-        await export(pool, lambda _: asyncio.sleep(0), S3SseAlgorithm="KMS", S3SseKmsKeyId="k")
-        assert {terms.kms_key for terms in pool.bucket.uploaded_on.values()} == {"k"}
-        return pool.readers
+async def test_the_nodes_pass_an_exports_kms_key_on(pool):
+    await export(pool, lambda _: asyncio.sleep(0), S3SseAlgorithm="KMS", S3SseKmsKeyId="k")
 
-    assert SUPERVISOR not in await readers()
-    del pool.cluster.pods[0].node.requests.reported[PASSES_KMS_KEYS]
-    await pool.until(lambda: not pool.cluster.view.all_know(PASSES_KMS_KEYS))
-    assert await readers() == {SUPERVISOR}
+    assert {terms.kms_key for terms in pool.bucket.uploaded_on.values()} == {"k"}
+    assert SUPERVISOR not in pool.readers
 
 
 @in_a_pool

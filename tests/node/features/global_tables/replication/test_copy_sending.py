@@ -14,7 +14,6 @@ from stator_core.features.global_tables.copy_messages import Step
 from stator_core.features.global_tables.membership import copying
 from stator_core.model.formats import item_format
 from stator_core.model.formats.transaction_format import TOMBSTONE, bounds
-from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.storage.staged_files.staging import MemoryStaging
@@ -362,22 +361,6 @@ async def test_a_cluster_begins_with_partitions_and_fills_its_indexes(wire, monk
         await asyncio.sleep(3)
         assert await east.held() == NAMES
         assert await west.call("GetItem", Key=key("expired")) == {}
-        east.running[0].cancel()
-
-
-@pytest.mark.long
-@in_regions
-async def test_a_supervisor_of_a_release_is_not_told_that_a_copy_is_a_leftover(wire, west):
-    east = Region("east", west.world)
-    async with SmallCluster(carrier=east.carry) as cluster:
-        east.node = cluster
-        await until(lambda: len(cluster.view.fresh()) == 3)
-        east.control(cluster.tables, ClusterReplication(cluster.partition_calls))
-        await large(west)
-        await half_copied(wire, west, east)
-
-        asked = east.table.identifier, (0,), OperationCode.IS_INDEXED, b"0"
-        assert await cluster.partition_calls.send(*asked) == b""
         east.running[0].cancel()
 
 

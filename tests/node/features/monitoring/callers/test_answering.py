@@ -1,8 +1,6 @@
-"""A gateway sends counts only when it is asked, and seldom tries an older supervisor."""
+"""A gateway sends counts only when it is asked."""
 
 import asyncio
-
-import pytest
 
 from stator_node.engine.operations.caller_counts import CallerCounts
 from stator_node.engine.transport.frame_format import Status
@@ -13,19 +11,15 @@ from stator_node.memory import ManualClock
 from support.virtual_hosts import in_virtual_time
 
 
-@pytest.mark.parametrize(
-    "answer, seconds",
-    [(Answer(Status.RESULT, b"{}"), 60), (Answer(Status.UNAVAILABLE, b'{"reason":"unknown"}'), 0)],
-)
 @in_virtual_time
-async def test_an_unasked_gateway_sends_one_empty_request_a_minute(answer, seconds):
+async def test_an_unasked_gateway_sends_one_empty_request_a_minute():
     counts, sent = CallerCounts(ManualClock()), []
     counts.count(Caller("key", "1", "r"), "Music", "Scan", 0.0)
 
     async def ask(code, body, seconds_max):
         sent.append(body)
-        await asyncio.sleep(seconds)
-        return answer
+        await asyncio.sleep(60)
+        return Answer(Status.RESULT, b"{}")
 
     task = asyncio.create_task(answer_questions(counts, ask))
     await asyncio.sleep(150)

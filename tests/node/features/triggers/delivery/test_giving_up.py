@@ -1,20 +1,10 @@
 """What a mapping's OnFailure destination is told, and what its faults hold up. In virtual time."""
 
 import asyncio
-from dataclasses import replace
-from types import SimpleNamespace
-
-import orjson
-import pytest
 
 from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.outcomes import Outcome
-from stator_core.features.triggers.trigger import Definition, Settings
-from stator_node.engine.transport.frame_format import Status
-from stator_node.features.triggers.leaders import TRIGGERS, ClusterLeaders
 from stator_node.features.triggers.targets import queues
-from stator_node.pending import as_pending
-from support import virtual_time
 from support.triggers.queueing import KEYS
 from support.triggers.triggering import in_a_cluster, in_one_process, poisoned
 
@@ -53,25 +43,6 @@ async def test_the_destination_is_told_and_the_dead_letter_is_kept(music):
     await music.has_taken(2)
     assert told == [1] and len((await music.letters())[0]) == 1
     assert "UnboundDestination" not in await state_of(music)
-
-
-@pytest.mark.parametrize("is_released", [False, True])
-def test_what_a_node_of_a_release_gives_up_is_counted_as_unreported(is_released):
-    def request(_node_id, _partition, _code, _flags, body, _seconds):
-        progress = {"counts": {"DeadLetters": 2, "Dropped": 1}}
-        said = orjson.loads(body) | {"progress": {"told": progress, "other": progress}}
-        said |= {} if is_released else {"knows_schemes": True}
-        return as_pending(SimpleNamespace(status=Status.RESULT, body=orjson.dumps(said)))
-
-    nodes = [SimpleNamespace(node_id="a", report={TRIGGERS: 1})]
-    links = SimpleNamespace(request=request)
-    view = SimpleNamespace(all_know=lambda _: True, fresh=lambda: nodes, links=links)
-    other = Definition("other", "f", Settings(), None)
-    definitions = [replace(other, uuid="told", on_failure=QUEUE), other]
-
-    (report,) = virtual_time.run(ClusterLeaders(view).tell(definitions)).progress
-
-    assert [it.counts.get("Unreported", 0) for it in report.values()] == [3 * is_released, 0]
 
 
 @in_one_process

@@ -8,7 +8,6 @@ from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION, first_state
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.features.triggers.turns.keeper import TURNS
 from support.triggers.limited_calls import SlowHandler, limited
 from support.triggers.triggering import in_a_cluster
 
@@ -92,14 +91,3 @@ async def test_a_call_counts_though_its_node_dies_with_the_keeper(music):
 
     await music.until(lambda: have_all(music, 1), 12)
     assert handler.most == 1
-
-
-@in_a_cluster
-async def test_beside_a_node_of_a_release_it_delivers_without_turns(music):
-    del music.process.pods[0].node.requests.reported[TURNS]
-    await asyncio.sleep(1)
-    music.kept.functions.of_flags["f"] = limited(1)  # This cluster has no keeper.
-    await music.add()
-    await music.put(1)
-
-    await music.has_taken(1)

@@ -20,7 +20,7 @@ def test_a_graph_finds_the_nearest_of_all_of_a_colour_and_of_some_hashes(distanc
     assert merging.needs_graph(index.definition, index.parts, is_at_rest=False)
     index.build()
     colour, half = {"N": "1"}, HASH_SPACE // 2
-    of_colour = from_json({"c": colour})
+    of_colour = from_json(["=", "c", colour])
 
     assert index.search([1] * 8)[1] == parts.SEARCH_BREADTH  # It did not look at all.
     assert index.recall() >= 0.96
@@ -54,7 +54,7 @@ def test_many_copies_of_a_vector_hide_no_other_and_are_all_found(distance):
     mixed = sorted((others | copies).items(), key=lambda each: key_of(each[0]))
     index, of_colour = (
         Index(distance, dict(mixed[:900]), 32),
-        from_json({"c": {"N": "1"}}),
+        from_json(["=", "c", {"N": "1"}]),
     )
 
     def check():

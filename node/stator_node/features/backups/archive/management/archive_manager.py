@@ -512,8 +512,7 @@ class ArchiveManager:
         timelines = (each.archive_timeline for each in self._catalog.tables.values())
         works = [self._work(timeline) for timeline in timelines if timeline is not None]
         self.store_changes.follow()
-        # Only segments reveal a copy's changes, and nodes of older versions write no bundles.
-        by_segments = bool(self._record.wary_seconds) or not self._partitions.all_bundle()
+        by_segments = bool(self._record.wary_seconds)  # Only segments reveal a copy's changes.
         requests = {each.name: each.checkpoint(by_segments=by_segments) for each in works}
         interval = self.shared.interval.seconds
         reports = await self._partitions.progress(self._record.owner, requests, interval)

@@ -102,16 +102,12 @@ class RetainedPoints:
                 self._settle(point.name)
         return True
 
-    async def check_backups(self, *, only_newest: bool) -> None:
-        """Verify each whole backup again. Raises as `verify` does.
-
-        With `only_newest`, leave out those of a table that are older than one which is still whole.
-        """
-        points, done = self._record.retained_points.values(), set[str]()
+    async def check_backups(self) -> None:
+        """Verify each whole backup again, the newest first. Raises as `verify` does."""
+        points = self._record.retained_points.values()
         for point in sorted(points, key=lambda each: each.moment.stamp, reverse=True):
-            is_due = point.whole_at and not point_of_job(point) and point.table.table_id not in done
-            if is_due and await self.verify(point) and only_newest:
-                done.add(point.table.table_id)
+            if point.whole_at and not point_of_job(point):
+                await self.verify(point)
 
     async def sweep(self, now: int) -> bool:
         """Delete the copies of released points, and adopt those that another manager has left.

@@ -5,10 +5,6 @@ the new store may lack segments and slices, although their writers have moved th
 them. Nothing else would notice that before a restore. Invariant: a store is recorded as the only
 one after each fed timeline and each backup has been found whole in it, or has been given up.
 Until then the record has several, so that a return to the old store is checked too.
-
-Releases up to 0.4.0 record no store, so it may have changed with the upgrade. Most pools keep
-theirs, and should not read all of it. So only the newest part is checked then, which is what a
-copy lacks if it was made too early.
 """
 
 from __future__ import annotations
@@ -34,7 +30,7 @@ from stator_node.pending import Tasks
 logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 0.25
-UNNAMED = ""  # in place of the fingerprint that a process of an earlier release does not report
+UNNAMED = ""  # in place of the fingerprint of a storage node that has no store
 WORK = "changing the object store"
 DIFFER = (
     "the supervisor and the storage nodes name different archives, so recent times may not be "
@@ -77,13 +73,11 @@ class StoreChanges:
             self.tasks.start(self._check_all(stores))
 
     async def _check_all(self, stores: list[str]) -> None:
-        shared, only_newest = self._shared, not self._shared.record.stores
+        shared = self._shared
         logger.info("the archive may be in another place than before, and is checked")
-        backups = partial(shared.retained_points.check_backups, only_newest=only_newest)
-        window = partial(self._check, only_newest=only_newest)
         await asyncio.gather(
-            self._until_done("backups", backups),
-            *(self._until_done(it.name, partial(window, it)) for it in self._works.values()),
+            self._until_done("backups", shared.retained_points.check_backups),
+            *(self._until_done(it.name, partial(self._check, it)) for it in self._works.values()),
         )
 
         async def save() -> None:
@@ -101,7 +95,7 @@ class StoreChanges:
         finally:
             problems.forget(work)
 
-    async def _check(self, work: TimelineMaintenance, *, only_newest: bool) -> None:
+    async def _check(self, work: TimelineMaintenance) -> None:
         """Mark a fed timeline as broken, unless the store can restore all of its window."""
         shared = self._shared
 
@@ -117,9 +111,9 @@ class StoreChanges:
             stamp, _ = await shared.partitions.checkpoint(table, work.kept.based)
             work.ask_for_segments(stamp)
             if await is_fed_until(lambda: work.watermark >= stamp):
-                await self._check_window(work.name, stamp, only_newest=only_newest)
+                await self._check_window(work.name, stamp)
 
-    async def _check_window(self, timeline: str, present: int, *, only_newest: bool) -> None:
+    async def _check_window(self, timeline: str, present: int) -> None:
         """Check both ends of the window, and the last moment that each older base serves."""
         shared, record = self._shared, self._shared.record
 
@@ -132,8 +126,7 @@ class StoreChanges:
         earliest = record.timelines[timeline].earliest
         bases = await numbers_under(shared.archive, objects.bases_of(timeline))
         stamps = sorted({present, earliest, *(ended - 1 for _, ended in bases)}, reverse=True)
-        # A base that was taken during the upgrade would hide a gap from a check of the present.
-        for stamp in filter(counts, stamps[:2] if only_newest else stamps):
+        for stamp in filter(counts, stamps):
             if (gap := await self._gap_at(Moment(timeline, stamp))) and counts(stamp):
                 logger.warning("the new store lacks a part of the archive: %s", gap)
                 record.change_timeline(timeline, is_broken=True)

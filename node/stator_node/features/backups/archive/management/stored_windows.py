@@ -80,7 +80,7 @@ class StoredWindows:
         with shared.problems.noted(WORK) as attempt:
             attempt.was_idle = True  # The archivers report how the store answers.
             # While a copy of the data may write bundles too, only our own segments prove anything.
-            if shared.record.wary_seconds or not shared.partitions.all_confirm():
+            if shared.record.wary_seconds:
                 await asyncio.gather(*(self._by_segments(each, began) for each in works))
             else:
                 await self._by_bundles(works, began)

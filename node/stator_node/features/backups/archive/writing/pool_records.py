@@ -72,7 +72,6 @@ class RecordArchiver:
         self._records = records
         self._is_asked_for = is_asked_for
         self._stored: Snapshot | None = None
-        self._is_covered = False  # as the stored record says
         self._stamps: list[int] = []
         self._listed_at: float | None = None
         self._unstored: Changed | None = None  # the changes that no stored record is known to have
@@ -116,9 +115,8 @@ class RecordArchiver:
         if self._inherited is not None:
             await self._compare_inherited(owner, *self._inherited)
         snapshot, self._later = self._snapshot(), None
-        is_covered = shared.partitions.all_cover_records()
-        if (snapshot, is_covered) != (self._stored, self._is_covered):
-            await self._store(owner, snapshot, is_covered=is_covered)
+        if snapshot != self._stored:
+            await self._store(owner, snapshot)
         self._unstored = self._later
 
     async def _compare_inherited(self, owner: str, snapshot: Snapshot, began: int) -> None:
@@ -139,7 +137,7 @@ class RecordArchiver:
             return had == has and _by_name(record.tables) == _by_name(tables)
         return False
 
-    async def _store(self, owner: str, snapshot: Snapshot, *, is_covered: bool) -> None:
+    async def _store(self, owner: str, snapshot: Snapshot) -> None:
         shared, records, (tables, offered) = self._shared, self._records, snapshot
         # The new record must sort last, even if the previous supervisor's clock was ahead.
         least = max(self._stamps, default=0) + 1
@@ -147,11 +145,11 @@ class RecordArchiver:
         changed = self._unstored and Changed(*(max(each, least) for each in self._unstored))
         parts = {kind: records.sealed(kind, each) for kind, each in offered.items()}
         of_pool = records.account, records.label, shared.interval.default_seconds
-        record = PoolRecord(owner, stamp, tuple(tables), parts, *of_pool, changed, is_covered)
+        record = PoolRecord(owner, stamp, tuple(tables), parts, *of_pool, changed, is_covered=True)
         self._stored = None  # A put that fails may have been done.
         name = pool_objects.record_name(owner, stamp)
         await shared.archive.put(name, pool_objects.encode_record(record))
-        self._stored, self._is_covered = snapshot, is_covered
+        self._stored = snapshot
         self._stamps.append(stamp)
         self._manager.watermark.advance()
 

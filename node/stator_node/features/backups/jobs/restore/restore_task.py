@@ -29,9 +29,7 @@ from stator_node.scheduler import Batches
 
 def steps(context: TaskContext, task: RestoreTask, progress: Json) -> AsyncGenerator[Step]:
     batches = Batches(WorkClass.JOBS, None if task.facts["is_at_full_speed"] else context.clients)
-    return (_by_files if task.facts.get("by_files") else _by_items)(
-        context, task, progress, batches
-    )
+    return (_by_files if task.facts["by_files"] else _by_items)(context, task, progress, batches)
 
 
 async def _by_files(

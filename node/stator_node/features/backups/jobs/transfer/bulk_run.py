@@ -20,7 +20,6 @@ from typing import Final
 
 from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.transactions import series
-from stator_core.errors import ServiceUnavailable
 from stator_core.features.backups.bulk_put import outputs, writes
 from stator_core.features.backups.bulk_put.requests import INPUT, OUTPUT, WRITE_UNITS_MIN
 from stator_core.json_types import Json
@@ -30,7 +29,6 @@ from stator_node import machine
 from stator_node.engine.object_store.bucket import Bucket, Listed, Tagged
 from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.facts import BulkPutJob, BulkPutTaskFacts
-from stator_node.features.backups.jobs.item_sinks import BULK_PUTS, NAMES_ALL_RECORDS
 from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.transfer import bulk_task, import_run
 from stator_node.features.backups.jobs.transfer.transfers import (
@@ -47,7 +45,6 @@ OBJECT_BYTES_MAX = 5 << 30
 SHARE_BYTES_MIN = 256 << 10
 # This part of a rate is divided evenly among the shares, and the rest by their bytes.
 EVEN_PART: Final = 0.1
-OLDER_NODE: Final = "a storage node is of a release without bulk puts: finish the upgrade"
 MODIFIED: Final = "ObjectModifiedInS3DuringImport"
 STANDSTILL_DAYS_MAX: Final = series.KEPT_SECONDS // 86_400 - 1  # A day is left for wrong clocks.
 
@@ -87,9 +84,10 @@ def check_repeatable(job: BulkPutJob, now: float) -> None:
 
 def final_marks(job: BulkPutJob) -> list[bytes]:
     """Return the marks that release all memos of an ended job, and stop its late writes."""
-    named = [writes.series_of(job.name)]
-    if plan := job.facts.get("plan"):
-        named += (writes.series_of(plan, share) for share in range(len(job.facts["shares"])))
+    if "plan" not in job.facts:
+        return []
+    shares = range(len(job.facts["shares"]))
+    named = (writes.series_of(job.facts["plan"], share) for share in shares)
     return [series.position_of(each, series.NUMBER_MAX) for each in named]
 
 
@@ -133,8 +131,6 @@ class BulkRun:
         self._shares = shares_of(job)
 
     async def run(self, table: Table) -> None:
-        if not self._context.workers.all_know(BULK_PUTS):
-            raise ServiceUnavailable(OLDER_NODE)
         if "objects" not in self._job.facts:
             await self._plan()
         if "plan" not in self._job.facts:
@@ -232,7 +228,7 @@ class BulkRun:
                     rate=share.rate,
                     series=[own_series, share.at],
                 )
-                task = Task(number, facts, table.identifier, place, needs=NAMES_ALL_RECORDS)
+                task = Task(number, facts, table.identifier, place)
                 try:
                     await self._context.workers.run(job, task, share.progress, note)
                 except TransferFailed as failed:

@@ -114,14 +114,12 @@ class _Source:
         self.input = InputObject(context.store, self._asked["S3Bucket"], terms, name, etag)
         self._passed_over = passed_over
         self._index = -1
-        # A supervisor of the first version with bulk puts names no series.
-        self._has_own_series = "series" in task.facts
-        named, number = task.facts.get("series") or (writes.series_of(task.name).hex(), 0)
+        named, number = task.facts["series"]
         self._series, self._first_number = bytes.fromhex(named), number << writes.INDEX_BITS
 
     def marks(self, saved_rows: int) -> list[bytes]:
         """Return the marks that tell partitions that the first `saved_rows` will not come again."""
-        return [self._position(saved_rows)] if self._has_own_series else []
+        return [self._position(saved_rows)]
 
     def _position(self, index: int) -> bytes:
         return position_of(self._series, self._first_number + index)

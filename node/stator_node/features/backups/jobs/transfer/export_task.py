@@ -75,7 +75,7 @@ async def steps(context: TaskContext, task: ExportTask, progress: Json) -> Async
 async def put(store: Store, job: ExportJob | ExportTask, name: str, content: bytes) -> str:
     """Upload a file of an export, and return its ETag. Raises TransferFailed, StoreFailed."""
     bucket, terms = job.facts["shown"]["S3Bucket"], transfers.terms_of(job.facts["shown"], job.name)
-    if terms.algorithm == "AES256" and "S3SseAlgorithm" not in job.facts.get("asked", {}):
+    if terms.algorithm == "AES256" and "S3SseAlgorithm" not in job.facts["asked"]:
         terms = terms._replace(algorithm="")  # It is only shown, and the bucket's default holds.
     transfers.check_allowed(transfers.requester_of(job).refusal("PutObject", bucket, name))
     with transfers.asking_a_clients_bucket():

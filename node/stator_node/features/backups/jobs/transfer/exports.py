@@ -27,7 +27,6 @@ from stator_node import machine
 from stator_node.features.backups.files.writing import ExportFiles
 from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.facts import EXPORT, ExportFacts, ExportJob, ExportTaskFacts
-from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS
 from stator_node.features.backups.jobs.jobs import in_turn, with_retries
 from stator_node.features.backups.jobs.table_loader import shares_for
 from stator_node.features.backups.jobs.tasks import Step
@@ -181,9 +180,7 @@ class Exports:
             shares[share] = step.progress
             jobs.save(job)
 
-        # A node of an older version would write the files without the key.
-        needs = PASSES_KMS_KEYS if "S3SseKmsKeyId" in job.facts["shown"] else TASKS
-        await self._context.workers.run(job, Task(share, facts, needs=needs), shares[share], note)
+        await self._context.workers.run(job, Task(share, facts), shares[share], note)
 
 
 def _point_name(arn: str) -> str:

@@ -19,7 +19,6 @@ import orjson
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.access.authorization.requester import Requester
 from stator_core.model.tables.table import Table, to_json
-from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.object_store.bucket import AccessRefused, Listed, StoreFailed, Tagged
 from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.facts import (
@@ -224,7 +223,7 @@ class ImportRun:
             some = objects[at : at + TASK_OBJECTS_MAX]
             facts = self._facts(large_import_task.WORK, some)
             facts["objects"] = [each.name for each in some]
-            task = Task(share, facts, self._table.identifier, needs=file_sinks.RUNS)
+            task = Task(share, facts, self._table.identifier)
             done.turn_to(some[0])
             progress = large_import_task.progress_of(rows=done.rows)
             await self._context.workers.run(self._job, task, progress, partial(note, some))

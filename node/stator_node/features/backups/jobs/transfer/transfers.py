@@ -91,7 +91,7 @@ class InputObject:
     def of_import(cls, store: Store, task: ImportTask, name: str) -> InputObject:
         bucket = task.facts["shown"]["S3BucketSource"]["S3Bucket"]
         terms = terms_of({"S3BucketOwner": task.facts.get("owner")}, task.name)
-        return cls(store, bucket, terms, name, task.facts.get("etags", {}).get(name, ""))
+        return cls(store, bucket, terms, name, task.facts["etags"][name])
 
     async def contents(self, asked: Members) -> AsyncIterator[bytes]:
         """Yield the object from its start, unpacked. Raises TransferFailed and Unreadable."""

@@ -534,7 +534,7 @@ async def test_rounds_hurry_for_a_retained_point_unless_a_partition_has_trouble(
 
 @pytest.mark.parametrize("partitions, rounds", [(1, 1), (2, 2)])
 @in_virtual_time
-async def test_without_bundles_one_extra_round_tells_partitions_of_a_siblings_change(
+async def test_beside_a_copy_one_extra_round_tells_partitions_of_a_siblings_change(
     partitions, rounds
 ):
     it = await ScriptedArchive().start(days=1)
@@ -544,7 +544,8 @@ async def test_without_bundles_one_extra_round_tells_partitions_of_a_siblings_ch
         it.reported = {"moved": it.shared.now()}
         return await progress(*given) * partitions
 
-    it.progress, it.all_bundle = ever_moving, lambda: False
+    it.progress = ever_moving
+    it.record.save_claims(it.record.claims, 3_600)
     it.shared.news.set()
     await asyncio.sleep(ROUND_SECONDS - 0.01)
     assert len(it.asked) == rounds and it.manager.compaction.has_changes

@@ -178,24 +178,22 @@ def test_a_pool_that_writes_to_both_stores_meanwhile_leaves_no_gap(follow, order
 
 
 @contextmanager
-def of_an_earlier_release(pool):
-    """Releases up to 0.4.0 record no store, and their storage nodes report none."""
+def recording_no_store():
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(ArchiveRecord, "save_stores", lambda it, new: setattr(it, "stores", new))
-        patch.setattr("stator_node.processes.storage.STORE", "unknown")
         yield
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("nodes", [1, 3])
 @pytest.mark.parametrize("is_moved", [True, False])
-def test_a_store_that_changes_with_the_upgrade_is_checked(follow, nodes, is_moved):  # noqa: F811
+def test_an_archive_whose_store_is_not_on_record_is_checked(follow, nodes, is_moved):  # noqa: F811
     async def story(pool):
         await pool.create("Other")  # By then all processes have started.
         region, store = pool.region, pool.region.outside.store
         in_order = [*region.processes("supervisor"), *region.processes("node")]
         processes = region.processes() if nodes == 1 else in_order
-        with of_an_earlier_release(pool):
+        with recording_no_store():
             await restart_with(store, *processes, url="s3://old")
             await begin(pool)
             earliest, _ = await window(pool)

@@ -67,10 +67,9 @@ def hold_bases(pool):
 
 
 @asynccontextmanager
-async def two_partitions(*, of_older_release=False):
+async def two_partitions(*, beside_a_copy=False):
     async with QuietCluster() as cluster:
-        if of_older_release:
-            cluster.archive_manager.shared.partitions.all_confirm = lambda: False
+        cluster.archive_manager.shared.record.wary_seconds = 3_600 if beside_a_copy else 0
         await cluster.create_table()
         await cluster.split_in_two(9)
         pool = Restoring(cluster)
@@ -131,10 +130,10 @@ async def test_the_time_does_not_fall_while_partitions_have_no_leader(restarts):
         assert await restored_elsewhere(pool, times[-1]) == KEYS
 
 
-@pytest.mark.parametrize("of_older_release", [False, pytest.param(True, marks=pytest.mark.long)])
+@pytest.mark.parametrize("beside_a_copy", [False, pytest.param(True, marks=pytest.mark.long)])
 @in_virtual_time
-async def test_another_cluster_restores_a_shown_time_although_a_partition_is_idle(of_older_release):
-    async with two_partitions(of_older_release=of_older_release) as (_, pool):
+async def test_another_cluster_restores_a_shown_time_although_a_partition_is_idle(beside_a_copy):
+    async with two_partitions(beside_a_copy=beside_a_copy) as (_, pool):
         assert await restored_elsewhere(pool, await shown_after_writing(pool, "a")) == ["a"]
         await asyncio.sleep(8)
         latest = (await described(pool))[TIME]

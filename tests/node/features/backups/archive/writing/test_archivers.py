@@ -16,7 +16,6 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import StoreFailed
-from stator_node.features.backups.archive.cluster import BUNDLES
 from stator_node.features.backups.archive.management.interval import Interval
 from stator_node.features.backups.archive.partitions import CheckpointRequest, Progress
 from stator_node.features.backups.archive.reading.reader import Reader
@@ -157,22 +156,6 @@ def test_a_store_that_fails_or_stalls_one_request_in_ten_delays_little():
             it.archive.before = it.archive.after = trouble
             assert await worst_lag(it, all_keys) < 6
             it.reader, it.history = Reader(it.archive), it.history[-1:]
-            await it.check_history()
-
-    run(story())
-
-
-@pytest.mark.long
-def test_beside_a_node_of_a_release_segments_alone_have_every_moment():
-    async def story():
-        async with SmallCluster(settings=SLOW) as cluster:
-            it = await spread(cluster)
-            await it.put("ab", "in bundles")
-            await asyncio.sleep(3)
-            del cluster.pods[0].node.requests.reported[BUNDLES]
-            await asyncio.sleep(2)
-            await it.put("c", "beside it")
-            it.reader = Reader(it.archive, by_watermarks=False)
             await it.check_history()
 
     run(story())

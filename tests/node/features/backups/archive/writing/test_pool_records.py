@@ -1,6 +1,7 @@
 """When the control records are written to the archive, and how long they stay."""
 
 import asyncio
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -133,11 +134,16 @@ async def test_each_new_record_advances_the_watermark_and_at_rest_they_are_liste
 
 
 @in_virtual_time
-async def test_a_cover_that_older_nodes_do_not_renew_takes_no_writes_from_a_restore():
+async def test_a_cover_that_the_newest_record_does_not_vouch_for_takes_no_writes_from_a_restore():
     old = await ArchivedPool().make("Music")
     await asyncio.sleep(10)
-    partitions = old.process.archive_manager.shared.partitions
-    partitions.records_until, partitions.all_cover_records = int, lambda: False
+    old.process.archive_manager.shared.partitions.records_until = int
+    archive, owner = old.process.object_store.archive, old.process.archive_manager.known_owner
+    listed = await archive.listed(pool_objects.records_of(owner))
+    stamp = pool_objects.stamps_in(each.name for each in listed)[-1]
+    name = pool_objects.record_name(owner, stamp)
+    record = pool_objects.read_record(owner, stamp, await archive.get(name))
+    await archive.put(name, pool_objects.encode_record(replace(record, is_covered=False)))
     await asyncio.sleep(10)
     await old.put("Music", "later")
     pool = await old.lose()

@@ -112,10 +112,10 @@ def test_a_small_step_back_beside_a_write_leaves_the_idle_time_before_it_restora
 
 
 @pytest.mark.parametrize("reader", ["its own process", "another process"])
-def test_an_archive_that_a_release_has_left_with_stamps_from_the_future(monkeypatch, reader):
+def test_an_archive_with_unmarked_stamps_from_the_future(monkeypatch, reader):
     async def story():
-        with monkeypatch.context() as release:
-            release.setattr(unsure_times.ClockWatch, "look", lambda *_: ())
+        with monkeypatch.context() as unwatched:
+            unwatched.setattr(unsure_times.ClockWatch, "look", lambda *_: ())
             it = await music()
             before, after = await ahead_for_a_while(it, HOUR)
             if reader == "another process":

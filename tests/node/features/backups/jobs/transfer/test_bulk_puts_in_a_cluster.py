@@ -10,7 +10,6 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.jobs import service
-from stator_node.features.backups.jobs.item_sinks import BULK_PUTS, NAMES_ALL_RECORDS
 from stator_node.features.backups.jobs.transfer import bulk_run
 from stator_node.memory import ManualClock
 from support import virtual_hosts
@@ -153,17 +152,6 @@ async def test_a_repeat_after_a_lost_answer_a_split_and_a_new_leader_leaves_late
 
 
 @in_a_pool
-async def test_a_node_of_a_release_that_names_only_some_records_gets_no_task(pool):
-    del pool.process.pods[0].node.requests.reported[NAMES_ALL_RECORDS]
-    await pool.until(lambda: not pool.process.view.all_know(NAMES_ALL_RECORDS))
-    asked, ask = [], pool.process.links.ask
-    pool.process.links.ask = lambda *words: (asked.append(words[2]), ask(*words))[1]
-
-    assert counts(await pool.put(boats(range(9)))) == ("COMPLETED", 9, 0)
-    assert OperationCode.BULK_PUT in asked and OperationCode.TASK not in asked
-
-
-@in_a_pool
 async def test_it_writes_a_locked_item_only_when_its_transaction_is_over(pool):
     await pool.split()
     links, held = pool.process.links, []
@@ -187,18 +175,6 @@ async def test_it_writes_a_locked_item_only_when_its_transaction_is_over(pool):
     assert 0 < len(failed) < 8 and all(each["port"] == {"S": "Oslo"} for each in failed)
     ports = [each["port"]["S"] for each in await pool.items(ConsistentRead=True)]
     assert (ports.count("Oslo"), ports.count("Kiel")) == (8, 12)
-
-
-@in_a_pool
-async def test_it_waits_while_a_node_is_of_an_older_release(pool):
-    reported = pool.process.pods[0].node.requests.reported
-    knows = reported.pop(BULK_PUTS)
-    await pool.until(lambda: not pool.process.view.all_know(BULK_PUTS))
-    pool.bucket.objects["in/a"] = boats([1])
-    await pool.start()
-    await pool.when(lambda shown: shown.get("FailureMessage") == f"Waiting: {bulk_run.OLDER_NODE}")
-    reported[BULK_PUTS] = knows
-    assert counts(await pool.ended()) == ("COMPLETED", 1, 0)
 
 
 @in_a_pool

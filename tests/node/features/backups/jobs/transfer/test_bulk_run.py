@@ -245,7 +245,7 @@ def test_memos_go_ten_minutes_after_their_step_was_saved_and_all_after_the_end()
         await asyncio.sleep(service.ROUND_SECONDS + 1)
         clock.ahead += 601
         await sweep(bulk)
-        assert kept() == 1  # the mark for supervisors that name no shares
+        assert kept() == 0
         clock.ahead += 7 * 86_400
         await sweep(bulk)
         assert not memos_in(bulk.process.commit.store)
@@ -265,7 +265,7 @@ def test_a_worker_that_has_lost_its_task_writes_nothing_after_the_memos_are_gone
         await asyncio.sleep(service.ROUND_SECONDS + 1)
         node.clock.ahead = 601
         await sweep(bulk)
-        assert len(memos_in(node.commit.store)) == 2  # marks alone
+        assert len(memos_in(node.commit.store)) == 1  # the share's mark alone
 
         assert len(await put(*sent[0])) == 4
         await bulk.check_left(left, 4)

@@ -30,7 +30,8 @@ async def steps_of(rows, done=0):
         "InputFormat": "CSV",
         "InputCompressionType": "NONE",
     }
-    task = Job("import", "arn", {"shown": shown, "table": to_json(TABLE), "object": "a.csv"}, 0.0)
+    facts = {"shown": shown, "table": to_json(TABLE), "object": "a.csv", "etags": {"a.csv": ""}}
+    task = Job("import", "arn", facts, 0.0)
     async for progress, wrong in import_task.steps(context, task, {"rows": done}):
         steps.append((progress["rows"], [*written], [line for _, line, *_ in wrong]))
         written.clear()

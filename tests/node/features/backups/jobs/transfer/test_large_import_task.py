@@ -57,6 +57,7 @@ class Importing:
 
     def steps(self, progress=None, count=None):
         facts = {"shown": SHOWN, "table": to_json(TABLE), "objects": range(len(self.objects))}
+        facts["etags"] = dict.fromkeys(facts["objects"], "")
         task, found = Job("import", "", facts, 0.0), []
 
         async def take():

@@ -1,13 +1,7 @@
-"""Templates that 0.3.0 loaded still load, although a part that it did not read is broken."""
-
-import json
-import os
-import subprocess
-import sys
+"""A template loads although an optional part of it is broken."""
 
 import pytest
 
-from released.releases import environment
 from stator_core.located import FileRefused
 from support.templates import load, service, table, table_names, with_processor, write
 
@@ -58,34 +52,6 @@ CASES = {
     "a broken additional stack": (service(ADDITIONAL % (STACK % "gone.yaml")), {}, "no such file"),
     "a broken layer": (with_processor("Layers: [!Ref Gone]"), {}, "without this layer"),
 }
-AS_RELEASED = """
-import json, pathlib, sys
-from stator_node.features.templates.files import TemplateSettings, template_of
-def found(path):
-    it = template_of(TemplateSettings((path,), (), True), "us-east-1", "111122223333")
-    return [each.body for each in it.tables], [each.name for each in it.functions]
-paths = pathlib.Path(sys.argv[1]).glob("*/" + sys.argv[2])
-print(json.dumps({path.parent.name: found(path) for path in paths}))
-"""
-
-
-@pytest.fixture(scope="module")
-def released(tmp_path_factory):
-    directory = tmp_path_factory.mktemp("templates")
-    for name, (text, beside, _) in CASES.items():
-        write(directory / name, {MAIN: text} | beside)
-    command = [sys.executable, "-c", AS_RELEASED, directory, MAIN]
-    printed = subprocess.check_output(command, env=os.environ | environment("0c4d3587"))
-    return directory, json.loads(printed)
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("name", CASES)
-def test_it_gives_the_tables_and_functions_that_the_release_gave(released, name):
-    directory, expected = released
-    found = load(directory / name / MAIN, runs_functions=True)
-
-    assert [[it.body for it in found.tables], [it.name for it in found.functions]] == expected[name]
 
 
 @pytest.mark.parametrize("name", CASES)
