@@ -3,7 +3,7 @@
 RocksDB flushes and compacts according to how much is written. Deletions write almost nothing, so
 it would keep deleted data and its tombstones indefinitely. These rules weigh the garbage in a key
 range against the bytes that a compaction would rewrite. They read the garbage from the table files
-themselves, so they also find what an earlier process or an older version has left.
+themselves, so they also find what an earlier process has left.
 
 Every figure is an estimate. A wrong one costs time or space, and never changes what a read returns.
 """

@@ -128,7 +128,7 @@ async def _serve(settings: GatewaySettings) -> int:
     # These outlive the role, whose last audit records still need the cluster.
     cuts = LinkCuts(links, view.problems)
     background = [periodic.start(each.run) for each in (pods, supervisor, view, cuts)]
-    access = view, remote.operation(NEWER_ACCESS), remote.answers_newer_access
+    access = view, remote.operation(NEWER_ACCESS), remote.has_supervisor
     role.refresh_access = partial(refresh_access, *access)
     background.append(periodic.start(partial(follow_access, *access)))
     background += renewing(settings.tls, links)

@@ -1,4 +1,4 @@
-"""Makes Stator delete a sound table, as release 0.4.0 did, and then undeletes that table.
+"""Makes Stator delete a sound table, and then undeletes that table.
 
 `test_mistakes.py` runs this module on a copy of the source that lacks the fix of the given name.
 It prints UNDELETED or SPARED if the table ends with every item, and otherwise the run's journal.

@@ -98,7 +98,6 @@ FIXES = {
             ),
             ("requests/partition_requests.py", "if hosted.awaits_description:", "if False:"),
             ("feeds/index_entries.py", "if change.lacks_image:", "if False:"),
-            ("feeds/index_feeder.py", "if self._may_lack_images and", "if False and"),
         ],
     ),
     "loss-amid-snapshot-ends-partition": Fix(

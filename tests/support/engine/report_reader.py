@@ -8,6 +8,7 @@ from typing import Any
 import orjson
 
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.report_deltas import FIGURES, changed
 from support.small_cluster import SmallCluster
 
 
@@ -22,10 +23,13 @@ class Reader:
 
     async def ask(self, **more: Any) -> list[int]:
         """The ids of the partitions of which there was news."""
-        body = None if self.book is None else {"book": self.book, **more}
+        body = None if self.book is None else {"book": self.book, FIGURES: self.book[1], **more}
         answer = await self._cluster.ask(self._node_id, 0, OperationCode.REPORT, body)
         report = orjson.loads(answer.body)
-        news = {each["descriptor"]["partition_id"]: each for each in report["partitions"]}
+        news = {each["descriptor"]["partition_id"]: each for each in report.get("partitions", ())}
+        for key, changes in report.get(FIGURES, {}).items():
+            if int(key) in self.replicas:
+                news[int(key)] = changed(self.replicas[int(key)], changes)
         held = report.get("held", self.replicas.keys() | news.keys())
         kept = {key: each for key, each in self.replicas.items() if key in held}
         self.replicas = kept | news

@@ -18,7 +18,6 @@ class ScriptedCalls:
         self.view = SimpleNamespace(
             partition_of=lambda *_: None,
             poll=lambda **_: asyncio.sleep(0),
-            all_know_transactions=lambda: True,
         )
 
     def send(self, identifier, _places, code, body, *, is_write, seconds):

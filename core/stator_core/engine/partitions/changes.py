@@ -61,10 +61,7 @@ WRITE_BARRIERS: Final = frozenset((EntryKind.SPLIT, EntryKind.FREEZE))
 
 
 def split_body(at_hash: int, child_id: int, at_rest: bytes = b"") -> bytes:
-    """Return the body of a SPLIT entry.
-
-    A cut at a key has a member of another name, so that 0.3.0 refuses it and does not misread it.
-    """
+    """Return the body of a SPLIT entry."""
     member = "at_key" if at_rest else "at_hash"
     return orjson.dumps({member: bound_text((at_hash, at_rest)), "child_id": child_id})
 

@@ -25,9 +25,8 @@ from stator_core.model.keys.bounds import (
 from stator_core.model.keys.key_format import HASH_SPACE
 
 DESCRIPTOR_VERSION: Final = 2
-# Version 2 is written only for a range that is cut at a key, so that 0.3.0 reads all others.
+# Version 2 is written only for a range that is cut at a key.
 PLAIN_VERSION: Final = 1
-KEY_CUTS_FORMAT_LEVEL: Final = 2
 
 
 class ChangeRefused(ValueError):

@@ -31,8 +31,7 @@ from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
 
 STATE_VERSION: Final = 2
-# Version 2 is written only for a partition that is frozen or has absorbed another, so that a
-# version of Stator without merges refuses it. That one can still read all other partitions.
+# Version 2 is written only for a partition that is frozen or has absorbed another.
 PLAIN_VERSION: Final = 1
 # The name of the consumer that fills the index by expiry. Afterwards writes maintain that index in
 # their own batch. So this consumer reads no feed, and trimming does not wait for it.
@@ -40,7 +39,7 @@ EXPIRIES: Final = "expiries"
 LOCAL_INDEXES: Final = "local indexes"  # the consumer that fills them after `Fill.defers_indexes`
 _INDEX: Final = "index "  # how the names of global indexes begin
 # A quorum recovery raises `description_epoch` to a multiple of this, and any description moves it
-# on. So the mark needs no stored member, and replicas of all versions agree on it.
+# on. So the mark needs no stored member.
 RECOVERED_EPOCHS: Final = 1_000_000
 
 # A range of stored keys that belongs to a partition.

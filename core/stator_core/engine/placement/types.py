@@ -73,7 +73,7 @@ class Node:
 class Receiving:
     """The snapshot that a replica is getting. `expected_bytes` is an estimate, at least `bytes`.
 
-    `sender` is a node's id, or empty where a node up to 0.2.0 sends.
+    `sender` is a node's id, or empty until one is chosen.
     """
 
     bytes: int

@@ -19,8 +19,6 @@ def obstacles(plan: Plan, surveys: Sequence[Survey]) -> Iterator[str]:
                 f"Node {node.node_id} does not answer here, but node {witness} or one of its "
                 "gateways still reaches it. Repair the network, or stop that node."
             )
-    for name in sorted({name for each in surveys for name in each.older}):
-        yield older_release(name)
     if plan.unfinished is not None:
         return
     if plan.losses and not (plan.lost_nodes or plan.recoveries):
@@ -35,10 +33,6 @@ def obstacles(plan: Plan, surveys: Sequence[Survey]) -> Iterator[str]:
         return  # A deleted table does not hold up a new one.
     elif not any(each.serves_again for each in plan.losses):
         yield "No partition that has lost its majority has a replica that could serve."
-
-
-def older_release(name: str) -> str:
-    return f"{name} runs an older release, which cannot recover safely. Upgrade it first."
 
 
 def of_plan(plan: Plan, surveys: Sequence[Survey]) -> Json:

@@ -80,12 +80,12 @@ def corrections(
     copied: Iterable[Table] = (),
     *,
     deleted: Iterable[Table] = (),
-    kept_from: float | None = None,
+    kept_from: float,
 ) -> Corrections:
     """Compare the catalog's tables with the descriptions that their replicas report.
 
     `copied` is the supervisor's own copy of the catalog, which may be of any age. `deleted` are the
-    catalog's deleted tables. `kept_from` is the present time, or None below format level 3.
+    catalog's deleted tables. `kept_from` is the present time.
     """
     known, copies = {it.identifier: it for it in recorded}, {it.table_id: it for it in copied}
     found = Corrections({}, {each.identifier: each for each in deleted})
@@ -118,7 +118,7 @@ def corrections(
         if last.status == DELETED:
             found.deleted[table.identifier] = table_deleted(table)
         elif taken := name_taken(table, found.tables.get(table.name)):
-            if others and kept_from is not None:
+            if others:
                 _keep_without_name(found, taken, kept_from)
             found.events += events_of(taken, table, is_kept=table.identifier in found.deleted)
         else:
@@ -136,12 +136,10 @@ def with_later_revision(table: Table, epoch: int) -> Table:
     return table if is_new else table.changed(access_revision=table.access_revision + epoch)
 
 
-def _kept_anew(
-    table: Table, others: Sequence[Description], now: float | None, notes: Notes
-) -> Table:
+def _kept_anew(table: Table, others: Sequence[Description], now: float, notes: Notes) -> Table:
     """Give a kept table that nothing confirms its whole period again."""
     deletion = table.deletion
-    if deletion is None or deletion.kept_until is None or now is None or _confirming(others):
+    if deletion is None or deletion.kept_until is None or _confirming(others):
         return table
     notes.add(table.name + OF_DELETED, KEPT_ANEW)
     until = deletion.kept_until + max(0, now - deletion.time)

@@ -14,8 +14,6 @@ from stator_core.model.formats import log_format
 VERSION: Final = 1
 RECOVERIES_KEY: Final = b"recoveries"
 RECOVERIES_KEPT: Final = 4
-# Every process must support this format level, finalized or not. Older ones reconcile nothing.
-RECOVERY_FORMAT_LEVEL: Final = 3
 DOUBTFUL_ITEMS_MAX: Final = 100
 # A survivor gives up no more. Beyond that the fault may be in the reader, and not in the items.
 DAMAGED_ITEMS_MAX: Final = 100
@@ -63,7 +61,7 @@ class Recovery:
 
     `is_audited`: it was asked for through a gateway, whose audit has therefore seen it.
     `by_identifier` has the times of `losses` again, since a deleted table may change its name.
-    Version 0.4.0 ignores it, and `damaged_items`, which a survivor may add after the end.
+    A survivor may add to `damaged_items` after the end.
     """
 
     plan_id: str

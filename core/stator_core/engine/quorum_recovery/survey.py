@@ -46,9 +46,7 @@ class Keyspace:
         return replace(self, name=self.name + OF_DELETED, table_name=self.table_name + OF_DELETED)
 
     def to_json(self) -> dict[str, Any]:
-        """Return the JSON, without unset members of format level 3, which version 0.4.0 refuses."""
-        later = "is_kept", "name_order", "is_stream"
-        return {name: each for name, each in vars(self).items() if each or name not in later}
+        return dict(vars(self))
 
 
 def deletion_needs_partitions(table: Table) -> bool:
@@ -164,7 +162,6 @@ class Survey:
     - `catalog`: the tables and indexes in its replica of the system partition.
     - `creating`: the identifiers of those among them that are being created.
     - `members`: its list of the cluster's nodes. `running`: those that it, or a gateway, reaches.
-    - `older`: the connected gateways and supervisors whose version is too old for a recovery.
     - `rewound_to`: the time of the copy from which its volume was put back, if it was.
     - `streams`: the deleted tables in its catalog of which only streams are left.
     - `indexed`: the tables of its replicas of indexes, as those describe them.
@@ -178,7 +175,6 @@ class Survey:
     catalog: tuple[Keyspace, ...] = ()
     members: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     running: tuple[str, ...] = ()
-    older: tuple[str, ...] = ()
     epoch: int = 0
     recoveries: tuple[Recovery, ...] = ()
     creating: tuple[int, ...] = ()
@@ -209,13 +205,12 @@ class Survey:
             tuple(Keyspace(**each) for each in members["catalog"]),
             members["members"],
             tuple(members["running"]),
-            tuple(members["older"]),
             members["epoch"],
             tuple(map(Recovery.from_json, members["recoveries"])),
             tuple(members["creating"]),
             members["zone"],
             members["rewound_to"],
-            tuple(Keyspace(**each) for each in members.get("streams", ())),
-            tuple(Keyspace(**each) for each in members.get("indexed", ())),
-            members.get("next_identifier", 0),
+            tuple(Keyspace(**each) for each in members["streams"]),
+            tuple(Keyspace(**each) for each in members["indexed"]),
+            members["next_identifier"],
         )

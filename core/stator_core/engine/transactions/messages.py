@@ -1,6 +1,6 @@
 """The messages of a transaction between gateways and partitions, and their JSON.
 
-Processes of two versions exchange these during an upgrade: members may be added, never changed.
+Two releases exchange these while a pool rolls: members may be added, never changed.
 """
 
 from __future__ import annotations
@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
-from itertools import repeat
 from typing import Any, Final, NamedTuple
 
 import orjson
@@ -41,7 +40,7 @@ class Verdict:
     stamp: int
     answers: Sequence[dict[str, Any]] = ()
     reasons: Sequence[Reason | None] = ()
-    is_contended: bool = False  # Others may wait for these locks. Older versions do not send this.
+    is_contended: bool = False  # Others may wait for these locks.
 
 
 class Votes(NamedTuple):
@@ -49,15 +48,14 @@ class Votes(NamedTuple):
 
     `answers` are in request order, with None for the primary's own actions. `anchors` (table and
     hash) locate the locks, and `stamp` is the latest timestamp at which one was taken. The
-    attempt must not commit if its token was cancelled after `since`. Versions up to 0.4.0 send
-    none, and do not know OVERTAKEN.
+    attempt must not commit if its token was cancelled after `since`.
     """
 
     answers: Sequence[dict[str, Any] | None] = ()
     anchors: Sequence[bytes] = ()
     stamp: int = 0
     all_agree: bool = True
-    since: int | None = None
+    since: int = 0
 
 
 NO_VOTES: Final = Votes()
@@ -78,10 +76,7 @@ def step_body(
     *,
     is_alone: bool = False,
 ) -> bytes:
-    """Encode a step.
-
-    `is_alone` says that the attempt has no locks but this step's, which older versions ignore.
-    """
+    """Encode a step. `is_alone` says that the attempt has no locks but this step's."""
     told = votes.answers, [each.hex() for each in votes.anchors], votes.stamp, votes.all_agree
     sent, sizes = [each.sent for each in actions], [each.size for each in actions]
     named = [*map(bytes.hex, attempt)]
@@ -90,25 +85,23 @@ def step_body(
 
 
 def read_step(body: bytes) -> tuple[Attempt, list[Write], Votes]:
-    """Parse a `step_body`. Older versions send no sizes. Raises DynamoDBError."""
+    """Parse a `step_body`. Raises DynamoDBError."""
     members = orjson.loads(body)
     answers, anchors, stamp, all_agree = members["votes"]
-    votes = Votes(
-        answers, list(map(bytes.fromhex, anchors)), stamp, all_agree, members.get("since")
-    )
-    writes = [*map(parse_action, members["sent"], members.get("sizes") or repeat(0))]
+    votes = Votes(answers, list(map(bytes.fromhex, anchors)), stamp, all_agree, members["since"])
+    writes = [*map(parse_action, members["sent"], members["sizes"])]
     return Attempt(*map(bytes.fromhex, members["attempt"])), writes, votes
 
 
 def attempt_of(body: bytes) -> tuple[Attempt, bool]:
     """Return the attempt of a `step_body`, and whether the step is alone."""
     members = orjson.loads(body)
-    return Attempt(*map(bytes.fromhex, members["attempt"])), members.get("alone", False)
+    return Attempt(*map(bytes.fromhex, members["attempt"])), members["alone"]
 
 
 def read_verdict(body: bytes) -> Verdict:
     told = orjson.loads(body)
-    outcome, is_contended = Outcome(told["outcome"]), told.get("is_contended", False)
+    outcome, is_contended = Outcome(told["outcome"]), told["is_contended"]
     return Verdict(outcome, told["stamp"], told["answers"], told["reasons"], is_contended)
 
 
@@ -146,10 +139,7 @@ class Seen(NamedTuple):
 
 
 def seen_body(seen: Sequence[Seen]) -> bytes:
-    """Return a JSON list with each item on a line of its own, so that no gateway has to parse it.
-
-    Older versions send no line feeds, and read these as the whitespace that they are.
-    """
+    """Return a JSON list with each item on a line of its own, so that no gateway parses it."""
     pieces: list[bytes] = []
     for version, item, size in seen:
         line = b"null" if item is None else item.replace(b"\n", b" ")
@@ -164,8 +154,7 @@ def read_seen(body: bytes) -> list[Seen]:
         lines.append(body[start:end])
         start = end + 1
     rows = orjson.loads(b"null".join([*lines[::2], body[start:]]))
-    items = lines[1::2] or [orjson.dumps(item) for _, item, _ in rows]
     return [
         Seen(version, None if item == b"null" else item, size)
-        for (version, _, size), item in zip(rows, items, strict=True)
+        for (version, _, size), item in zip(rows, lines[1::2], strict=True)
     ]

@@ -115,7 +115,7 @@ def decide(
     if may_be_overtaken and is_late(attempt, stamp):
         return [], Verdict(Outcome.GIVEN_UP, stamp)
     # Or the retry was cancelled, and the client relies on that.
-    if may_be_overtaken and votes.all_agree and votes.since is not None:
+    if may_be_overtaken and votes.all_agree:
         if (cancelled_at := _cancelled_at(attempt, write_view)) > votes.since:
             return [], Verdict(Outcome.OVERTAKEN, cancelled_at)
     trial = try_actions(attempt, actions, write_view, stamp)
@@ -214,7 +214,7 @@ def write_and_remember(
 
 
 def _cancellation_key(attempt: Attempt) -> bytes:
-    """The name is not the token's own, because older versions would replay that memo."""
+    """The name is not the token's own, under which the answer of a commit is remembered."""
     return MEMO + attempt.primary + attempt.token.translate(_INVERTED)
 
 

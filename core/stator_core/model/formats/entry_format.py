@@ -11,9 +11,9 @@ tests/core/model/formats/test_entry_format.py pin the layout: DO NOT CHANGE IT, 
               a value length of FFFFFFFF deletes the key
     the other kinds   body: JSON, read by `partitions/state.py`
 
-Version 2 is written from format level 2 on, and only for WRITES that repeat an item. A family may
-then have its highest bit set. That write's value is a delta (`value_delta.py`) against the last
-value of the family `items` before it. So an entry has an item once, not two or three times.
+Version 2 is written only for WRITES that repeat an item. A family may then have its highest bit
+set. That write's value is a delta (`value_delta.py`) against the last value of the family `items`
+before it. So an entry has an item once, not two or three times.
 
 Integers are big-endian. The timestamp is of `clock.py`; it grows with the index. Invariant:
 decoding what was encoded gives the same, and bytes that nobody encoded raise EntryRefused.

@@ -2,7 +2,7 @@
 
 In: a message of `raft.messages`. Out: bytes for a RAFT frame, and back. Called by
 `replicas/replica_host.py`. Golden bytes in tests/core/model/formats/test_raft_message_format.py pin
-the layout: pods of two versions speak to each other during every upgrade. DO NOT CHANGE IT, make a
+the layout: pods of two releases speak to each other while a pool rolls. DO NOT CHANGE IT, make a
 version 2.
 
     version u8 | type u8 | sender u32 | receiver u32 | term u64 | fields of the type
@@ -12,7 +12,7 @@ its entries (index u64 | term u64 | kind u8 | length u32 | data), InstallSnapsho
 as JSON. Bytes that nobody encoded raise MessageGarbled.
 
 A batch, version 1, holds messages of many partitions. Its frame names the partition BATCH, which
-no partition can be. An older version that relays frames on a detour would not pass a new kind.
+no partition can be.
 
     version u8 | count u32 | count partition ids u64 | count lengths u32 | the messages
 """

@@ -60,7 +60,7 @@ class Attempt(NamedTuple):
 
     @property
     def lock_seconds(self) -> int:
-        """For how long its gateway may need its locks. Versions 0.3.0 and earlier send 0."""
+        """For how long its gateway may need its locks."""
         return self.id[8]
 
 
@@ -136,8 +136,7 @@ def read_memo(key: bytes, stored: bytes) -> Memo:
 def tombstone_write(item_key: bytes, version: tuple[int, int], expired_at: int = 0) -> StoredWrite:
     """Return the write that stores a tombstone.
 
-    `expired_at` is the timestamp of a deletion by time to live, which versions 0.3.0 and earlier
-    skip.
+    `expired_at` is the timestamp of a deletion by time to live.
     """
     key = TOMBSTONE + item_key
     payload = VERSION + expired_at.to_bytes(8, "big") if expired_at else VERSION

@@ -531,10 +531,7 @@ def _holds_all(partition: PartitionDescriptor, places: Sequence[int]) -> bool:
 
 
 def refusal(error: DynamoDBError) -> bytes:
-    """Encode an error for an answer's body, so that the gateway can raise the same one.
-
-    `name` stays the first member, because gateways up to 0.4.0 recognize an error by that.
-    """
+    """Encode an error for an answer's body, so that the gateway can raise the same one."""
     told: dict[str, object] = {"name": error.name(), "message": error.message}
     told["members"] = error.members
     if isinstance(error, ServiceError):

@@ -5,8 +5,6 @@ while, and repeats it in its own reports. So the leading supervisor learns of a 
 one node reaches both, also from a gateway that lacks it and from a supervisor that stands by.
 
     a note   {"process", "seconds", "problems": [`PartProblem`, ...]}
-
-Nodes up to 0.2.0 ignore notes.
 """
 
 from __future__ import annotations

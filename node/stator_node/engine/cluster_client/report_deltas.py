@@ -5,8 +5,8 @@
     changes   the members that have new values, and under "removed" the names of those that are gone
 
 A request names the version up to which its sender knows the replicas' figures, or null if it wants
-none. A replica whose description has changed is listed whole, as in the long form. Older versions
-neither send nor read "figures", so they exchange the long form with everybody.
+none. A replica whose description has changed is listed whole. A request that names no version of
+the pod's present series gets the long form, which has everything.
 
 Invariant: a pod remembers nothing about its readers. The changes since a version include those
 since every later one, so the next answer makes up for a lost one.

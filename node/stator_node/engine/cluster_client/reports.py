@@ -102,14 +102,13 @@ class ReportedReplica:
     @property
     def has_counted(self) -> bool:
         """Whether the replica has counted its items, which takes a moment after a start."""
-        return self.said.get("item_bytes") is not None or self.said["item_count"] > 0
+        return self.said["item_bytes"] is not None
 
     def figures(self, local_index: str | None = None) -> tuple[int, int]:
-        """Return the count and bytes of items or a local index. Older pods give stored bytes."""
+        """Return the count and bytes of items or a local index."""
         if local_index is None:
-            size = self.said.get("item_bytes", self.said["size_bytes"])
-            return self.said["item_count"], size or 0
-        entries, size = self.said.get("local_indexes", {}).get(local_index, (0, 0))
+            return self.said["item_count"], self.said["item_bytes"] or 0
+        entries, size = self.said["local_indexes"].get(local_index, (0, 0))
         return entries, size
 
     def routes_like(self, other: ReportedReplica) -> bool:
@@ -174,7 +173,7 @@ def entries_behind(leader: Members, replica: Members) -> int:
 
 
 def replicas_in(report: Members) -> list[Members]:
-    """Return all replicas. The system partition's is listed apart, so old gateways ignore it."""
+    """Return all replicas. The system partition's is listed apart from those of tables."""
     return [*report.get("partitions", ()), *report.get("system", ())]
 
 
@@ -282,7 +281,7 @@ class NodeView:
 
     @property
     def process(self) -> str | None:
-        """A name that changes at each start of the node, unless its release is too old."""
+        """A name that changes at each start of the node."""
         return self.book[0] if self.book else None
 
     @property
@@ -295,5 +294,5 @@ class NodeView:
 
     @property
     def problems(self) -> list[Problem]:
-        """The problems in its latest report. A pod up to 0.2.0 reports none."""
+        """The problems in its latest report."""
         return reported_problems.from_json(self.report.get("problems", ()))

@@ -1,8 +1,8 @@
 """Traces partition calls: a span for each try, and an announcement to the node that is called.
 
 The announcement is a request of its own, TRACE, sent just before the try on the same connection.
-A node that does not trace answers UNAVAILABLE and does nothing; so does one of an older release,
-which holds no partition 0. Invariant: the try itself has the same bytes as an untraced one.
+A node that does not trace answers UNAVAILABLE and does nothing.
+Invariant: the try itself has the same bytes as an untraced one.
 """
 
 from __future__ import annotations

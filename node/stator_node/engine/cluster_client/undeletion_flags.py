@@ -2,8 +2,7 @@
 
 Some requests name their table only by its identifier, which an undeletion keeps. A gateway that was
 frozen or cut off could send one for the old name, judged by the old policies. So the upper four
-bits of a request's flags count the undeletions that its sender knew of. They are 0 below format
-level 3, so no release sees them.
+bits of a request's flags count the undeletions that its sender knew of.
 """
 
 from __future__ import annotations

@@ -46,17 +46,16 @@ WHOLE_REPORT_SECONDS: Final = 0.1  # the timeout of a first report, for each pod
 REPORTS_PER_SECOND = 40  # from a pool without news to one reader; larger pools are long-polled
 HELD_SECONDS_MAX: Final = 3.0
 LOOK_SECONDS: Final = 0.05
-TRANSACTIONS: Final = "transactions"  # a member in the report of every node that supports them
-SUPERVISORS: Final = "supervisors"  # of every node that can hold the system partition
-RESOURCES: Final = "resources"  # of every node that reports its CPU time and its disk's size
-EXCLUDED: Final = "excluded"  # of every node that knows whom a quorum recovery has excluded
-MARK: Final = "mark"  # of every node that marks its volume: `volume_watch.py`
-UNREACHED: Final = "unreached"  # of every node that lists the nodes that it cannot call
-LOG_ROUND: Final = (
-    "log_round"  # of every node whose log level can be changed: `log_level/rounds.py`
-)
+# The members of a node's report.
+TRANSACTIONS: Final = "transactions"  # the tables that a node's locks wait for
+SUPERVISORS: Final = "supervisors"  # the greatest epoch that it has seen: `epoch_requests.py`
+RESOURCES: Final = "resources"  # its CPU time and its disk's size
+EXCLUDED: Final = "excluded"  # whom a quorum recovery has excluded, if anybody
+MARK: Final = "mark"  # of its volume: `volume_watch.py`
+UNREACHED: Final = "unreached"  # the nodes that it cannot call
+LOG_ROUND: Final = "log_round"  # `log_level/rounds.py`
 # The newest format level that a node supports, that of its directory, and by name the level of each
-# older process that is connected to it. Nodes of 0.3.0 report none of them.
+# older process that is connected to it.
 SUPPORTED_LEVEL, STORED_LEVEL, OLDER = "format_level", "stored_format_level", "older_processes"
 NOT_INFORMED: Final = "The storage pods that may know of it have not been heard yet: try again."
 
@@ -78,7 +77,7 @@ class ClusterView(PartitionView):
         self.notes = ProblemNotes(clock)  # why the nodes that this process started have ended
         self._has_had_problems = False
         self.epoch = 0  # of the latest supervisor that any node has reported
-        self.supervisor_host: str | None = None  # of that supervisor; older nodes do not report it
+        self.supervisor_host: str | None = None  # of that supervisor
         self.old_reads = 0  # eventual reads that a replica served though it may be out of date
         self.on_log_round: Callable[[NodeView], None] | None = None  # called after a new one
         self._unlisted: set[str] = set()  # silent nodes that the latest list of members lacks
@@ -170,9 +169,6 @@ class ClusterView(PartitionView):
         """Return the tables by name. Raises ServiceUnavailable while some may be missing."""
         self.check_informed()
         return self.tables
-
-    def all_know_transactions(self) -> bool:
-        return self.all_know(TRANSACTIONS)
 
     def all_know(self, member: str) -> bool:
         """Return whether all nodes' reports have this member, and so support its feature.
@@ -270,7 +266,7 @@ class ClusterView(PartitionView):
         return orjson.loads(answer.body) if answer.status is Status.RESULT else None
 
     def _ask_to_hold(self, node: NodeView, seconds: float, *, with_figures: bool) -> None:
-        """Ask for a report that the pod may hold for `seconds`. Older releases answer at once."""
+        """Ask for a report that the pod may hold for `seconds`."""
         book, node.holds_report = node.book, True
 
         def answered(pending: Pending[Answer]) -> None:

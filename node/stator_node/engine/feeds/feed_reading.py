@@ -20,7 +20,6 @@ from stator_core.model.formats.change_format import (
     Change,
     change_key,
     decode,
-    encode,
     feed_bounds,
     stamp_of,
 )
@@ -145,9 +144,7 @@ def read_changes(
     flags = more * _MORE | (end is not None) * _CLOSED
     parts = [_HEADER.pack(flags, end or 0, last, len(entries))]
     for key, value in entries:
-        change = decode(key, value)  # Detect damage here, so that another replica is asked.
-        if change.commit_time:  # Streams omit it, and an older gateway reads only version 1.
-            value = encode(key, change.flags, change.item_key, change.before, change.after)
+        decode(key, value)  # Detect damage here, so that another replica is asked.
         parts += (_ENTRY.pack(stamp_of(key), len(value)), value)
     return ChangesRead(b"".join(parts), position)
 

@@ -249,7 +249,6 @@ class IndexConsumer(BatchConsumer):
         self._filled: tuple[Filled, int] | None = None
         # How long changes have waited for a round, also a former leader's. That throttles no write.
         self._excused_seconds = 0.0 if cursor.filled is None else math.inf
-        self._may_lack_images = cursor.filled is not None
 
     @property
     def has_read(self) -> bool:
@@ -281,9 +280,6 @@ class IndexConsumer(BatchConsumer):
 
     async def step(self) -> None:
         await self._feeder.share.give_way()
-        if self._may_lack_images and self.source.table().latest_stream_label is not None:
-            await self._skip_changes_without_images()
-        self._may_lack_images = False
         if self._is_cursor_awaited() and not self.position.is_saved:
             self.position.save_by(self.now() + BUSY_SAVE_SECONDS)
         await super().step()
@@ -325,27 +321,6 @@ class IndexConsumer(BatchConsumer):
     def save_cursor(self) -> None:
         super().save_cursor()
         self._unsaved_bytes, self._unsaved_since = 0, math.inf
-
-    async def _skip_changes_without_images(self) -> None:
-        """Move the cursor past the last change that lacks an image. The backfill covers them all.
-
-        A leader of release 0.3.0 or older logged some writes behind the index's description with
-        only the stream's images. The complete changes among them are skipped too: the entry of an
-        inserted item would stay for good if the item's next change lacks its old image.
-        """
-        after = self.position.delivered
-        until = self.reader.last_stamp(after)
-        while True:
-            changes = await self.reader.changes(after, self.limit, until)
-            async for key, value in changes:
-                change = change_format.decode(key, value)
-                if change.before and change.after:
-                    return  # From here on both images were recorded.
-                if change.lacks_image:
-                    self.position.advance(change.stamp)
-            if changes.is_all:
-                return
-            after = changes.until
 
     async def take_changes(self, changes: Changes) -> None:
         described, count = self._index(), 0

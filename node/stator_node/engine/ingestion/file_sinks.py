@@ -152,10 +152,9 @@ class ClusterFileSink:
         return await self._write(table.name, run, batches)
 
     def seems_ready(self, identifier: int) -> bool:
-        """Return whether all nodes know files, and those of the first partition are up."""
+        """Return whether the nodes of the first partition are up."""
         first = self._calls.view.partition_of(identifier, 0)
-        are_up = first is None or all(map(self._links.is_up, first.node_ids))
-        return are_up and self._calls.view.all_know(RUNS)
+        return first is None or all(map(self._links.is_up, first.node_ids))
 
     async def write_entries(
         self, name: str, run: Run, batches: Batches, origin: Origin, confirm: Confirm

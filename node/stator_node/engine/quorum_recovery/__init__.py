@@ -10,7 +10,7 @@ excluded, and such a node stops for good at its first contact with one. It holds
 1. Every surviving node has durably stored the excluded nodes before any replica is changed.
 2. Every HELLO carries them, and reports take them to the processes that are connected already
    (`transport/excluded_nodes.py`). So whoever reaches a recovered replica knows of them.
-3. A recovered replica has a new id, so it ignores its old group, even under an older release.
+3. A recovered replica has a new id, so it ignores its old group.
 4. The last step raises the supervisors' epoch far beyond any that the lost nodes may have granted.
 
 What would break it: excluding only the peers that a survivor knows. It may have missed a move, and

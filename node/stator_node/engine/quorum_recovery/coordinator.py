@@ -16,7 +16,6 @@ from stator_core.engine.quorum_recovery import answers, record
 from stator_core.engine.quorum_recovery.plan import Action, Outcome, Plan, Step, plan
 from stator_core.engine.quorum_recovery.record import (
     MARGIN,
-    RECOVERY_FORMAT_LEVEL,
     DoubtfulItem,
     Recovery,
 )
@@ -155,13 +154,6 @@ class Coordinator:
         return found
 
     async def _survey(self, nodes: list[str]) -> list[Survey]:
-        for node_id in nodes:
-            if (
-                (link := self._links.route(node_id))
-                and link.peer
-                and link.peer.format_level < RECOVERY_FORMAT_LEVEL
-            ):
-                raise ResourceInUseException(answers.older_release(f"Node {node_id}"))
         found = await self._ask_all(nodes, "survey", None)
         return [await asyncio.to_thread(Survey.from_json, each) for each in found]
 

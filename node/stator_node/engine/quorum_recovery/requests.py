@@ -19,7 +19,6 @@ from stator_core.engine.quorum_recovery import record
 from stator_core.engine.quorum_recovery.record import (
     DAMAGED_ITEMS_MAX,
     RECOVERIES_KEY,
-    RECOVERY_FORMAT_LEVEL,
     DamagedItem,
     Recovery,
 )
@@ -100,9 +99,6 @@ class RecoveryRequests:
         streams = await surveying.recorded_streams(host)
         next_identifier = await surveying.next_identifier(host)
         tombstones = dict(host.lifecycle.tombstones)
-        clients = (
-            each for each in self._server.hellos() if each.role != "node" and each.receiver_id
-        )
         return Survey(
             host.node_id,
             await surveying.survivors(host),
@@ -111,7 +107,6 @@ class RecoveryRequests:
             tuple(keyspace_of(table, identifier) for identifier, table in recorded.items()),
             self._members.known,
             tuple(sorted(self._running())),
-            tuple(each.sender_id for each in clients if each.format_level < RECOVERY_FORMAT_LEVEL),
             self._epoch(),
             self._recoveries,
             tuple(key for key, table in recorded.items() if is_being_created(table, key)),

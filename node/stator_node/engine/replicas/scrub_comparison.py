@@ -13,17 +13,10 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from xxhash import xxh3_64
-
-from stator_node.engine.replicas.scrub_sums.buckets import has_damage
-from stator_node.engine.storage.worker.range_walks import Entries
-
 DIGESTS_MAJORITY = 2
 # The bodies of a SCRUB request and its log entry. The second leaves CloudWatch's minutes out of the
-# system partition's digest. It needs format level 2, because an older replica would digest all.
+# system partition's digest.
 WHOLE, WITHOUT_MINUTES = b"{}", b'{"without":"minutes"}'
-# This body asks for the digest of `scrub_sums/`, which a replica before format level 3 lacks.
-SUMMED, SUMMED_LEVEL = b'{"digest":"sum"}', 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +25,7 @@ class Scrubbed:
 
     index: int
     digest: str
-    is_damaged: bool = False  # An entry has a wrong checksum. Releases up to 0.4.0 do not say.
+    is_damaged: bool = False  # An entry has a wrong checksum.
 
 
 class Digested(NamedTuple):
@@ -41,37 +34,6 @@ class Digested(NamedTuple):
     digest: str
     is_damaged: bool
     memory: bytes = b""
-
-
-class Digest:
-    """The `range_walks.Fold` of a scrub. Replicas of all releases compare it: DO NOT CHANGE IT."""
-
-    def __init__(self) -> None:
-        self._digest = xxh3_64()
-
-    def add(self, entries: Entries) -> None:
-        update = self._digest.update
-        for key, value in entries:
-            update(len(key).to_bytes(4, "big"))
-            update(key)
-            update(value)
-
-    def result(self) -> str:
-        return self._digest.hexdigest()
-
-
-class CheckedDigest:
-    """A fold that returns the digest, and whether an entry has a wrong checksum."""
-
-    def __init__(self) -> None:
-        self._digest, self._is_damaged = Digest(), False
-
-    def add(self, entries: Entries) -> None:
-        self._digest.add(entries)
-        self._is_damaged |= has_damage(entries)
-
-    def result(self) -> Digested:
-        return Digested(self._digest.result(), self._is_damaged)
 
 
 def _comparable(reports: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
@@ -100,7 +62,7 @@ def outvoted(reports: Sequence[dict[str, Any]]) -> Iterable[int]:
     """
     if not (scrubbed := _comparable(reports)):
         return ()
-    damaged = {it["scrubbed"]["digest"] for it in scrubbed if it["scrubbed"].get("is_damaged")}
+    damaged = {it["scrubbed"]["digest"] for it in scrubbed if it["scrubbed"]["is_damaged"]}
     wrong = [it["replica_id"] for it in scrubbed if it["scrubbed"]["digest"] in damaged]
     if 0 < len(wrong) < len(scrubbed):
         return [min(wrong)]

@@ -18,16 +18,12 @@ from stator_node.engine.commit.committed import Batch
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.scrub_comparison import (
-    SUMMED,
     WITHOUT_MINUTES,
-    CheckedDigest,
     Scrubbed,
 )
 from stator_node.engine.replicas.scrub_sums.memories import Memories
 from stator_node.engine.replicas.scrub_sums.scan import Scanned, summing_job
 from stator_node.engine.storage.worker.range_walks import (
-    RangeJob,
-    SharedFold,
     SideFolds,
     Walked,
     Walker,
@@ -83,10 +79,7 @@ class Scrubbing:
             ranges = [("items", *records.bounds(each)) for each in others]
         recount = None if body == WITHOUT_MINUTES else self._sizes.recount(partition, index)
         sides, size_bytes = recount.folds if recount else {}, self._sizes.size_bytes(partition)
-        if body == SUMMED:
-            job = summing_job(ranges, size_bytes, sides, self._memory_of(partition))
-        else:
-            job = RangeJob(partial(SharedFold, CheckedDigest, sides), ranges, size_bytes)
+        job = summing_job(ranges, size_bytes, sides, self._memory_of(partition))
         task = self._walker.still(job, partition.partition_id)
         running = self._scrubs.setdefault(partition, [])
         for superseded in running[1:]:
@@ -95,6 +88,8 @@ class Scrubbing:
         task.add_done_callback(partial(self._walked, partition, partition.raft, recount))
 
     def _memory_of(self, partition: HostedReplica) -> bytes:
+        if partition.partition_id == records.SYSTEM_PARTITION:
+            return b""  # Its scrubs differ in their ranges, which a memory's buckets divide.
         hosted, count = self._host.partitions, self._sizes.item_count
         # A rebuild drops the digest. The memory goes too, in case a wrong sum was the cause.
         self._memories.forget_all_but({key for key, it in hosted.items() if it.scrubbed})

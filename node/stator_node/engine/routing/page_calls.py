@@ -53,19 +53,16 @@ class PageCalls(Pending[bytes]):
         self._body = body
         self._read = read
         self._holder = holder_of(read)
+        self._is_of_index = self._holder != read.table.identifier
         self._low, self._high = bounds_of(read.ranges[0][0], read.ranges[-1][1])  # what is left
         self._part = KeySpan(self._low, self._high)  # what was asked last
         self._joined: JoinedPage | None = None
         self._is_first = True
-        # Whether the index is known to be cut at keys. Before, a node may run 0.3.0, which takes
-        # only hashes for bounds.
-        self._is_cut_at_keys = False
         self._waits = 0
 
     def ask(self) -> None:
         """Ask the partition that has the next keys."""
         known, is_reverse = self._calls.view.map_of(self._holder), self._read.reverse
-        self._is_cut_at_keys = self._is_cut_at_keys or known.is_cut_at_keys
         partition = KeySpan(self._low, self._high, is_reverse).first_partition(known)
         if partition is None:
             self._wait_for_view()
@@ -90,10 +87,8 @@ class PageCalls(Pending[bytes]):
         if is_whole and not is_scan:
             return orjson.dumps(self._body)
         if self._is_first:
-            is_of_index = self._holder != self._read.table.identifier and not is_whole
+            is_of_index = self._is_of_index and not is_whole
             self._joined = JoinedPage(self._body, self._read.limit, is_of_index)
-        if not self._is_cut_at_keys:
-            low, high = (low[0], b""), (high[0] + bool(high[1]), b"")
         assert self._joined is not None
         return self._joined.next_body(low, high, is_scan)
 
@@ -121,10 +116,7 @@ class PageCalls(Pending[bytes]):
 
     def _take(self, answer: bytes) -> bytes | None:
         """Add a partition's part. Return the page if that was its last."""
-        is_last, is_full = (
-            self._is_last(),
-            self._is_cut_at_keys and not answer.startswith(UNFINISHED),
-        )
+        is_last, is_full = self._is_last(), self._is_of_index and not answer.startswith(UNFINISHED)
         if self._is_first and (is_last or is_full):
             return answer
         joined, self._is_first, self._waits = self._joined, False, 0

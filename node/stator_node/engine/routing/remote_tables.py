@@ -59,7 +59,6 @@ class RemoteTables:
         self._knows_epoch = knows_epoch
         self._known_epoch = epoch
         self._epoch = 0  # of `_supervisor`
-        self._format_level = 1  # likewise
         self._links = links
         self._look = look
         self._reading, self._reads = reading, reading.operations()
@@ -71,7 +70,7 @@ class RemoteTables:
         """Switch to a supervisor that claims to lead, unless its epoch is out of date."""
         if hello.epoch < (self._epoch if self.has_supervisor() else self._known_epoch()):
             return
-        self._epoch, self._format_level = hello.epoch, hello.format_level
+        self._epoch = hello.epoch
         if self._supervisor is not None and self._supervisor != hello.sender_id:
             self._links.disconnect(self._supervisor)
         self._supervisor = hello.sender_id
@@ -80,14 +79,6 @@ class RemoteTables:
     def has_supervisor(self) -> bool:
         is_current = self._epoch >= self._known_epoch()
         return self._supervisor is not None and is_current and self._links.is_up(self._supervisor)
-
-    def answers_newer_access(self) -> bool:
-        """Return whether there is a supervisor that `leaderless_tables.py` can ask."""
-        return self._format_level > 1 and self.has_supervisor()
-
-    def answers_deletions(self) -> bool:
-        """Return whether there is a supervisor that keeps its deletions for the audit."""
-        return self._format_level > 2 and self.has_supervisor()
 
     def operations(self, of_features: Iterable[str] = ()) -> dict[str, ApiOperation]:
         """Return the operations by DynamoDB's names."""

@@ -89,9 +89,8 @@ class ClusterRouter:
         """Answer one operation. Raises, or fails with, DynamoDBError."""
         handler = self._items.get(operation)
         if handler is not None:
-            is_repeatable = caller.invocation and operation in SINGLE_WRITES
             # With the SDK's id of the call, the partition remembers the answer for retries.
-            if is_repeatable and self._view.all_know_transactions():
+            if caller.invocation and operation in SINGLE_WRITES:
                 write = Repeatable(operation, body, call_of(caller), self._view.serving)
                 return self._engine.write_once(write)
             return handler(body)

@@ -4,7 +4,7 @@
 
 A record has numbers, hashes and the names of local indexes, and no item's key. It is not synced,
 because a lost one is just counted again. Invariant: a record is valid only for the replica and
-range that it was written for. So a split, merge or removal outdates it, even one made by 0.2.0.
+range that it was written for. So a split, merge or removal outdates it.
 """
 
 from __future__ import annotations
@@ -34,9 +34,9 @@ class Sizes(NamedTuple):
     byte_median: int | None
     figures: RangeSize
     local: dict[str, list[int]]
-    local_walks: Mapping[str, Walk] = {}  # Records of 0.3.0 have none.
+    local_walks: Mapping[str, Walk] = {}
     exact_at: int | None = None  # the log's newest timestamp, if the scan saw all entries
-    may_need_byte_cut: bool = True  # No hash halves it well, or 0.3.0 has not looked.
+    may_need_byte_cut: bool = True  # False once some hash is known to halve it well.
 
 
 class KeptSizes:

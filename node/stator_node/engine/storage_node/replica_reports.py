@@ -159,21 +159,14 @@ class ReplicaReports:
         """Return whether a look has found more than figures changed since that version."""
         return known[0] != self._name or known[1] < self._news
 
-    def since(self, known: Version | None, asked: Members) -> Members:
-        """Return what has changed between version `known` and the last look, in the form asked for.
+    def since(self, known: Version | None, known_figures: int | None) -> Members:
+        """Return what has changed between version `known` and the last look, or else everything.
 
         If a replica has gone, `held` lists the ids of all that are still here.
         """
         if known is None or known[0] != self._name:
-            return self._long_form(-1) | {"is_whole": True}
-        if FIGURES not in asked:
-            return self._long_form(known[1]) | {"is_whole": False}
-        return self._short_form(known[1], asked[FIGURES])
-
-    def _long_form(self, known: int) -> Members:
-        said = self._said.items()
-        changed = [key for key, it in said if max(it.version, it.figures.version) > known]
-        return {**self._pod.whole(), "partitions": [], **self._listing(changed, known)}
+            return {**self._pod.whole(), "partitions": [], **self._listing([*self._said], -1)}
+        return self._short_form(known[1], known_figures)
 
     def _short_form(self, known: int, known_figures: int | None) -> Members:
         said = self._said.items()

@@ -44,7 +44,6 @@ from stator_node.interfaces import StorageFailed
 
 VERSION: Final = 1
 VOLUME_KEY: Final = b"volume"
-FORMAT_LEVEL: Final = 3  # Nodes that support it know the request, whatever the cluster's level.
 MARK_SECONDS: Final = 0.5
 # A busy node stores its mark so long before it is told. It then shares a packet with the PING.
 EARLY_SECONDS: Final = 0.03
@@ -174,12 +173,11 @@ class VolumeWatch:
 
     def _send(self, node_id: str, **members: object) -> None:
         links = self._host.links
-        if (route := links.route(node_id)) is None or route.peer is None:
+        if links.route(node_id) is None:
             return
         self._untold.pop(node_id, None)
-        if route.peer.format_level >= FORMAT_LEVEL:
-            body = orjson.dumps({"node_id": self._host.node_id, **members})
-            links.request(node_id, 0, OperationCode.VOLUME_MARK, 0, body, ANSWER_SECONDS)
+        body = orjson.dumps({"node_id": self._host.node_id, **members})
+        links.request(node_id, 0, OperationCode.VOLUME_MARK, 0, body, ANSWER_SECONDS)
 
     def _receive(self, request: Request) -> None:
         told = orjson.loads(request.body)

@@ -151,8 +151,7 @@ class Descriptions:
             if (table.identifier, node_id) not in self._sending:
                 self._sending[table.identifier, node_id] = table
                 self._tasks.start(self._send(table, node_id, replicas))
-        # A leader of release 0.4.0 ignores a description that it has, so none is waited for.
-        return all(each.describes(table) for some in lacking.values() for each in some)
+        return not lacking
 
     async def _send(self, table: Table, node_id: str, replicas: list[ReportedReplica]) -> None:
         key = table.identifier, node_id

@@ -14,13 +14,10 @@ import orjson
 
 from stator_core.engine.partitions import merge_steps
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
-from stator_core.format_level import FIRST
 from stator_node import maintenance
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.replicas.scrub_comparison import (
-    SUMMED,
-    SUMMED_LEVEL,
     WHOLE,
     WITHOUT_MINUTES,
     outvoted,
@@ -53,7 +50,7 @@ class Scrubs:
         self._undecided: dict[int, int] = {}  # by partition: the index of a scrub without a result
         self._minutes_at = -math.inf  # from when on the system partition is scrubbed whole
 
-    async def round(self, format_level: int) -> None:
+    async def round(self) -> None:
         """Start the scrubs that are due, and rebuild replicas that differ from their majority."""
         by_partition: dict[int, list[tuple[str, dict[str, Any]]]] = {}
         for node in self._view.fresh():
@@ -76,7 +73,7 @@ class Scrubs:
                 self._scrub_at[partition_id] = now + SCRUB_SECONDS - (now - due) % SCRUB_SECONDS
                 leaders = [node_id for node_id, replica in replicas if replica["leads"]]
                 for node_id in leaders:
-                    await self._scrub(node_id, partition_id, format_level, now)
+                    await self._scrub(node_id, partition_id, now)
         self._forget_before(now - 2 * SCRUB_SECONDS)
 
     def _log_undecided(self, partition_id: int, index: int | None) -> None:
@@ -90,12 +87,10 @@ class Scrubs:
                 partition_id,
             )
 
-    async def _scrub(self, node_id: str, partition_id: int, format_level: int, now: float) -> None:
+    async def _scrub(self, node_id: str, partition_id: int, now: float) -> None:
         is_system = partition_id == SYSTEM_PARTITION
-        is_partial = is_system and format_level > FIRST and now < self._minutes_at
+        is_partial = is_system and now < self._minutes_at
         body = WITHOUT_MINUTES if is_partial else WHOLE
-        if not is_system and format_level >= SUMMED_LEVEL:
-            body = SUMMED
         if await self._actions.ask(node_id, partition_id, OperationCode.SCRUB, body):
             maintenance.count("scrub")
             if is_system and not is_partial:

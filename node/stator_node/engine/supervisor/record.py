@@ -30,8 +30,8 @@ class SupervisorRecord:
     - `members`: by node, its `host`, `port`, `zone` and `pod`, so that an absent one is waited for.
     - `leaving`: deleted tables whose partitions may be destroyed.
     - `deleted`: the TableId by identifier of tables and indexes that were deleted, of which an
-      absent or slow node may still have replicas. Older versions ignore it.
-    - `lacking_since`: see `lacking_copies.py`. Versions up to 0.2.0 ignore it.
+      absent or slow node may still have replicas.
+    - `lacking_since`: see `lacking_copies.py`.
     - `format_level`: see `cluster_level.py`. It is stored only above the first.
     """
 

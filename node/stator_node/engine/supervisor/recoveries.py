@@ -50,7 +50,6 @@ from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTE
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
 from stator_core.model.tables.deleted import table_purged
-from stator_core.model.tables.deletion import KEPT_TABLES_FORMAT_LEVEL
 from stator_core.model.tables.deletion_order import name_order
 from stator_core.model.tables.status import table_active
 from stator_core.model.tables.table import Table
@@ -186,8 +185,7 @@ def take_over(
     if any(each.includes_system for each in new):
         # A copy from before an earlier recovery has changes that were given up then.
         copied = copy.tables if copy.epoch >= _last_epoch(entries) else ()
-        can_keep = max(record.format_level, view.links.format_level) >= KEPT_TABLES_FORMAT_LEVEL
-        found = _corrected(catalog, view, copied, new[-1].confirmed_at if can_keep else None)
+        found = _corrected(catalog, view, copied, new[-1].confirmed_at)
         known |= _table_ids(each.table for each in _replicas(view))
         first_free = (
             max([first_free, *known, *(name_order(it.table) for it in _replicas(view))]) + MARGIN
@@ -283,12 +281,12 @@ def _rewind(entries: Sequence[Entry]) -> Rewind:
 
 
 def _corrected(
-    catalog: Catalog, view: ClusterView, copied: Iterable[Table], kept_from: float | None
+    catalog: Catalog, view: ClusterView, copied: Iterable[Table], kept_from: float
 ) -> Corrections:
     def confirms(replica: ReportedReplica) -> bool:
         """The partitions of a deleted index are told nothing more, so no index confirms."""
         partition = replica.descriptor
-        is_recovered = replica.is_unconfirmed or len(partition.voters) == 1  # by release 0.4.0
+        is_recovered = replica.is_unconfirmed or len(partition.voters) == 1
         is_of_table = partition.table_identifier == replica.table.identifier
         return is_of_table and view.leads(replica) and not is_recovered
 
@@ -425,7 +423,6 @@ def _table_ids(tables: Iterable[Table]) -> dict[int, str]:
 def _stored(
     entries: list[Entry], events: Sequence[DeletionEvent] = (), **more: object
 ) -> Operation:
-    """Release 0.4.0 ignores a further member of the recovery, but not a fourth of the entry."""
     content = [
         (
             it.recovery.to_json() | {"unconfirmed": it.unconfirmed, "protected": it.protected},

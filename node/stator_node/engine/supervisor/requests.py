@@ -16,7 +16,6 @@ import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import (
-    KEY_CUTS_FORMAT_LEVEL,
     ChangeRefused,
     PartitionDescriptor,
 )
@@ -484,8 +483,7 @@ class SupervisorRequests:
     def _middle(self, partition: PartitionDescriptor) -> Bound:
         """Return the cut that halves the bytes or, if none is reported, the range's middle."""
         held, reports = partition.range, self._reports(partition)
-        may_cut_at_keys = self._supervisor.level.number >= KEY_CUTS_FORMAT_LEVEL
-        for name in ("byte_cut", "byte_median") if may_cut_at_keys else ("byte_median",):
+        for name in ("byte_cut", "byte_median"):
             for cut in (bound_from_text(each[name]) for each in reports if each.get(name)):
                 if held.is_cut_by(cut):
                     return cut

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator, Mapping
 
-from stator_core.engine.partitions.descriptor import KEY_CUTS_FORMAT_LEVEL, PartitionDescriptor
+from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.placement.types import TableSpecification
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_NAME
-from stator_core.format_level import FIRST
 from stator_core.model.tables.status import DELETED, DELETED_MARK
 from stator_core.model.tables.table import Index, Table
 from stator_node.engine.cluster_client.reports import identifiers_of
@@ -27,7 +26,6 @@ def specified_tables(
     for_units: Mapping[int, int],
     *,
     is_replicated: bool = False,
-    format_level: int = FIRST,
 ) -> tuple[TableSpecification, ...]:
     """Return the tables that the planner should provide.
 
@@ -47,9 +45,7 @@ def specified_tables(
     with_items = *catalog.tables.values(), *catalog.kept()
     of_vectors = {it.identifier for each in with_items for it in each.vector_indexes}
     cut_at_keys = {
-        index.identifier
-        for table in (with_items if format_level >= KEY_CUTS_FORMAT_LEVEL else ())
-        for index in table.global_secondary_indexes
+        index.identifier for table in with_items for index in table.global_secondary_indexes
     }
     tables = [SYSTEM] if is_replicated else []
     named = [it for each in catalog.tables.values() for it in _of_named(each, record.leaving)]

@@ -125,7 +125,7 @@ def system_of(view: ClusterView, now: float) -> list[Report]:
 def moves_of(view: ClusterView) -> list[Report]:
     """Return a line for each replica that gets or awaits a snapshot, by table and partition.
 
-    A line's figures are None until bytes arrive, and on a node up to 0.2.0.
+    A line's figures are None until bytes arrive.
     """
     lines = []
     for node in view.fresh():

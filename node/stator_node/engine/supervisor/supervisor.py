@@ -242,7 +242,7 @@ class Supervisor:
         self._idle_until, self._idle_with = 0.0, facts
         await self.merges.round()
         if self._clock.monotonic() >= self._plan_at:
-            await self.scrubs.round(self.level.number)
+            await self.scrubs.round()
             self._plan()
 
     def _is_idle(self, facts: tuple[object, ...]) -> bool:
@@ -321,7 +321,7 @@ class Supervisor:
             for reason in set(self.reasons).difference(before):
                 logger.debug("the planner waits: %s: %s", reason.subject, reason.text)
         self.unplaced = decision.unplaced
-        self.unsplittable_keys.note(decision.unsplittable, self.level.number)
+        self.unsplittable_keys.note(decision.unsplittable)
         self.lacking_copies.note(is_lacking=decision.lacks_copies)
         self._take_on([each for each in decision.actions if type(each) not in self._done_at_once])
         for action in decision.actions:
@@ -430,9 +430,7 @@ class Supervisor:
         """Return the tables on record, as the planner needs them."""
         is_replicated = self.leadership.epoch > 0
         parts = self._catalog, self._view, self._record, self.warming.partitions()
-        tables = specified_tables(
-            *parts, is_replicated=is_replicated, format_level=self.level.number
-        )
+        tables = specified_tables(*parts, is_replicated=is_replicated)
         keyless = keyless_tables(self._catalog)
         tables = tuple(each for each in tables if each.identifier not in keyless)
         return Specification(tables, self._configuration, frozenset(self._left_over()), keyless)

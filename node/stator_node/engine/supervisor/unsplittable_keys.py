@@ -10,9 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
-from stator_core.engine.partitions.descriptor import KEY_CUTS_FORMAT_LEVEL
 from stator_core.engine.placement.types import Unsplittable
-from stator_core.format_level import FINALIZE
 from stator_core.problems import Cause
 from stator_node.interfaces import Clock
 from stator_node.problems import Problems
@@ -43,7 +41,7 @@ class UnsplittableKeys:
         self._seen: dict[tuple[int, Cause], _Seen] = {}  # by partition id
         self.named: list[Unsplittable] = []
 
-    def note(self, found: Iterable[Unsplittable], format_level: int) -> None:
+    def note(self, found: Iterable[Unsplittable]) -> None:
         """Take the findings of a plan."""
         now, before = self._clock.monotonic(), self._seen
         self._seen = {
@@ -59,26 +57,24 @@ class UnsplittableKeys:
         for cause in CAUSES:
             if keys := [each for each in self.named if cause_of(each) is cause]:
                 more = f" {len(keys) - 1} more partitions have such a key." * (len(keys) > 1)
-                self._problems.set(cause, self._detail(keys[0], format_level) + more)
+                self._problems.set(cause, self._detail(keys[0]) + more)
             else:
                 self._problems.clear(cause)
 
     def clear(self) -> None:
         """End the problems, because another supervisor is to lead."""
         self._seen = {}
-        self.note((), 0)
+        self.note(())
 
-    def _detail(self, key: Unsplittable, format_level: int) -> str:
+    def _detail(self, key: Unsplittable) -> str:
         partition = key.partition
-        table_name, _, index_name = partition.table_name.partition("/")
+        table_name = partition.table_name.partition("/")[0]
         if key.hot_hash is None:
             what = f"has {key.size_bytes / 2**30:,.1f} GiB of items"
             remedy = "Spread its items over several partition keys, or delete or expire some."
         else:
             what = f"takes {key.heat:.0%} of the requests that a partition is meant to serve"
             remedy = "Cache its reads, or spread its writes over several partition keys."
-        if index_name and format_level < KEY_CUTS_FORMAT_LEVEL:
-            remedy = f"An index splits by its sort key once you finalize with {FINALIZE}."
         return (
             f"one partition key of {partition.table_name} {what}, and partition "
             f"{partition.partition_id} cannot be split further. {remedy} "

@@ -80,7 +80,6 @@ PIGGYBACK_SECONDS_MAX = 0.05
 SAME_TOKEN_TRIES_MAX = 25
 SAME_TOKEN_SECONDS = 0.02
 TOO_SLOW = "The transaction's partitions did not answer in time. Nothing was written: try again."
-UPGRADING = "Transactions are served once all storage nodes run a version that has them."
 
 
 class Coordinator:
@@ -95,7 +94,6 @@ class Coordinator:
         self._finishing: asyncio.TimerHandle | None = None
 
     def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
-        self._check_versions()
         anchors = (each.key[:ANCHOR_BYTES] for each in actions)
         # Finish earlier commits now if the gateway is idle, or this one might meet their locks.
         if not (self._under_way and self._committed.keys().isdisjoint(anchors)):
@@ -103,16 +101,11 @@ class Coordinator:
         return self._tasks.start(self._write(actions, token))
 
     def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
-        self._check_versions()
         return self._tasks.start(read_together(self._calls, [key for _, key in items]))
 
     def write_once(self, write: Repeatable) -> Pending[bytes]:
         code = OperationCode.WRITE_ONCE
         return fan_out.send(self._calls, code, (write.key,), write.sent, TOTAL_SECONDS_MAX)
-
-    def _check_versions(self) -> None:
-        if not self._calls.view.all_know_transactions():
-            raise ServiceUnavailable(UPGRADING)
 
     async def _write(self, actions: Sequence[Action], token: Token | None) -> Written:
         partition_calls, clock = self._calls, self._calls.clock

@@ -125,16 +125,12 @@ async def until_settled(
 
     Each silent partition is judged by itself, since a lost one says nothing of the others.
     """
-    view, clock = partition_calls.view, partition_calls.clock
+    clock = partition_calls.clock
     heard_at, has_warned = clock.monotonic(), False
     while True:
-        is_described = await describe()
+        await describe()
         partitions = copies().partitions
-        silent: Partitions | None = partitions
-        if view.all_know_transactions():
-            silent = await silent_of(partition_calls, partitions)
-        elif is_described:
-            return
+        silent = await silent_of(partition_calls, partitions)
         if silent is None:
             heard_at, silent = clock.monotonic(), partitions
         elif not silent and cover_all_hashes(each.range for each in partitions):

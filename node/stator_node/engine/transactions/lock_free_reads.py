@@ -18,7 +18,6 @@ from stator_node.engine.cluster_client.partition_call import TOTAL_SECONDS_MAX, 
 from stator_node.engine.operations.transactions import Found
 from stator_node.engine.transactions import fan_out
 from stator_node.engine.transactions.step_runner import check_read_size
-from stator_node.engine.usage.delivery import COUNTS
 
 ROUNDS_MAX = 4
 
@@ -47,7 +46,7 @@ def has_moved(before: Seen | None, now: Seen) -> bool:
 async def _round(
     partition_calls: PartitionCalls, keys: Sequence[bytes], *, is_again: bool
 ) -> tuple[dict[bytes, Seen], bool]:
-    mark = AGAIN if is_again and partition_calls.view.all_know(COUNTS) else b""
+    mark = AGAIN if is_again else b""
     code, body_of = OperationCode.READ_TOGETHER, lambda part: mark + keys_body(part)
     answers = await fan_out.send_parts(
         partition_calls, code, keys, bytes, body_of, TOTAL_SECONDS_MAX

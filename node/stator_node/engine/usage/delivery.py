@@ -41,7 +41,7 @@ async def fetch(view: ClusterView, sinks: Sinks) -> None:
         if told is not None:
             sinks.take(told)
 
-    await asyncio.gather(*(of(node.node_id) for node in view.fresh() if COUNTS in node.report))
+    await asyncio.gather(*(of(node.node_id) for node in view.fresh()))
 
 
 async def push(

@@ -28,9 +28,10 @@ GOLDEN = b'{"version":1,"term":2,"number":5,"open_from":4,"range_epoch":1}'
 def test_golden_bytes():
     assert (Ingest(2, 5, 4, 1).to_json(), Ingest.from_json(GOLDEN)) == (GOLDEN, Ingest(2, 5, 4, 1))
     ticket = Tickets(7, 2).give(HELD, 99, 0.0)
-    of_release = b'[[7,2,1],"0","10000000000000000",["n1","n2","n3"],99]'
-    assert ticket.to_json() == of_release.replace(b'"0"', b'"00000000000000000"')
-    assert Ticket.from_json(ticket.to_json()) == Ticket.from_json(of_release) == ticket
+    assert ticket.to_json() == (
+        b'[[7,2,1],"00000000000000000","10000000000000000",["n1","n2","n3"],99]'
+    )
+    assert Ticket.from_json(ticket.to_json()) == ticket
     cut = replace(ticket, range=replace(ticket.range, start_rest=b"\0a"))
     assert Ticket.from_json(cut.to_json()) == cut
     assert [*map(Name.from_text, (ticket.name.text, "7-2", "7-2-x"))] == [(7, 2, 1), None, None]

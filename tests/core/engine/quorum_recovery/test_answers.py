@@ -18,7 +18,6 @@ HALF_MADE = replica("a", end=2, on="ade", of=replace(MUSIC, may_have_gaps=True))
         (surveys(replica("a"), lost="b"), "Obstacles", "can still reach a majority"),
         (surveys(lost="", epoch=1), "Obstacles", "No node that answers has a replica"),
         (surveys(replica("a"), running=("c",)), "Obstacles", "Node c does not answer here"),
-        (surveys(replica("a"), older=("gateway-1",)), "Obstacles", "gateway-1 runs an older"),
         (surveys(replica("a", condition=Condition.PARTIAL)), "Obstacles", "that could serve"),
         (surveys(HALF_MADE), "Obstacles", "can still reach a majority"),
         (surveys(HALF_MADE, creating=(3,), lost="b"), "Obstacles", "can still reach a majority"),

@@ -23,7 +23,8 @@ DENYING = OLD.changed(policies=(ResourcePolicy("a Deny", "1"),), access_revision
 
 def corrected(recorded, *recovered, intact=None, next_identifier=4, copied=()):
     described = [*map(Description, recovered), *([Description(intact, True)] if intact else [])]
-    return corrections([recorded] if recorded else [], next_identifier, described, copied)
+    tables = [recorded] if recorded else []
+    return corrections(tables, next_identifier, described, copied, kept_from=2_000.0)
 
 
 @pytest.mark.parametrize(

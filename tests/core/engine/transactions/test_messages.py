@@ -21,17 +21,13 @@ def test_messages_are_read_as_they_were_meant():
     assert messages.read_finishes(messages.finish_body(finishes)) == finishes
 
 
-def test_a_step_carries_its_items_sizes_and_those_of_a_release_are_counted():
+def test_a_step_carries_its_items_sizes():
     sent = "Put", {"TableName": "Music", "Item": {"pk": {"S": "a"}}}, "NONE", "NONE"
     body = messages.step_body(ATTEMPT, [SimpleNamespace(sent=sent, size=77)])
-    for each, size in ((body, 77), (body.replace(b"sizes", b"other"), 3)):
-        assert [write.item_size for write in messages.read_step(each)[1]] == [size]
+    assert [write.item_size for write in messages.read_step(body)[1]] == [77]
 
 
-def test_read_items_are_passed_on_unparsed_in_a_form_that_earlier_releases_share():
+def test_read_items_are_passed_on_unparsed():
     seen = [Seen([1, 0], b'{"a":{"S":"\\n"}}', 2), Seen(None), Seen([1, 2, 3, 4])]
-    earlier = [[[1, 0], {"a": {"S": "\n"}}, 2], [None, None, 0], [[1, 2, 3, 4], None, 0]]
-
-    assert orjson.loads(seen_body(seen)) == earlier
-    assert read_seen(seen_body(seen)) == read_seen(orjson.dumps(earlier)) == seen
+    assert read_seen(seen_body(seen)) == seen
     assert read_seen(seen_body([Seen(1, b"not parsed")])) == [Seen(1, b"not parsed")]

@@ -195,12 +195,8 @@ def test_a_token_replays_its_answers_to_its_last_moment_and_only_for_the_same_re
         primary.do(steps.decide, WITH_TOKEN._replace(fingerprint=b"o" * 16), actions, Votes())
 
 
-@pytest.mark.parametrize(
-    "since, outcome", [(9, Outcome.OVERTAKEN), (10, Outcome.DONE), (None, Outcome.DONE)]
-)
-def test_a_cancellation_stops_attempts_from_before_it_unless_an_old_gateway_sends_them(
-    since, outcome
-):
+@pytest.mark.parametrize("since, outcome", [(9, Outcome.OVERTAKEN), (10, Outcome.DONE)])
+def test_a_cancellation_stops_attempts_from_before_it(since, outcome):
     primary = Partition(stamp=10)
     primary.do(steps.decide, WITH_TOKEN, [put()], Votes(all_agree=False))
     ((_, name),) = primary.stored

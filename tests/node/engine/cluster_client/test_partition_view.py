@@ -173,9 +173,6 @@ def test_a_partition_counts_once_with_no_leader_with_two_and_with_one_that_has_j
     assert shown(says(7, 70), says(7, 70)) == (7, 70)
     assert shown(says(8, 80, leads=True, term=2), says(7, 70, leads=True)) == (8, 80)
     assert shown(says(0, None, leads=True, term=3), says(8, 80, term=3)) == (8, 80)
-    older = says(9, None, leads=True, term=4)
-    del older[0]["item_bytes"]
-    assert shown(older, says(8, 80, term=4)) == (9, 999)
 
 
 def test_a_table_whose_only_leader_is_frozen_for_a_merge_counts_as_leaderless(seen):
@@ -226,7 +223,7 @@ def test_the_old_count_of_a_silent_leader_gives_way_to_one_that_was_just_fetched
     table = music()
 
     def says(count, **more):
-        return [replica(table, partition(table), **more) | {"item_count": count, "size_bytes": 9}]
+        return [replica(table, partition(table), **more) | {"item_count": count, "item_bytes": 9}]
 
     seen.receive(n1=says(1, leads=True), n2=says(1))
     partial = [says(7)[0] | {"rebuilding": True}]

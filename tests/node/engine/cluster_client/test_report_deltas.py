@@ -9,7 +9,7 @@ import orjson
 import pytest
 
 from stator_core.problems import Cause
-from stator_node.engine.cluster_client.report_deltas import FIGURES, VersionedMembers, changed
+from stator_node.engine.cluster_client.report_deltas import VersionedMembers, changed
 from stator_node.engine.cluster_client.view import MARK, SUPERVISORS, ClusterView
 from stator_node.engine.storage_node.replica_reports import ENTRIES_UNREPORTED_MAX
 from stator_node.engine.transport.links import LOST, Address
@@ -22,17 +22,15 @@ from support.small_cluster import QuietCluster
 class Watcher:
     """A view of one pod. It keeps the answers, and loses them while `is_losing`."""
 
-    def __init__(self, cluster, pod, *, is_old=False):
+    def __init__(self, cluster, pod):
         self.answers, self.is_losing = [], False
-        self._pod, self._is_old, links = pod, is_old, ScriptedLinks()
+        self._pod, links = pod, ScriptedLinks()
         links.request = self._request
         self.view = ClusterView(links, cluster.clock, "z0")
         self.view.join(pod.node_id, pod.zone, Address("127.0.0.1", pod.port))
         self.node = self.view.nodes[pod.node_id]
 
     def _request(self, _node_id, partition_id, code, flags, body, _seconds):
-        if self._is_old and body:  # An older view does not send it, and an older pod ignores it.
-            body = orjson.dumps(changed(orjson.loads(body), {"removed": [FIGURES]}))
         passed_on = Pending()
 
         def answered(pending):
@@ -91,12 +89,11 @@ def test_busy_partitions_cost_a_gateway_nothing_and_a_supervisor_only_their_figu
     virtual_hosts.run(run())
 
 
-@pytest.mark.parametrize("is_old", [False, True])
-def test_the_next_report_makes_up_for_lost_ones_and_for_figures_that_were_not_asked_for(is_old):
+def test_the_next_report_makes_up_for_lost_ones_and_for_figures_that_were_not_asked_for():
     async def run():
         async with cluster_with(2) as cluster:
             pod = cluster.leader(1)
-            watcher, reported = Watcher(cluster, pod, is_old=is_old), pod.node.requests.reported
+            watcher, reported = Watcher(cluster, pod), pod.node.requests.reported
             await watcher.view.poll()
             for change in (
                 lambda: reported.update(extra=lambda: 1),

@@ -16,8 +16,8 @@ from stator_node.engine.disk_reads.background import (
     loading,
 )
 from stator_node.engine.disk_reads.misses import NotInMemory
-from stator_node.engine.replicas.scrub_comparison import Digest
-from stator_node.engine.storage.worker.range_walks import RangeJob, Walker
+from stator_node.engine.replicas.scrub_sums.scan import summing_job
+from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.memory import MemoryItemStore
 from support import virtual_hosts
 from support.storage.slow_reads import SlowReads
@@ -106,7 +106,7 @@ def test_a_long_walk_stays_behind_what_is_loaded_and_seldom_waits(entry_bytes, c
         disk = WatchedDisk(asyncio.get_running_loop(), store)
         disk.disk_reads.serve(store)
 
-        await Walker(store).recent(RangeJob(Digest, [("items", b"", b"z")], 0))
+        await Walker(store).recent(summing_job([("items", b"", b"z")], 0, {}, b""))
         assert not disk.waits
         assert 3 <= disk.begun <= 2 * entry_bytes * count // AHEAD_BYTES
 

@@ -261,23 +261,3 @@ async def test_plain_puts_of_a_gateway_with_the_old_description_follow_the_new_o
 
         await music.check_index()
         music.check_expiries()
-
-
-@pytest.mark.parametrize("view", ["OLD_IMAGE", "NEW_IMAGE"])
-@in_virtual_time
-async def test_an_index_is_right_though_a_leader_of_an_older_release_left_out_images(view):
-    async with streamed(3, view) as music:
-        leader, old = music.leader, music.table
-        hosted, host = leader.partitions[1], leader.node.host
-        wake_consumers, host.on_feed_changed = host.on_feed_changed, lambda _: None
-        adding = asyncio.ensure_future(music.add_index())
-        await music.until(lambda: hosted.state.table.global_indexes)
-        executor = leader.node.items._of(hosted)[3]
-        for number, name in enumerate("aabbbcc"):
-            await executor.write(old, put_action(old, song(name, number)).request)
-        await music.call("PutItem", TableName="Music", Item=song("c", 9))
-
-        host.on_feed_changed = wake_consumers
-        wake_consumers(hosted)
-        await adding
-        await music.check_index()

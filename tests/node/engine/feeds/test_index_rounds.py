@@ -255,15 +255,6 @@ async def test_a_round_without_files_is_not_tried_again_at_once(fill):
 
 
 @filling
-async def test_no_round_begins_while_a_node_is_of_a_release(fill):
-    del fill.cluster.pods[0].node.requests.reported[file_sinks.RUNS]
-    fill.after(IndexRounds, "run")
-    await fill.add()
-    await fill.check()
-    assert not fill.count["run"]
-
-
-@filling
 async def test_no_round_begins_while_a_zone_is_away(fill):
     async def lose_a_zone():
         leads = fill.led(), fill.led(of_index=True)

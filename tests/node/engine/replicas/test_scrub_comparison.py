@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
-from stator_node.engine.replicas.scrub_comparison import Digest, outvoted
+from stator_node.engine.replicas.scrub_comparison import outvoted
 
 
 def report(replica_id: int, digest: str | None, index: int = 7) -> dict[str, Any]:
-    scrubbed = None if digest is None else {"index": index, "digest": digest}
+    scrubbed = None if digest is None else {"index": index, "digest": digest, "is_damaged": False}
     return {"replica_id": replica_id, "scrubbed": scrubbed}
 
 
@@ -29,10 +29,3 @@ def test_only_a_majority_at_one_index_tells_who_differs(
     reports: list[dict[str, Any]], different: list[int]
 ) -> None:
     assert list(outvoted(reports)) == different
-
-
-def test_the_digest_is_that_of_the_releases() -> None:
-    digest = Digest()
-    digest.add([(b"a", b"one"), (b"bc", b"")])
-
-    assert digest.result() == "bd42fd69bd61ba14"

@@ -11,7 +11,7 @@ from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_core.model.formats import item_format
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.replicas.scrub_comparison import SUMMED, Digested
+from stator_node.engine.replicas.scrub_comparison import WHOLE, Digested
 from stator_node.engine.storage.worker.range_walks import Walked
 from stator_node.engine.storage_node.partition_load import FOLLOWER_SECONDS
 from stator_node.interfaces import StorageDamaged
@@ -191,7 +191,7 @@ async def test_a_scan_gets_the_memory_of_the_last_unless_the_digest_was_dropped(
     for is_rebuilt in (False, False, True):
         if is_rebuilt:
             pod.hosted.scrubbed = None
-        pod.ask(OperationCode.SCRUB, SUMMED)
+        pod.ask(OperationCode.SCRUB, WHOLE)
         await asyncio.sleep(0.2)
 
     assert given == [False, True, False]

@@ -111,20 +111,17 @@ def test_old_entries_are_deleted_once_every_replica_has_them():
     virtual_hosts.run(scenario())
 
 
-@pytest.mark.parametrize("level, images", [(1, 3), (2, 1)])
-def test_an_updates_entry_has_the_item_once_after_the_upgrade_is_finalized(level, images):
+def test_an_updates_entry_has_the_item_once():
     async def scenario():
         async with SmallCluster() as cluster:
             stream = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
             await cluster.create_table(StreamSpecification=stream)
-            for pod in cluster.pods:
-                pod.node.links.format_level = level
             await cluster.execute("PutItem", TableName="Music", Item=item("a"))
             before = items_in_log(cluster.leader())
             await cluster.execute("UpdateItem", **add("Music")["Update"])
             await asyncio.sleep(0.2)
 
-            assert items_in_log(cluster.leader()) - before == images
+            assert items_in_log(cluster.leader()) - before == 1
             (feed,) = {tuple(pod.store.cursor("changes", b"", b"\xff")) for pod in cluster.pods}
             assert [len(record) // ITEM_BYTES for _, record in feed] == [1, 2]
 
@@ -137,8 +134,6 @@ def test_entries_with_deltas_outlive_a_lost_zone_and_a_power_cut():
             stream = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
             await cluster.create_table(StreamSpecification=stream)
             await cluster.execute("PutItem", TableName="Music", Item=item("a"))
-            for pod in cluster.pods:
-                pod.node.links.format_level = 2
             await (lost := cluster.leader()).kill()
             await cluster.until(cluster.has_leader)
             for _ in range(3):

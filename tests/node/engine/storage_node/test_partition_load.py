@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -15,11 +14,9 @@ from stator_core.engine.partitions.state import PartitionState, place_key
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Fill, Index, IndexProjection
-from stator_node.engine.replicas.scrub_comparison import Digest
+from stator_node.engine.replicas.scrub_sums.scan import summing_job
 from stator_node.engine.storage.worker.range_walks import (
     SLICE_ENTRIES,
-    RangeJob,
-    SharedFold,
     Walker,
 )
 from stator_node.engine.storage_node.kept_sizes import KeptSizes
@@ -503,7 +500,7 @@ def test_a_scrub_counts_items_and_local_indexes_unless_they_were_split(measured,
         apply(measured, collection(5, numbers, b"\0\0\0\1"), "indexes")
     assert measured.loads.recount(held, held.log.applied + 100) is None, "its sample is too old"
     recount = measured.loads.recount(held, held.log.applied + 1)
-    job = RangeJob(partial(SharedFold, Digest, recount.folds), state.content_ranges(), 0)
+    job = summing_job(state.content_ranges(), 0, recount.folds, b"")
     if is_split:
         held.state = replace(held.state, descriptor=Held(HALF).state.descriptor)
         measured.measure(held)

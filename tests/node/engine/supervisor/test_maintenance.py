@@ -100,7 +100,7 @@ def test_one_difference_causes_one_rebuild_and_one_more_scrub(keeps_its_digest, 
     assert (caplog.text.count("is rebuilt from its peers"), len(walks)) == (1, 6)
 
 
-def scrubbed_for_two_days(format_level, partitions):
+def scrubbed_for_two_days(partitions):
     """Return the scrubs, and each body that they have sent. `partitions` is asked every minute."""
     clock, sent = ManualClock(), []
     leader = SimpleNamespace(said={"replica_id": 1, "leads": True, "scrubbed": None})
@@ -116,24 +116,23 @@ def scrubbed_for_two_days(format_level, partitions):
     async def run():
         for minute in range(2 * 24 * 60):
             node.replicas = dict.fromkeys(partitions(minute), leader)
-            await scrubs.round(format_level)
+            await scrubs.round()
             clock.advance(60)
 
     virtual_time.run(run())
     return scrubs, sent
 
 
-@pytest.mark.parametrize("format_level, whole", [(1, 48), (2, 2), (3, 2)])
-def test_only_the_minutes_are_scrubbed_daily_and_only_where_all_nodes_can(format_level, whole):
-    _, sent = scrubbed_for_two_days(format_level, lambda _: (0, 2))
+def test_only_the_minutes_are_scrubbed_daily():
+    _, sent = scrubbed_for_two_days(lambda _: (0, 2))
 
-    assert sent.count((2, b"{}" if format_level < 3 else b'{"digest":"sum"}')) == 48
-    assert sent.count((0, b"{}")) == whole
-    assert sent.count((0, b'{"without":"minutes"}')) == 48 - whole
+    assert sent.count((2, b"{}")) == 48
+    assert sent.count((0, b"{}")) == 2
+    assert sent.count((0, b'{"without":"minutes"}')) == 46
 
 
 def test_partitions_that_are_gone_are_forgotten():
-    scrubs, _ = scrubbed_for_two_days(2, lambda minute: [minute // 60])
+    scrubs, _ = scrubbed_for_two_days(lambda minute: [minute // 60])
 
     assert len(scrubs._scrub_at) <= 4
 

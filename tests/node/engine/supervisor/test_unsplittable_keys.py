@@ -7,7 +7,6 @@ from dataclasses import replace
 import pytest
 
 from stator_core.engine.placement.types import Unsplittable
-from stator_core.format_level import NEWEST
 from stator_core.problems import Cause
 from stator_node.engine.supervisor.status import partitions_of
 from stator_node.engine.supervisor.unsplittable_keys import (
@@ -15,14 +14,12 @@ from stator_node.engine.supervisor.unsplittable_keys import (
     END_SECONDS,
     UnsplittableKeys,
 )
-from stator_node.engine.transport.frame_format import Status
 from stator_node.features.monitoring.insights.unsplittable import listed
 from stator_node.memory import ManualClock
 from stator_node.problems import Problems
 from support import small_cluster
 from support.engine.partition_states import MUSIC
 from support.engine.split_indexes import NAME, Orders, order, query, times
-from support.engine.upgraded_cluster import at_first_level
 from support.small_cluster import QuietCluster
 from support.virtual_hosts import in_virtual_time
 
@@ -55,7 +52,7 @@ def test_a_key_is_a_problem_only_if_it_lasts_and_then_does_not_flap():
 
     def after(seconds, *findings):
         clock.advance(seconds)
-        keys.note(findings, NEWEST)
+        keys.note(findings)
         return Cause.KEY_TOO_HOT in found
 
     assert not (after(0, HOT) or after(BEGIN_SECONDS - 1) or after(1, HOT))
@@ -122,25 +119,3 @@ async def test_a_sort_key_that_only_rises_is_not_split_by_heat_but_named(configu
             }
         ]
         assert await listed(keys, cluster.partition_calls, []) == []
-
-
-@pytest.mark.long
-@in_virtual_time
-async def test_an_index_waits_for_the_finalized_level_and_then_splits_as_it_is(configure):
-    configure(split_bytes=20_000)
-    async with at_first_level() as cluster:
-        orders = await Orders(cluster).create(["parts"])
-        await orders.put(map(order, range(60)))
-        for pod in cluster.pods:  # Their stored sizes hold no cut.
-            await asyncio.sleep(15)
-            await pod.kill()
-            await pod.start()
-        await asyncio.sleep(60)
-
-        assert len(orders.parts) == 1
-        assert "stator upgrade finalize" in problems(cluster)[Cause.COLLECTION_TOO_LARGE]
-        assert (await orders.ask_for_split(order(9))).status is not Status.RESULT
-
-        await cluster.supervisor.level.raise_to(NEWEST)
-        await asyncio.sleep(END_SECONDS + 15)
-        assert len(orders.parts) == 2 and not problems(cluster)

@@ -29,7 +29,6 @@ from stator_node.engine.transactions.coordinator import (
     PIGGYBACK_SECONDS_MAX,
     PIGGYBACK_SECONDS_MIN,
     TOO_SLOW,
-    UPGRADING,
     Coordinator,
 )
 from stator_node.pending import Pending
@@ -199,15 +198,6 @@ async def test_a_primary_whose_clock_is_far_ahead_still_commits(cluster):
     assert await cluster.counts() == (1, 1)
 
 
-@on_two_tables
-async def test_nothing_is_begun_while_a_node_knows_no_transactions(cluster):
-    cluster.pods[2].node.requests.reported.clear()
-    await asyncio.sleep(0.5)
-
-    with pytest.raises(ServiceUnavailable, match="once all storage nodes"):
-        await cluster.write(*BOTH)
-
-
 PREPARE, DECIDE, FINISH = OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.FINISH
 LOCKED_AT, COMMIT_TIME = 2**62, 2**62 + 1
 LOST, NOT_BEGUN = InternalServerError("no answer"), ServiceUnavailable("no leader")
@@ -362,16 +352,6 @@ async def test_steps_get_the_time_that_is_left_and_no_attempt_begins_after_it():
     with pytest.raises(ServiceUnavailable, match=TOO_SLOW):
         await Coordinator(calls).write(TWO_ITEMS[:1], None)
     assert allowed == [TOTAL_SECONDS_MAX, TOTAL_SECONDS_MAX / 2]
-
-
-@in_virtual_time
-async def test_nothing_is_sent_while_a_node_knows_no_transactions():
-    calls = voting()
-    calls.view.all_know_transactions = lambda: False
-    with pytest.raises(ServiceUnavailable, match=UPGRADING):
-        Coordinator(calls).write(TWO_ITEMS, None)
-    with pytest.raises(ServiceUnavailable, match=UPGRADING):
-        Coordinator(calls).read([])
 
 
 @in_virtual_time

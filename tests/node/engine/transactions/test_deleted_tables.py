@@ -313,13 +313,11 @@ def no_leader(*_):
     raise ServiceUnavailable("no leader")
 
 
-async def seconds_until_settled(
-    calls, table=None, catalog=None, is_described=True, given_up=(), is_recovering=False
-):
+async def seconds_until_settled(calls, table=None, catalog=None, given_up=(), is_recovering=False):
     """Return None if the deletion still waits after 20 seconds."""
     catalog = catalog or Catalog(MemoryItemStore())
     copies = Copies(calls.view, catalog, table or music(), set(given_up))
-    answers = (partial(asyncio.sleep, 0, each) for each in (is_described, is_recovering))
+    answers = (partial(asyncio.sleep, 0, each) for each in (True, is_recovering))
     waiting = until_settled(calls, lambda: copies, *answers)
     try:
         await asyncio.wait_for(waiting, 20)
@@ -439,16 +437,6 @@ async def test_one_copy_that_still_reports_an_old_freeze_loses_no_partition(froz
     for each in replicas[:frozen]:
         each.merged_by = SimpleNamespace(frozen_for=LOWER.generation)
     assert Copies(view, None, music(), set()).are_lost([UPPER]) is is_lost
-
-
-@pytest.mark.parametrize("is_described, seconds", [(True, 0), (False, LOST_SECONDS_MAX)])
-@in_virtual_time
-async def test_beside_a_node_without_transactions_only_the_description_is_waited_for(
-    is_described, seconds
-):
-    calls = calls_to([], no_leader)
-    calls.view.all_know_transactions = lambda: False
-    assert await seconds_until_settled(calls, is_described=is_described) == seconds
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from stator_core.engine.transactions.messages import AGAIN
+from stator_core.engine.transactions.messages import AGAIN, Seen, seen_body
 from stator_core.errors import (
     DynamoDBError,
     ServiceUnavailable,
@@ -60,32 +60,24 @@ async def test_the_limit_of_four_megabytes_counts_over_partitions(cluster):
         await cluster.read(*(at(*place) for place in places))
 
 
-def reading(second=b"[[1,null,0]]", *, counts=True):
+ABSENT, LOCKED = seen_body([Seen(1)]), seen_body([Seen(None)])
+
+
+def reading(second=ABSENT):
     """Table 1 has no item, and table 2 answers or raises `second`."""
 
     def answer(_code, identifier, _body):
         if identifier == 2 and isinstance(second, Exception):
             raise second
-        return second if identifier == 2 else b"[[1,null,0]]"
+        return second if identifier == 2 else ABSENT
 
-    calls = ScriptedCalls(answer)
-    calls.view.all_know = lambda _: counts
-    return calls
+    return ScriptedCalls(answer)
 
 
-@pytest.mark.parametrize(
-    "tables, counts, free",
-    [
-        ([1], True, [False]),
-        ([1, 2], True, [False, False, True, True]),
-        ([1, 2], False, [False] * 4),
-    ],
-)
+@pytest.mark.parametrize("tables, free", [([1], [False]), ([1, 2], [False, False, True, True])])
 @in_virtual_time
-async def test_only_several_partitions_are_read_twice_and_the_second_round_is_free(
-    tables, counts, free
-):
-    calls = reading(counts=counts)
+async def test_only_several_partitions_are_read_twice_and_the_second_round_is_free(tables, free):
+    calls = reading()
     assert await read_together(calls, list(map(key_in, tables))) == [None] * len(tables)
     assert [body.startswith(AGAIN) for _, _, body in calls.sent] == free
 
@@ -93,7 +85,7 @@ async def test_only_several_partitions_are_read_twice_and_the_second_round_is_fr
 @pytest.mark.parametrize(
     "second, text",
     [
-        (b"[[null,null,0]]", "None, TransactionConflict"),
+        (LOCKED, "None, TransactionConflict"),
         (ThrottlingException("slow"), "None, Throttling"),
         (ServiceUnavailable("no leader"), "no leader"),
     ],

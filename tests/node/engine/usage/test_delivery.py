@@ -33,7 +33,7 @@ def test_a_gateway_keeps_what_it_has_not_sent_and_repeats_nothing_that_may_have_
     assert sent == [{"topic": [1, 2]}, {"topic": [3]}]
 
 
-def test_a_dead_node_and_one_of_a_release_are_passed_over():
+def test_a_dead_node_is_passed_over():
     taken, sinks = [], Sinks()
     sinks.add("topic", taken.extend)
 
@@ -41,10 +41,9 @@ def test_a_dead_node_and_one_of_a_release_are_passed_over():
         async with SmallCluster() as cluster:
             for pod in cluster.pods:
                 pod.node.sources.add("topic", drain_of([pod.node_id]))
-            del cluster.pods[0].node.requests.reported[delivery.COUNTS]
             await cluster.until(lambda: len(cluster.view.fresh()) == 3)
             await cluster.pods[1].kill()
             await delivery.fetch(cluster.view, sinks)
 
     run(story())
-    assert taken == ["n2"]
+    assert sorted(taken) == ["n0", "n2"]

@@ -8,7 +8,6 @@ import pytest
 from simulation.product.judge.large_collections import LargeCollections
 from stator_core.engine.partitions.state import place_key
 from stator_core.engine.placement.types import Unsplittable
-from stator_core.format_level import NEWEST
 from stator_node.engine.supervisor.unsplittable_keys import UnsplittableKeys
 from support.virtual_hosts import in_virtual_time
 
@@ -31,7 +30,7 @@ def run_with(hashes):
 )
 @in_virtual_time
 async def test_a_report_needs_a_recent_collection_of_that_size(hashes, seconds, is_true):
-    report = UnsplittableKeys(None, None)._detail(Unsplittable(PARTITION, None, 1_200, 0), NEWEST)
+    report = UnsplittableKeys(None, None)._detail(Unsplittable(PARTITION, None, 1_200, 0))
     collections = LargeCollections(run := run_with(hashes))
 
     collections.watch()

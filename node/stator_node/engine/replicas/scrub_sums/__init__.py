@@ -1,4 +1,4 @@
-"""The scrub from format level 3 on, which decrypts only what has changed since the last one.
+"""The scrub's scan, which decrypts only what has changed since the last one.
 
     buckets.py   the sum of entries' hashes, and what is remembered of it
     scan.py      the scan of one replica, with and without that memory

@@ -61,22 +61,6 @@ class FamilyFold:
     family: Family = "items"
 
 
-class SharedFold(FamilyFold, Generic[T]):
-    """A fold that shares its scan with side folds, each of which sees only one family."""
-
-    def __init__(self, begin: Callable[[], Fold[T]], sides: SideFolds) -> None:
-        self._main = begin()
-        self._sides = {family: each() for family, each in sides.items()}
-
-    def add(self, entries: Entries) -> None:
-        self._main.add(entries)
-        if (side := self._sides.get(self.family)) is not None:
-            side.add(entries)
-
-    def result(self) -> tuple[T, dict[Family, Any]]:
-        return self._main.result(), {family: it.result() for family, it in self._sides.items()}
-
-
 def begin_range(fold: Fold[object], walked: KeyRange) -> None:
     """Tell a fold that needs to know which range its next entries are from."""
     if isinstance(fold, FamilyFold):

@@ -167,11 +167,12 @@ class NodeRequests:
         if NOTE in asked:
             self.notes.take(asked[NOTE])
 
-        with_figures = asked.get(FIGURES, 0) is not None
+        known_figures = asked.get(FIGURES)
+        with_figures = known is None or known_figures is not None
 
         def answer() -> None:
             self._note_pod(with_figures=with_figures)
-            news = self._reports.since(known, asked)
+            news = self._reports.since(known, known_figures)
             if known is None or asked.get("members"):
                 news["members"] = self._members.known  # a starting process must know whom to ask
             request.answer(Status.RESULT, orjson.dumps(news))

@@ -15,7 +15,6 @@ from stator_core.engine.partitions import changes as partition_changes
 from stator_core.engine.partitions import feed_position
 from stator_core.engine.partitions import merge as partition_merge
 from stator_core.engine.partitions import state as partition_state
-from stator_core.engine.partitions.descriptor import KEY_CUTS_FORMAT_LEVEL
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.tables import table
 from stator_core.raft.refusals import Refusal
@@ -59,8 +58,6 @@ def _split(host: ReplicaHost, request: Request) -> None:
     assert hosted.state is not None
     if at_rest and not hosted.state.may_be_cut_at_keys:
         raise ValueError("only a global index without vectors is cut among the keys of one hash")
-    if at_rest and host.links.format_level < KEY_CUTS_FORMAT_LEVEL:
-        raise ValueError("a cut among the keys of one hash needs a finalized upgrade")
     if members["child_id"] in hosted.state.absorbed:
         # Its tombstones would keep the child from being created, and its range would be lost.
         raise ValueError(f"partition {members['child_id']} has been merged, and cannot return")

@@ -16,7 +16,7 @@ from stator_core.model.evidence.replicas import supervisor_ordered
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.replica_host import ReplicaHost
-from stator_node.engine.replicas.scrub_comparison import SUMMED, WHOLE, WITHOUT_MINUTES
+from stator_node.engine.replicas.scrub_comparison import WHOLE, WITHOUT_MINUTES
 from stator_node.engine.replicas.snapshot_fetch import KEEP_AFTERWARDS_SECONDS
 from stator_node.engine.replicas.snapshot_parts import Offer
 from stator_node.engine.replicas.snapshot_transfer import (
@@ -79,7 +79,7 @@ def _destroy_replica(host: ReplicaHost, request: Request) -> None:
 
 def _scrub(host: ReplicaHost, request: Request) -> None:
     """Have every replica take a digest of what it holds, at one index."""
-    body = bytes(request.body) if request.body in (SUMMED, WITHOUT_MINUTES) else WHOLE
+    body = WITHOUT_MINUTES if request.body == WITHOUT_MINUTES else WHOLE
     led(host, request).propose_change(EntryKind.SCRUB, body)
     request.answer(Status.RESULT, OK)
 

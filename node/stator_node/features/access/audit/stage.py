@@ -40,7 +40,7 @@ def auditor(role: GatewayRole, settings: AuditSettings, inner: Executor) -> Exec
 def _audit_deletions(role: GatewayRole, caller: Caller, made: Auditor) -> None:
     write, remote = partial(made.record_deletion, caller), role.control.remote
     deletions = DeletionAuditor(role.control.operation(TAKE), caller, write)
-    role.run(partial(deletions.run, lambda: remote is None or remote.answers_deletions()))
+    role.run(partial(deletions.run, lambda: remote is None or remote.has_supervisor()))
 
     async def finish() -> None:
         with suppress(TimeoutError):

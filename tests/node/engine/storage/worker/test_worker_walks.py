@@ -5,7 +5,6 @@ import os
 import signal
 import sys
 from dataclasses import replace
-from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -15,10 +14,10 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.engine.scheduling import CLIENTS_LOOK_SECONDS, Clients, WorkClass
 from stator_core.model.formats import item_format
 from stator_core.model.tables.table import Index, IndexProjection
-from stator_node.engine.replicas.scrub_comparison import Digest
+from stator_node.engine.replicas.scrub_sums.scan import summing_job
 from stator_node.engine.storage.worker import scan_room
 from stator_node.engine.storage.worker.overwritten import BYTES_MAX
-from stator_node.engine.storage.worker.range_walks import RangeJob, SharedFold, Walked, Walker
+from stator_node.engine.storage.worker.range_walks import Walked, Walker
 from stator_node.engine.storage.worker.worker_process import Done, Order
 from stator_node.engine.storage.worker.worker_walks import (
     ATTEMPTS,
@@ -164,10 +163,11 @@ def test_a_worker_counts_and_scrubs_as_the_loop_does(tmp_path, monkeypatch):
         jobs = (
             counted.job(BYTES_MIN),
             replace(counted, family="indexes", local=index).job(BYTES_MIN),
-            RangeJob(
-                partial(SharedFold, Digest, {"items": counted.job(0).begin}),
+            summing_job(
                 [counted.key_range, ("indexes", counted.start, counted.end)],
                 BYTES_MIN,
+                {"items": counted.job(0).begin},
+                b"",
             ),
         )
         on_the_loop = [await Walker(walker.store).recent(each) for each in jobs]
