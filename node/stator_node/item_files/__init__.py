@@ -9,6 +9,6 @@ There are two ways in. They share the unpacking, the decoding, and the parsers o
 
 Either way, the time grows in line with the size of the file, whatever it holds.
 
-Types and code pages are never guessed, because that would silently change data. Nor do quotes in
+Types and encodings are never guessed, because that would silently change data. Nor do quotes in
 CSV tell a type, since a spreadsheet drops them.
 """

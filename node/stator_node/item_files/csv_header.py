@@ -1,6 +1,6 @@
 """Finds the header of a CSV file, and its delimiter: the first row that names the table's keys.
 
-Rows above it must look like a title. Where another row could be the header, none is guessed.
+Rows above it must be titles: narrower than the header, or set off by an empty row.
 Everything here raises Unreadable.
 """
 
@@ -18,7 +18,6 @@ from stator_node.item_files.rows import Unreadable, WrongRow, check_encoding, sh
 HEAD_ROWS: Final = 20
 BLANK: Final = " \t\xa0\ufeff\x1a"
 _USUAL_DELIMITERS: Final = ",;\t|"
-_DIGIT = re.compile(r"\d")
 
 _Rows = dict[int, list[str]]  # by line, without blanks around fields
 
@@ -34,10 +33,9 @@ class Header(NamedTuple):
 def find_header(head: str, keys: Sequence[str], given: str | None) -> Header:
     """Find the header in `head`, the file's beginning. `given` is the request's Delimiter."""
     desired = {key.strip(BLANK) for key in keys}
-    readings = list(first_rows(head, given))
     found = [
         (line, delimiter, rows)
-        for delimiter, rows in readings
+        for delimiter, rows in first_rows(head, given)
         for line, fields in rows.items()
         if desired.issubset(fields)
     ]
@@ -48,18 +46,10 @@ def find_header(head: str, keys: Sequence[str], given: str | None) -> Header:
             f"None of the first {HEAD_ROWS} rows is a header with the key {_named(keys)}. The file "
             f"begins {shown(first)}. Check the spelling and Delimiter, or give a HeaderList"
         )
-    line, delimiter, rows = found[0] if given else min(found, key=lambda each: each[0])
-    if given not in (None, delimiter):
-        raise Unreadable(f"Delimiter is {given!r}, but the header has {delimiter!r}")
+    # A key's name that stands alone may be a title, so a row with other columns goes before it.
+    with_columns = [(line, it, rows) for line, it, rows in found if len(plain(rows[line])) > 1]
+    line, delimiter, rows = min(with_columns or found, key=lambda each: each[0])
     _check_titles(rows, line, keys)
-    for other, its_delimiter, its_rows in found:
-        # What stands alone in its row may be a title above any delimiter.
-        is_comparable = its_delimiter == delimiter or (len(rows[line]) == 1 and not given)
-        if other > line and is_comparable and _is_other_header(its_rows[other], rows[line]):
-            raise Unreadable(
-                f"Lines {line} and {other} both name the key {_named(keys)}, so either could be "
-                "the header. Remove the title or the second header, or give a HeaderList"
-            )
     text = re.split(r"\r\n?|\n", head, maxsplit=line)[line - 1]
     is_spaced = delimiter in text and text.count(delimiter) == text.count(f"{delimiter} ")
     return Header(line, delimiter, is_spaced)
@@ -67,7 +57,7 @@ def find_header(head: str, keys: Sequence[str], given: str | None) -> Header:
 
 def first_rows(head: str, given: str | None = None) -> Iterator[tuple[str, _Rows]]:
     """Yield each delimiter that the file may have, and the rows that it then begins with."""
-    for delimiter in dict.fromkeys((given or "") + _USUAL_DELIMITERS):
+    for delimiter in given or _USUAL_DELIMITERS:
         for is_spaced in (False, True):
             yield delimiter, _first_rows(head, Records(delimiter, is_spaced))
 
@@ -96,36 +86,16 @@ def _first_rows(head: str, records: Records) -> _Rows:
 
 
 def _check_titles(rows: _Rows, line: int, keys: Sequence[str]) -> None:
-    """Refuse rows above the header unless they are titles: narrower, or set off by an empty row."""
-    header = plain(rows[line])
     below = next((fields for at, fields in rows.items() if at > line), [])
     gaps = [at for at, fields in rows.items() if at < line and not any(fields)]
     set_off = max(gaps, default=0) if any(below) else 0  # not where every other row is empty
     for at, fields in rows.items():
-        if at >= line:
-            return
-        names = plain(fields)
-        if set(plain(keys)).issubset(names):
-            raise Unreadable(
-                f"Line {at} looks like the header, but spells the key {_named(keys)} in another "
-                f"case; line {line} has it too. Correct the header, or give a HeaderList"
-            )
-        filled = sum(map(bool, names))
-        is_wide = filled >= sum(map(bool, header)) or (filled > 1 and len(names) >= len(header))
-        if is_wide and at > set_off and not (at == 1 and names[0].startswith("sep=")):
+        is_wide = len(plain(fields)) >= len(plain(rows[line]))
+        if set_off < at < line and is_wide and not fields[0].lower().startswith("sep="):
             raise Unreadable(
                 f"Line {line} names the key {_named(keys)}, but line {at} is as wide and could be "
                 "the header. Name the key there, remove it if it is a title, or give a HeaderList"
             )
-
-
-def _is_other_header(fields: list[str], header: list[str]) -> bool:
-    """Return whether a row is a different header.
-
-    One that begins with a number or a code is data that happens to hold a key's name.
-    """
-    names = plain(fields)
-    return names != plain(header) and not _DIGIT.search(next(filter(None, names), ""))
 
 
 def _named(keys: Sequence[str]) -> str:

@@ -21,7 +21,6 @@ from stator_node.item_files.csv_cells import LITERALS, Column, unguarded
 from stator_node.item_files.csv_header import BLANK, first_rows
 from stator_node.item_files.csv_records import RECORD_CHARACTERS_MAX
 from stator_node.item_files.csv_table import HEAD_CHARACTERS, CsvTable, DataRow
-from stator_node.item_files.csv_totals import Totals
 from stator_node.item_files.json_text import WrongText
 from stator_node.item_files.number_marks import POINT, NumberMarks, is_number, number_of
 from stator_node.item_files.questions import Dialogue, Entry, Question
@@ -32,6 +31,7 @@ from stator_node.item_files.values import WrongValue, from_plain, quoted, scalar
 _LINE_END: Final = re.compile(r"\r\n?|\n")
 # Excel writes a number of 12 digits or more as it shows it, with at most six of them.
 _SHORTENED: Final = re.compile(r"-?[1-9](?:[.,][0-9]{1,5})?E\+(?:1[1-9]|[2-9][0-9]|1[0-9][0-9])")
+_TOTAL: Final = re.compile(r"\s*(?:grand |sub-?)?(?:totals?|sum):?\s*", re.IGNORECASE)
 _ROW_CHARACTERS_MAX: Final = 2 * ROW_CHARACTERS_MAX  # Cells hold JSON, whose quotes are doubled.
 _LINES_NAMED_MAX: Final = 5
 
@@ -81,26 +81,29 @@ class CsvItems:
         except Unreadable as error:
             raise WrongText(table.line, without_request(error)) from None
 
-    def _whole_rows(self, table: CsvTable | None = None) -> Iterator[DataRow]:
+    def _whole_rows(self, table: CsvTable) -> Iterator[DataRow]:
         """Yield the rows without a fault. `entries` reports the faults, in the order of lines."""
         with suppress(WrongText):
-            yield from (row for row in self._rows(table or self._new_table()) if not row.fault)
+            yield from (row for row in self._rows(table) if not row.fault)
 
     def _survey(self) -> None:
         table = self._new_table()
         rows = self._whole_rows(table)
         first = list(itertools.islice(rows, 1))  # The header is known after this.
         self._name_columns(table)
-        positions = [at for at, heading in enumerate(table.names) if heading in self._keys]
-        totals = Totals(positions, needs_sums=self._is_typed)
+        totals: dict[int, str] = {}
         unnamed: dict[int, DataRow] = {}
         strings = {at for at, it in self._columns.items() if it.kind == "S"} - self._typed
         self._open = {at for at in strings if self._columns[at].name not in self._key_types}
         nested = {at for at in self._typed if self._columns[at].kind in ("L", "M")}
         of_aws = csv_of_aws.Survey(self._open, nested, has_numbers=bool(self._numbers))
-        marks, marks_by_quotes, literal = NumberMarks(), NumberMarks(), None
+        is_point_usual = table.delimiter == "," and (self._is_typed or len(table.names) > 1)
+        marks, marks_by_quotes = NumberMarks(is_point_usual), NumberMarks(is_point_usual)
+        literal = None
         for row in itertools.chain(first, rows):
-            totals.see(row)
+            # A download has its strings in quotes, and a spreadsheet takes those off.
+            if (label := _label_of_totals(row)) and not (self._is_typed and row.quoted):
+                totals[row.line] = label
             for at, field in enumerate(row.fields):
                 if not field:
                     continue
@@ -110,15 +113,13 @@ class CsvItems:
                 if at not in self._columns:
                     unnamed.setdefault(at, row)
                 elif self._columns[at].kind == "N":
-                    marks.see_number(row.line, unguarded(field))
-                    marks_by_quotes.see_number(row.line, unguarded(field))
-                elif at in strings:
-                    marks.see_string(field)
-                    if table.is_header_quoted and at in self._open and _is_literal(row, at):
-                        marks_by_quotes.see_number(row.line, field)
-                        literal = literal or (row.line, field)
+                    marks.see(row.line, unguarded(field))
+                    marks_by_quotes.see(row.line, unguarded(field))
+                elif table.is_header_quoted and at in self._open and _is_literal(row, at):
+                    marks_by_quotes.see(row.line, field)
+                    literal = literal or (row.line, field)
         self._ask_about_unnamed(unnamed, table.header_line)
-        self._ask_about_totals(totals.found(self._whole_rows))
+        self._ask_about_totals(totals)
         if (cell := of_aws.doubtful(table.is_header_quoted)) and self._ask_about_cells(*cell):
             self._of_aws = of_aws
             for line, text in of_aws.among_text():
@@ -126,8 +127,7 @@ class CsvItems:
                 self._dialogue.warn(partial(int, line), cause)
         elif literal and self._ask_about_quotes(*literal):
             self._by_quotes, marks = self._open, marks_by_quotes
-        is_point_usual = table.delimiter == "," and (self._is_typed or len(table.names) > 1)
-        self._mark = marks.decide(is_point_usual, self._dialogue)
+        self._mark = marks.decide(self._dialogue)
 
     def _name_columns(self, table: CsvTable) -> None:
         line = table.header_line
@@ -253,6 +253,12 @@ class CsvItems:
             with suppress(WrongText):
                 return from_plain(json_text.read(text), depth=0)
         return {"S": text} if text or at in row.quoted else None
+
+
+def _label_of_totals(row: DataRow) -> str:
+    """Return a row's first cell if it is a word such as `Total`, and a number follows."""
+    label = next(filter(None, row.fields), "")
+    return label if _TOTAL.fullmatch(label) and re.search(r"\d", "".join(row.fields)) else ""
 
 
 def _is_literal(row: DataRow, at: int) -> bool:

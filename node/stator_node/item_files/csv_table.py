@@ -60,6 +60,7 @@ class CsvTable:
         self.header_line = 0
         self.is_header_quoted = False
         self._titles: list[list[str]] = []
+        self._has_data = False
         self._learn_names()
 
     @property
@@ -92,6 +93,7 @@ class CsvTable:
                 try:
                     check_encoding(content)
                     if not self._repeats_header(fields):
+                        self._has_data = True
                         yield DataRow(self.line, self._fitted(fields), self._records.quoted)
                 except WrongRow as wrong:
                     yield DataRow(self.line, [], fault=str(wrong))
@@ -133,10 +135,11 @@ class CsvTable:
         is_in_place = all(names[at : at + 1] == [self._header[at]] for at in self._key_columns)
         has_number = any(name.lstrip("-+")[:1].isdigit() for name in names)
         shared = set(filter(None, names)) & self._header_names
-        if is_marked or (not has_number and (is_in_place or shared > self._plain_keys)):
+        is_like_header = is_in_place or shared > self._plain_keys or not self._has_data
+        if is_marked or (is_like_header and not has_number):
             raise Unreadable(
-                "This row looks like a second header, with other columns. Put what follows into "
-                "a file of its own; if it is data, give a HeaderList"
+                "This row looks like a second header, with other columns. Remove a title above "
+                "it, or put what follows into a file of its own; if it is data, give a HeaderList"
             )
         return False
 

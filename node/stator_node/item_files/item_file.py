@@ -11,6 +11,7 @@ the answers. The file is read once to check it, and again each time its items ar
 
 from __future__ import annotations
 
+import codecs
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -18,19 +19,22 @@ from functools import partial
 from types import MappingProxyType
 from typing import Final, NamedTuple, Protocol
 
+from stator_core import text_files
 from stator_core.model.values.item import Item
-from stator_node.item_files import code_pages
 from stator_node.item_files.csv_items import CsvItems
 from stator_node.item_files.ion_rows import IonRows
 from stator_node.item_files.json_items import JsonItems
 from stator_node.item_files.json_text import WrongText
 from stator_node.item_files.questions import Dialogue, Entry, Question
-from stator_node.item_files.rows import Unreadable, without_request
+from stator_node.item_files.rows import Unreadable, as_sentence, without_request
 from stator_node.item_files.schemas import Schema, texts_of
-from stator_node.item_files.unpacking import unpacked_whole
-from stator_node.item_files.values import WrongValue
+from stator_node.item_files.unpacking import check_is_text, unpacked_whole
+from stator_node.item_files.values import WrongValue, quoted
 
 FAULTS_MAX: Final = 10
+ENCODING: Final = "encoding"  # the answer that names one; no question asks for it
+# Python's codecs that are no character sets. Some take a time that grows with the size's square.
+_NO_CHARACTER_SETS: Final = re.compile("idna|punycode|undefined|utf-7|.*escape")
 _ION: Final = re.compile(r"\s*+(?:\$ion_1_0\s|\{\s*+Item\s*+:)")
 # Also below comments or a code fence, so that the fault is told as JSON's.
 _JSON: Final = re.compile(r"(?>\s*(?:[/#`].*\s+){0,20})(?:\{|\[\s*+(?:[{\[\]]|\Z))")
@@ -84,6 +88,7 @@ class ItemFile:
         self._content, self._bytes_max = content, bytes_max
         self._schema = replace(schema, checks_indexes=not is_seed)
         self._numbers, self._dialogue = numbers, Dialogue(answers)
+        self._encoding = answers.get(ENCODING, "").strip() or "utf-8"
         self._sound: _Reader | None = None
 
     def check(self) -> Checked:
@@ -139,12 +144,26 @@ class ItemFile:
         """The attributes for which the file cannot tell an empty string from no value."""
         return self._sound.untyped if self._sound else ()
 
-    def _reader(self) -> _Reader:
+    def _text(self) -> str:
+        """Raises WrongText."""
         try:
             content = unpacked_whole(self._content, self._bytes_max)
-            text = code_pages.text_of(content, self._dialogue)
+            check_is_text(content)
+            if _NO_CHARACTER_SETS.fullmatch(codecs.lookup(self._encoding).name):
+                raise LookupError
+            return text_files.decoded(content, self._encoding)
         except Unreadable as error:
             raise WrongText(1, without_request(error)) from None
+        except text_files.NotText as error:
+            how = "by --seed-option encoding=NAME" if self._is_seed else "under Encoding"
+            cause = f"{as_sentence(error.cause)}, or name its encoding {how}, such as cp1252."
+            raise WrongText(error.line, cause) from None
+        except (LookupError, ValueError):
+            cause = f"{quoted(self._encoding)} is no encoding. Name one such as cp1252 or cp932."
+            raise WrongText(1, cause) from None
+
+    def _reader(self) -> _Reader:
+        text = self._text()
         if _ION.match(text):
             return _IonItems(text, self._schema)
         if _JSON.match(text):

@@ -1,15 +1,14 @@
-"""Finds the one way in which a file writes its numbers: with a decimal point, or a decimal comma.
+"""Reads numbers with a decimal point or a decimal comma, and finds which of them a file has.
 
-`12.500` is 12.5 in one and 12500 in the other. Any number that can be read in only one way, such as
-`3,50`, decides for the whole file. Where none does, the person is asked.
+`12.500` is 12.5 with one and 12500 with the other. The first number that can be read in only one
+way, such as `3,50`, decides for the whole file. Where none does, the person is asked.
 """
 
 from __future__ import annotations
 
 import re
-from typing import Final, NamedTuple
+from typing import Final
 
-from stator_node.item_files.json_text import WrongText
 from stator_node.item_files.questions import Dialogue, Question
 from stator_node.item_files.values import WrongValue, quoted, scalar
 
@@ -48,7 +47,8 @@ def number_of(text: str, mark: str) -> str:
     if text.isascii() and text.isdigit():
         return scalar("N", text)
     if (plain := plain_number(text, mark)) is None:
-        raise WrongValue(f"{quoted(text)} is no number")
+        why = f" with the file's decimal {mark}" if is_number(text) else ""
+        raise WrongValue(f"{quoted(text)} is no number{why}")
     return scalar("N", plain)
 
 
@@ -56,56 +56,35 @@ def is_number(text: str) -> bool:
     return any(plain_number(text, mark) is not None for mark in MARKS)
 
 
-class _Seen(NamedTuple):
-    line: int
-    text: str
-
-
 class NumberMarks:
-    """Sees every cell of a file, and then decides."""
+    """Sees the numbers of a file, and then decides.
 
-    def __init__(self) -> None:
-        self._only: dict[str, _Seen] = {}  # by mark, the first number that needs it
-        self._doubt: _Seen | None = None
-        self._has_commas = False
+    `is_point_usual` means that commas part the fields, so that a point is the decimal mark unless a
+    number has a comma.
+    """
 
-    def see_number(self, line: int, text: str) -> None:
-        if "." not in text and "," not in text:
+    def __init__(self, is_point_usual: bool) -> None:
+        self._is_point_usual = is_point_usual
+        self._mark: str | None = None
+        self._doubt: tuple[int, str] | None = None
+
+    def see(self, line: int, text: str) -> None:
+        if self._mark or ("." not in text and "," not in text):
             return
         fitting = [mark for mark in MARKS if plain_number(text, mark) is not None]
         if len(fitting) == 1:
-            self._only.setdefault(fitting[0], _Seen(line, text))
-        elif fitting:
-            self._doubt = self._doubt or _Seen(line, text)
-            self._has_commas |= "," in text
+            (self._mark,) = fitting
+        elif fitting and ("," in text or not self._is_point_usual):
+            self._doubt = self._doubt or (line, text)
 
-    def see_string(self, text: str) -> None:
-        """Note a string such as `3,50`, which decides nothing but is a reason to ask."""
-        if "," in text and not self._has_commas:
-            self._has_commas = plain_number(text, COMMA) is not None
-
-    def decide(self, is_point_usual: bool, dialogue: Dialogue) -> str:
-        """Return the file's decimal mark. Raises WrongText for a file that has both marks.
-
-        `is_point_usual` means that commas part the fields, so a decimal comma would need quotes.
-        """
-        if len(self._only) > 1:
-            (mark, first), (other_mark, other) = self._only.items()
-            raise WrongText(
-                other.line,
-                f"{quoted(other.text)} is a number only with a decimal {other_mark}, but "
-                f"{quoted(first.text)} in line {first.line} only with a decimal {mark}. Write all "
-                "numbers in one way.",
-            )
-        mark = next(iter(self._only), POINT)
-        if self._doubt is None:
-            return mark
+    def decide(self, dialogue: Dialogue) -> str:
+        if self._mark == COMMA:
+            dialogue.note("The file has a decimal comma, so a point separates thousands.")
+        if self._mark or self._doubt is None:
+            return self._mark or POINT
         line, text = self._doubt
-        if not self._only and (self._has_commas or not is_point_usual):
-            options = {it: f"{number_of(text, it)}: the file has a decimal {it}" for it in MARKS}
-            cause = f"{quoted(text)} could be either of two numbers, and no other number decides."
-            return dialogue.ask(Question("decimal", line, cause, options))
-        if mark == COMMA or "," in text or not is_point_usual:
-            number = number_of(text, mark)
-            dialogue.note(f"The file has a decimal {mark}, so {quoted(text)} was read as {number}.")
-        return mark
+        options = {
+            mark: f"{number_of(text, mark)}: the file has a decimal {mark}" for mark in MARKS
+        }
+        cause = f"{quoted(text)} could be either of two numbers, and no other number decides."
+        return dialogue.ask(Question("decimal", line, cause, options))

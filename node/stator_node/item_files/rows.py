@@ -103,6 +103,10 @@ def shown(text: str) -> str:
     return repr(text[:80]) + ("..." if len(text) > 80 else "")
 
 
+def as_sentence(cause: str) -> str:
+    return cause[:1].upper() + cause[1:]
+
+
 def without_request(cause: object) -> str:
     """Return a parser's message as a sentence, without its advice about an import's request."""
     return _ABOUT_THE_REQUEST.sub("", str(cause)) + "."

@@ -9,16 +9,17 @@ from __future__ import annotations
 import asyncio
 import codecs
 import zlib
-from collections.abc import AsyncIterable, AsyncIterator, Iterator
-from functools import cached_property
+from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterator
+from functools import partial
 from typing import Any, Final
 
 import zstandard
 
-from stator_node.item_files.rows import Unreadable
+from stator_core import text_files
+from stator_node.item_files.rows import Unreadable, as_sentence
 
 PIECE_BYTES: Final = 32 << 10  # then the event loop serves others
-THREAD_BYTES_MIN = 512 << 10  # A thread unpacks a chunk of this size, and gives as much at a time.
+THREAD_BYTES: Final = 512 << 10  # A thread unpacks so much at a time.
 ZSTD_WINDOW_BYTES_MAX: Final = 32 << 20  # levels up to 20
 # So many bytes unpack to at most 4 MB.
 _STEP_BYTES: Final = {"GZIP": 4096, "ZSTD": 128}
@@ -35,23 +36,25 @@ _NO_TEXT: Final = {
     b"\xd0\xcf\x11\xe0": "is an Excel workbook: save it as CSV",
     b"\xe0\x01\x00\xea": "is binary Ion: write it as Ion text",
 }
-_MARKS: Final = {
-    codecs.BOM_UTF32_LE: "utf-32",
-    codecs.BOM_UTF32_BE: "utf-32",
-    codecs.BOM_UTF16_LE: "utf-16",
-    codecs.BOM_UTF16_BE: "utf-16",
-}
 
 
 class _Unpacker:
-    """Files that were joined after compression are read as one."""
+    """Feeds the decompressors of `zlib` and `zstandard`. Joined files are read as one.
+
+    Their file objects will not do: they cannot wait for the next chunk, and that of `zstandard`
+    takes a file that is cut off for a whole one.
+    """
 
     def __init__(self, compression: str) -> None:
         self._compression = compression
         self._frame: Any = None
+        self._new_frame: Callable[[], Any] = (
+            partial(zlib.decompressobj, wbits=31)
+            if compression == "GZIP"
+            else zstandard.ZstdDecompressor(max_window_size=ZSTD_WINDOW_BYTES_MAX).decompressobj
+        )
 
     def feed(self, chunk: bytes) -> Iterator[bytes]:
-        """Yield unpacked pieces, and an empty one now and then so the caller can let others run."""
         step = _STEP_BYTES[self._compression]
         for start in range(0, len(chunk), step):
             rest = chunk[start : start + step]
@@ -68,21 +71,10 @@ class _Unpacker:
                     self._frame, rest = None, frame.unused_data
                 if content:
                     yield content
-            if start % PIECE_BYTES == 0:
-                yield b""
 
     def end(self) -> None:
         if self._frame is not None:
             raise Unreadable(f"The file is cut off: its {self._compression} data has no end")
-
-    def _new_frame(self) -> Any:
-        if self._compression == "GZIP":
-            return zlib.decompressobj(wbits=31)
-        return self._zstd.decompressobj()
-
-    @cached_property
-    def _zstd(self) -> Any:
-        return zstandard.ZstdDecompressor(max_window_size=ZSTD_WINDOW_BYTES_MAX)
 
 
 def unpacked(chunks: AsyncIterable[bytes], compression: str) -> AsyncIterable[bytes]:
@@ -93,23 +85,18 @@ async def _decompressed(chunks: AsyncIterable[bytes], compression: str) -> Async
     unpacker = _Unpacker(compression)
     async for chunk in chunks:
         pieces = unpacker.feed(chunk)
-        while len(chunk) >= THREAD_BYTES_MIN:
+        while True:
             content, error = await asyncio.to_thread(_next_pieces, pieces)
             yield content
             if error is not None:
                 raise error
-            if len(content) < THREAD_BYTES_MIN:
+            if len(content) < THREAD_BYTES:
                 break
-        for piece in pieces:
-            if piece:
-                yield piece
-            else:
-                await asyncio.sleep(0)
     unpacker.end()
 
 
 def _next_pieces(pieces: Iterator[bytes]) -> tuple[bytes, Unreadable | None]:
-    """Join pieces up to `THREAD_BYTES_MIN`, or to their end.
+    """Join pieces up to `THREAD_BYTES`, or to their end.
 
     Return a fault beside them, so that what comes before it is still read.
     """
@@ -117,7 +104,7 @@ def _next_pieces(pieces: Iterator[bytes]) -> tuple[bytes, Unreadable | None]:
     try:
         for piece in pieces:
             found.append(piece)
-            if (size := size + len(piece)) >= THREAD_BYTES_MIN:
+            if (size := size + len(piece)) >= THREAD_BYTES:
                 break
     except Unreadable as error:
         return b"".join(found), error
@@ -140,11 +127,11 @@ def unpacked_whole(content: bytes, bytes_max: int) -> bytes:
     return content
 
 
-def decoded_whole(content: bytes) -> str:
-    try:
-        return _decoder(content).decode(content, final=True)
-    except UnicodeDecodeError as error:
-        raise _damaged(error) from None
+def check_is_text(head: bytes) -> None:
+    """Refuse a file that people may well take for a table, but that is no text."""
+    for magic, what in _NO_TEXT.items():
+        if head.startswith(magic):
+            raise Unreadable(f"The file {what}")
 
 
 async def decoded(chunks: AsyncIterable[bytes]) -> AsyncIterator[str]:
@@ -164,21 +151,14 @@ async def decoded(chunks: AsyncIterable[bytes]) -> AsyncIterator[str]:
                 await asyncio.sleep(0)
         yield held + (decoder or _decoder(head)).decode(head, final=True)
     except UnicodeDecodeError as error:
-        raise _damaged(error) from None
-
-
-def _damaged(error: UnicodeDecodeError) -> Unreadable:
-    return Unreadable(f"The file is damaged {error.encoding.upper()}: {error.reason}")
+        raise Unreadable(f"The file is damaged {error.encoding.upper()}: {error.reason}") from None
+    except text_files.NotText as error:
+        raise Unreadable(as_sentence(error.cause)) from None
 
 
 def _decoder(head: bytes) -> codecs.IncrementalDecoder:
-    for magic, what in _NO_TEXT.items():
-        if head.startswith(magic):
-            raise Unreadable(f"The file {what}")
-    for mark, encoding in _MARKS.items():
-        if head.startswith(mark):
-            return codecs.getincrementaldecoder(encoding)()
-    for first, encoding in enumerate(("utf-16-be", "utf-16-le")):
-        if head[first:4:2] == b"\0\0":
-            return codecs.getincrementaldecoder(encoding)()
-    return codecs.getincrementaldecoder("utf-8-sig")("surrogateescape")
+    check_is_text(head)
+    encoding = text_files.encoding_of(head)
+    text_files.check_beginning(head[:_HEAD_BYTES].decode(encoding, "ignore"))
+    errors = "surrogateescape" if encoding.startswith("utf-8") else "strict"
+    return codecs.getincrementaldecoder(encoding)(errors)

@@ -23,7 +23,7 @@ from stator_core.model.values.item import Item
 from stator_node.engine.object_store.atomic_files import sync_path
 from stator_node.engine.storage.folder import UNFINISHED_SEEDS
 from stator_node.item_files import export_folders
-from stator_node.item_files.item_file import FAULTS_MAX, Checked, ItemFile
+from stator_node.item_files.item_file import ENCODING, FAULTS_MAX, Checked, ItemFile
 from stator_node.item_files.rows import Unreadable
 from stator_node.item_files.schemas import Schema
 from stator_node.printing import printable
@@ -192,7 +192,7 @@ def _checked_file(seed: SeedFile, path: Path, schema: Schema) -> ItemFile:
     checked = file.check()
     if not checked.is_sound:
         raise _Unsound(seed.table, _objections(path, checked))
-    asked = {"numbers", *(question.name for question, _ in checked.questions)}
+    asked = {"numbers", ENCODING, *(question.name for question, _ in checked.questions)}
     for name in (name for name, _ in seed.options if name not in asked):
         logger.warning("%s: --seed-option %s has no effect on this file", path, name)
     for note in checked.notes:

@@ -11,18 +11,20 @@ from support.backups.file_rows import read
     "content,cause",
     [
         ("Name,berth\nPip,1", "header with the key 'name'. The file begins 'Name,berth'"),
-        ("NAME,kind\n1,x\n2,name\n3,y", "Line 1 looks like the header"),
-        ("NAME\n\nname\nPip", "in another case"),
+        ("NAME,kind\n1,x\n2,name\n3,y", "line 1 is as wide"),
         ("boat,kind\n1,x\n2,name\n3,y", "line 1 is as wide"),
         ("boat,kind\r\r\n2,name\r\r\n3,y", "line 1 is as wide"),
         (",kind,x\n1,name,z\n2,a,b", "line 1 is as wide"),
-        ("Sorted by,name\nname,crew\nPip,Jo", "Lines 1 and 2 both name the key"),
-        ("name\nname;crew\nPip;Jo", "Lines 1 and 2 both name the key"),
     ],
 )
 def test_a_header_that_is_missing_or_in_doubt_ends_the_file(content, cause):
     (fault,) = read(content, "CSV")
     assert fault.startswith("1: ") and cause in fault
+
+
+def test_a_title_that_names_the_key_is_not_taken_for_the_header():
+    (fault,) = read("Sorted by,name\nname,crew\nPip,Jo", "CSV")
+    assert fault.startswith("2: This row looks like a second header") and "title" in fault
 
 
 def test_it_is_looked_for_only_in_the_first_rows():

@@ -85,7 +85,7 @@ def test_a_number_that_a_spreadsheet_has_shortened_is_taken_only_if_asked():
 
 
 def test_quotes_tell_the_types_only_if_asked():
-    """Earlier releases of the console wrote such files, and so do R and Python's `csv`."""
+    """R and Python's `csv` write such files."""
     text = (
         '\ufeff"pk","on","at","n","zip","e"\r\n"a",true,"{""x"":1}",34,"010",""\r\n"b",,null,,,\r\n'
     )

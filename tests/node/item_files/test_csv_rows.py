@@ -7,10 +7,7 @@ from support.backups.file_rows import boat, read
 CLEAN = 'name,berth,crew\nMöwe,12.5,"Ada ""A"" Jo"\nLena,,\n'
 ITEMS = [boat("Möwe", 12.5, crew='Ada "A" Jo'), boat("Lena")]
 SAVED = {
-    **{
-        encoding: CLEAN.encode(encoding)
-        for encoding in ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32")
-    },
+    **{encoding: CLEAN.encode(encoding) for encoding in ("utf-8", "utf-8-sig", "utf-16")},
     "windows": CLEAN.replace("\n", "\r\n") + "\x1a",
     "old mac": CLEAN.replace("\n", "\r"),
     "unended": CLEAN.strip(),
@@ -24,6 +21,7 @@ SAVED = {
     "joined, quoted": CLEAN.replace("Lena", '\ufeff"name","berth","crew"\r\nLena'),
     "joined, in capitals": CLEAN.replace("Lena", "Name, Berth, Crew,\nLena"),
     "joined, with titles": "Boats,,\n" + CLEAN.replace("Lena", "Boats,,\nname,berth,crew\nLena"),
+    "the key as title": "name\n" + CLEAN.replace(",", ";"),
     "wide title, set off": "Harbour,Kiel,May\n\n" + CLEAN,
     "joined": CLEAN.replace("Lena", "\ufeffname,berth,crew\nLena"),
 }
@@ -40,6 +38,7 @@ def test_a_file_gives_the_items_of_a_clean_one(how):
         ("name\nMöwe".encode("cp1252"), 2, "0xF6 is not UTF-8"),
         ("name,Größe\nPip,1".encode("cp1252"), 1, "old code page"),
         ("name\nPip".encode("utf-16")[:-1], 1, "damaged UTF-16"),
+        *((CLEAN.encode(wide), 1, "zero byte") for wide in ("utf-16-le", "utf-16-be", "utf-32")),
         ("name;berth\nPip;12,5", 2, "decimal comma"),
         ("name,berth\nPip,12,5", 2, "2 columns and this row has 3"),
         ("name,berth\r\n\r\nTotal", 3, "2 columns and this row has 1"),
@@ -66,4 +65,4 @@ def test_strings_stay_as_they_are_written_and_their_lines_count():
 
 def test_options_are_obeyed():
     assert read("name:1", "CSV", Delimiter=":", HeaderList=["name", "berth"]) == [boat("name", 1)]
-    assert "Delimiter is ';', but the header has ','" in read(CLEAN, "CSV", Delimiter=";")[0]
+    assert "Check the spelling and Delimiter" in read(CLEAN, "CSV", Delimiter=";")[0]

@@ -50,15 +50,15 @@ def test_the_check_ends_after_ten_faults():
 
 
 def test_all_questions_come_at_once_and_no_item_before_their_answers():
-    content = ";PK;weight\n0;Möwe;1.200\n1;Pip;800\n;Summe;2.000".encode("cp1252")
+    content = ";PK;weight\n0;Möwe;1.200\n1;Pip;800\n;Total;2.000"
     file = opened(content, numbers=["weight"])
 
     questions = [question for question, _ in file.check().questions]
 
-    assert [each.line for each in questions] == [2, 1, 1, 4, 2]
+    assert [each.line for each in questions] == [1, 1, 4, 2]
     with pytest.raises(AssertionError):
         file.items()
-    chosen = ("cp1252", "rename", "drop", "drop", "comma")
+    chosen = ("rename", "drop", "drop", "comma")
     answers = dict(zip((each.name for each in questions), chosen, strict=True))
     assert items_in(content, numbers=["weight"], **answers) == [
         thing("Möwe", weight=1200),

@@ -37,7 +37,7 @@ def test_another_column_of_numbers_decides_too_and_that_is_noted():
 
     assert items_in(text, numbers=["n", "other"])[0]["n"] == {"N": "12500"}
     assert checked(text, numbers=["n", "other"]).notes == [
-        'The file has a decimal comma, so "12.500" was read as 12500.'
+        "The file has a decimal comma, so a point separates thousands."
     ]
 
 
@@ -46,7 +46,6 @@ def test_another_column_of_numbers_decides_too_and_that_is_noted():
     [
         (file_of(";", "8", "12.500"), "8 12.5", "8 12500"),
         (file_of("\t", "8", "12.500", other="3,50"), "8 12.5", "8 12500"),
-        (file_of(",", "8", "12.500", other="3,50"), "8 12.5", "8 12500"),
         (file_of(",", "8", "1,234"), "8 1234", "8 1.234"),
     ],
 )
@@ -58,9 +57,9 @@ def test_without_a_clear_number_it_asks(text, with_point, with_comma):
     assert numbers_in(text, decimal="comma") == with_comma
 
 
-def test_both_marks_are_a_fault_with_both_lines():
+def test_both_marks_are_a_fault():
     assert fault_in(file_of(";", "3,50", "1", "2.5"), numbers=["n"]).startswith(
-        'Line 4: "2.5" is a number only with a decimal point, but "3,50" in line 2 only with'
+        'Line 4: In the column "n": "2.5" is no number with the file\'s decimal comma.'
     )
 
 

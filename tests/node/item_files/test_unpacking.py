@@ -24,7 +24,7 @@ def byte_by_byte(stage, content, *arguments):
     return asyncio.run(pieces())
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be", "utf-32"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_no_character_and_no_line_end_is_divided(encoding):
     pieces = byte_by_byte(decoded, TEXT.encode(encoding))
 

@@ -31,13 +31,13 @@ def test_joined_files_are_read_whole_and_a_cut_is_reported(compression):
 
 
 @pytest.mark.parametrize("compression", PACK)
-def test_a_thread_unpacks_a_large_chunk_up_to_its_damage(monkeypatch, compression):
+def test_a_thread_unpacks_a_chunk_up_to_its_damage(monkeypatch, compression):
     def noted(pieces):
         threads.add(threading.current_thread())
         return next_pieces(pieces)
 
     threads, next_pieces = set(), unpacking._next_pieces
-    monkeypatch.setattr(unpacking, "THREAD_BYTES_MIN", 100)
+    monkeypatch.setattr(unpacking, "THREAD_BYTES", 100)
     monkeypatch.setattr(unpacking, "_next_pieces", noted)
     packed = PACK[compression](PIP) * 10
 

@@ -256,17 +256,18 @@ def test_an_upload_asks_its_questions_and_forgets_the_answers_with_the_file(
     put(connection, table := create_table("S", "N"), thing("a", sk=1200, town=50667))
     page, label = tab.page, tab.page.get_by_label
     page.goto(f"/tables/{table}/items/upload")
-    content = ";PK;sk;town\n0;a;1.200;Köln\n1;a;800;Ulm\n;Summe;2.000;\n".encode("cp1252")
+    content = ";PK;sk;town\n0;a;1.200;Köln\n1;a;800;Ulm\n;Total;2.000;\n".encode("cp1252")
     file = {"name": "towns.csv", "mimeType": "text/csv", "buffer": content}
     page.locator("[type=file]").set_input_files(file)
     label("Replace items").check()
+    label("Encoding").fill("cp1252")
     tab.click("Upload")
     label("Leave out the totals").check()
     page.locator("[type=file]").set_input_files(file | {"name": "again.csv"})
     assert label("Leave out the totals").count() == 0
 
     tab.click("Upload")
-    for each in ("Western European (Windows", "Rename", "Leave out what", "Leave out the", "1200"):
+    for each in ("Rename", "Leave out what", "Leave out the", "1200"):
         label(each).check()
     tab.click("Upload with these choices")
     label("Change the types").check()

@@ -145,14 +145,16 @@ def test_an_ambiguous_file_is_written_once_its_questions_are_answered(
     visitor, create_table, connection
 ):
     table = create_table()
-    file = "pk;n;town\na;12.500;Köln\nb;800;Ulm\nSumme;13.300;\n".encode("cp1252")
+    file = "pk;n;town\na;12.500;Köln\nb;800;Ulm\nTotal;13.300;\n".encode("cp1252")
 
-    asked = upload(visitor, table, file, numbers="n")
-    answers = choice(asked, "Western European (Windows") | choice(asked, "12500")
+    assert "Line 2: The byte 0xF6 is not UTF-8" in upload(visitor, table, file).text
+    named = {"answer-encoding": "cp1252"}
+    asked = upload(visitor, table, file, numbers="n", **named)
+    answers = named | choice(asked, "12500")
     half = upload(visitor, table, file, numbers="n", **answers)
 
     assert "Say how items is meant" in asked.text and "Line 4: The row " in asked.text
-    assert half.html.count(" checked>") == 2 and stored(connection, table) == []
+    assert half.html.count(" checked>") == 1 and stored(connection, table) == []
     outcome(upload(visitor, table, file, numbers="n", **answers, **choice(half, "Leave out")))
     assert stored(connection, table) == [
         thing("a", n=12500, town="Köln"),
