@@ -16,11 +16,10 @@ from stator_node.engine.object_store.bucket import (
     NoSuchBucket,
     NoSuchObject,
     Page,
-    StoreBusy,
+    StoreFailed,
     Tagged,
     check_unchanged,
 )
-from stator_node.engine.object_store.retries import when_not_busy
 
 READ_BYTES = 4 << 20
 
@@ -42,13 +41,17 @@ class MemoryBucket:
     async def _request(self, verb, name):
         await self.before(verb, name)
         if self.names and verb in ("put", "create", "delete"):
-            await when_not_busy(lambda: self._admit(name))
+            await self._admit(name)
         yield
         await self.after(verb, name)
 
     async def _admit(self, name):
-        if self.names.refuses(name):
-            raise StoreBusy(f"{name} has just been changed")
+        """obstore repeats a request that gets 429 for a little over a second."""
+        for pause in (0.5, 0.7, 0):
+            if not self.names.refuses(name):
+                return
+            await asyncio.sleep(pause)
+        raise StoreFailed(f"{name} has just been changed")
 
     async def get(self, name):
         async with self._request("get", name):

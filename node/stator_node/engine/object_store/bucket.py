@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Sequence
 from typing import NamedTuple, Protocol
 
+# R2 and Google Cloud Storage take one write or deletion of a name in a second.
+SAME_NAME_SECONDS = 1.1
 IDENTITY_FAILED = (
     "this machine's identity gets no credentials for the object store ({}): check its role and "
     "that role's trust policy, or give --store-credentials"
@@ -15,10 +17,6 @@ class StoreFailed(Exception):
     """Any failure of a store; raised as such, a temporary one. Its text holds no secret."""
 
     reason = "StoreAway"  # for conditions and metrics
-
-
-class StoreBusy(StoreFailed):
-    """The store has done nothing and asks for a retry, mostly because the name has just changed."""
 
 
 class NoSuchObject(StoreFailed):

@@ -14,6 +14,7 @@ from typing import Any
 
 from obstore.store import AzureStore, GCSStore, S3Store
 
+from stator_core import text_files
 from stator_node.engine.object_store import environment
 from stator_node.engine.object_store.bucket import AccessRefused
 from stator_node.engine.object_store.settings import Place, StoreSettings
@@ -27,8 +28,13 @@ _CLOUDS: dict[str, tuple[Any, str, str]] = {
 }
 REQUEST_SECONDS_MAX = 60
 OWNER_HEADER = "x-amz-expected-bucket-owner"
-# Few and short, because callers retry too, and can report the problem meanwhile.
-_RETRIES = {"max_retries": 2, "retry_timeout": timedelta(seconds=10)}
+# obstore repeats a request after 5xx, 429 and a lost connection. Its pauses add up to more than
+# SAME_NAME_SECONDS, but to little more: the work's own loop goes on, and reports the problem.
+_RETRIES = {
+    "max_retries": 6,
+    "retry_timeout": timedelta(seconds=10),
+    "backoff": {"init_backoff": timedelta(seconds=0.2), "max_backoff": timedelta(seconds=0.5)},
+}
 
 
 def client_of(place: Place, settings: StoreSettings) -> Client:
@@ -74,11 +80,14 @@ _kept_client = functools.lru_cache(maxsize=32)(new_client)
 
 
 def _credentials(folder: Path, beginning: str) -> dict[str, str]:
+    found = {}
     try:
-        files = sorted(folder.glob(f"{beginning}*"))
-        found = {file.name.lower(): file.read_text("utf-8-sig").strip() for file in files}
-    except (OSError, UnicodeError) as error:
+        for file in sorted(folder.glob(f"{beginning}*")):
+            found[file.name.lower()] = text_files.text_of(file.read_bytes()).strip()
+    except OSError as error:
         raise AccessRefused(f"the credentials in {folder} cannot be read: {error}") from None
+    except text_files.NotText as error:
+        raise AccessRefused(f"the credentials cannot be read: {file}, {error}") from None
     if not found:
         raise AccessRefused(f"{folder} has no credentials: no file's name begins with {beginning}")
     return found

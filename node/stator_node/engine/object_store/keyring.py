@@ -7,11 +7,11 @@ is copied. The file is read for each object. No message shows any of its content
 from __future__ import annotations
 
 import base64
-import codecs
 import hashlib
 import secrets
 from pathlib import Path
 
+from stator_core import text_files
 from stator_node.engine.object_store.atomic_files import write_atomically
 from stator_node.engine.object_store.bucket import KeyMissing
 
@@ -42,8 +42,10 @@ def lines_of(path: Path, what: str) -> list[tuple[int, str]]:
         raise KeyMissing(f"{what} cannot be read: {path}: {error.strerror}") from None
     if len(content) > FILE_BYTES_MAX:
         raise KeyMissing(f"{path} has over {FILE_BYTES_MAX} bytes, so it is no file of keys")
-    is_wide = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    lines = content.decode("utf-16" if is_wide else "utf-8-sig", "replace").splitlines()
+    try:
+        lines = text_files.text_of(content).splitlines()
+    except text_files.NotText as error:
+        raise KeyMissing(f"{what} cannot be read: {path}, {error}") from None
     texts = (line.partition("#")[0].strip().strip("\"'") for line in lines)
     return [(number, text) for number, text in enumerate(texts, 1) if text]
 

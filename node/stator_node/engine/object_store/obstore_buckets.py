@@ -29,12 +29,10 @@ from stator_node.engine.object_store.bucket import (
     NoSuchObject,
     Page,
     RequestRefused,
-    StoreBusy,
     StoreFailed,
     Tagged,
     check_unchanged,
 )
-from stator_node.engine.object_store.retries import when_not_busy
 from stator_node.engine.object_store.settings import Place, StoreSettings
 
 T = TypeVar("T")
@@ -47,14 +45,16 @@ MESSAGE_CHARACTERS_MAX = 400
 _NO_BUCKET = re.compile("NoSuchBucket|ContainerNotFound")
 _REFUSED = re.compile(r"401 Unauthorized|403 Forbidden|InvalidAccessKeyId|ExpiredToken")
 _NO_FILE = re.compile("File name too long|(Not|Is) a directory|File exists|levels of symbolic")
-_FINAL = re.compile(r"redirect without LOCATION|status code: (301|400|405|411|413|414|501)")
+_FINAL = re.compile(r"status code: (400|405|411|413|414|501)")
 _PASSING = re.compile("Timeout|Throttl|IncompleteBody|Digest|IDPCommunication")  # also with 400
 # A request for credentials: to STS, whose URL is redacted, a machine's metadata, or a pod's agent.
 _OF_IDENTITY = re.compile(
     r"performing (token request|POST REDACTED|"
     r"\w+ http://\S+/(latest/(api|meta-data)|v[12]/credentials))"
 )
-_BUSY = re.compile("status code: (409|429)")
+_ELSEWHERE = re.compile(
+    "redirect without LOCATION|status code: 30[17]|Authorization(HeaderMalformed|QueryParameters)"
+)
 _CODE = re.compile(r"<Code>(\w+)</Code>")
 _QUERY = re.compile(r"\?\S+")  # It may hold a signature.
 NO_NAME = re.compile(r"(^|/)\.{0,2}(/|$)|[\x00-\x1f\x7f]")
@@ -91,7 +91,7 @@ class CloudBucket:
             with suppress(FileNotFoundError, exceptions.NotFoundError):
                 await client.head_async(path)
                 return False
-            raise StoreBusy(f"{self._where} neither has {name} nor takes it")
+            raise StoreFailed(f"{self._where} neither has {name} nor takes it")
 
         return await self._ask(name, create)
 
@@ -168,12 +168,8 @@ class CloudBucket:
         """Check a name and send a request for it. `reads` says that it came from a listing."""
         check_name(name)
         self._check_open(name)
-
-        async def send() -> T:
-            with self._failing(name):
-                return await self._send(lambda: request(self._client(), self._place.prefix + name))
-
-        return await when_not_busy(send)
+        with self._failing(name):
+            return await self._send(lambda: request(self._client(), self._place.prefix + name))
 
     async def _send(self, request: Callable[[], Awaitable[T]]) -> T:
         return await request()
@@ -282,8 +278,13 @@ def _failure(error: Exception, where: str, name: str) -> StoreFailed:
         return AccessRefused(f"{where} refuses ({said}): check the credentials and their rights")
     if isinstance(error, exceptions.InvalidPathError):
         return RequestRefused(f"{where} has a name that cannot be read ({said}): rename it")
+    if _ELSEWHERE.search(text):
+        return RequestRefused(
+            f"{where} is in another Region than the one that is set: name the bucket's Region by "
+            "--store-region, or in a pool by spec.archive.region"
+        )
     if is_final:
         return RequestRefused(
-            f"{where} refuses the request ({said}): check its Region and settings"
+            f"{where} refuses the request ({said}): check --store-region and the store's settings"
         )
-    return (StoreBusy if _BUSY.search(text) else StoreFailed)(f"{where} fails: {said}")
+    return StoreFailed(f"{where} fails: {said}")

@@ -1,9 +1,9 @@
 """S3 buckets: adds what obstore cannot do there by itself.
 
-obstore follows no bucket to its Region, and sends no checksum, which Object Lock demands and some
-other stores refuse. Both settings are learned from the first refusal. obstore also lists only whole
-directories, fails on a key with `//`, and hides an answer's headers. So this module makes its own
-URLs to list a client's bucket, to read such a key, and to check that a store has encrypted.
+obstore sends no checksum, which Object Lock demands and some other stores refuse, so it is switched
+on at the first such demand. obstore also lists only whole directories, fails on a key with `//`,
+and hides an answer's headers. So this module makes its own URLs to list a client's bucket, to read
+such a key, and to check that a store has encrypted.
 """
 
 from __future__ import annotations
@@ -47,17 +47,12 @@ if TYPE_CHECKING:
     from stator_node.http_client import Response
 
 T = TypeVar("T")
-LESSONS_MAX = 2  # the Region, and the checksum
 PAGE_BYTES_MAX = 16 << 20
 _ALGORITHMS = {"KMS": "aws:kms", "AES256": "AES256"}  # S3's names for those of DynamoDB
 _AWS_HOST = re.compile(r".+\.amazonaws\.com(\.cn)?")
 _NEEDS_CHECKSUM = re.compile(r"400 Bad Request.*(Content-MD5|x-amz-checksum)", re.I | re.S)
-_MAY_BE_ELSEWHERE = re.compile(r"redirect without LOCATION|status code: (301|307|400)")
-_REGION = re.compile(r"[\w-]{1,64}", re.ASCII)
-_AWS_ENDPOINT = re.compile(r"(https://s3(?:-fips)?(?:\.dualstack)?)(?:\.[\w-]+)?(\.amazonaws\..+)")
 _DOTS = re.compile(r"(^|/)\.\.?(/|$)")
-# The settings for obstore that refusals have taught, by endpoint and bucket.
-_learned: dict[tuple[str | None, str], dict[str, str]] = {}
+_locked: set[tuple[str | None, str]] = set()  # buckets with Object Lock, by endpoint and name
 
 
 class S3Bucket(CloudBucket):
@@ -75,40 +70,23 @@ class S3Bucket(CloudBucket):
                 await super().delete(some)
 
     async def _send(self, request: Callable[[], Awaitable[T]]) -> T:
-        for _ in range(LESSONS_MAX):
-            used = self._config()
-            try:
-                return await request()
-            except (exceptions.GenericError, OSError) as error:
-                await self._learn(str(error))
-                if self._config() == used:
-                    raise
+        try:
+            return await request()
+        except exceptions.GenericError as error:
+            if not _NEEDS_CHECKSUM.search(str(error)):
+                raise
+        _locked.add((self._settings.endpoint, self._place.bucket))
         return await request()
-
-    async def _learn(self, error: str) -> None:
-        if _NEEDS_CHECKSUM.search(error):
-            lesson = {"checksum_algorithm": "sha256"}
-        elif _MAY_BE_ELSEWHERE.search(error):
-            # S3 names the Region in this header even to a request that it refuses.
-            _, headers, _ = await asyncio.to_thread(_fetch, "HEAD", self._url())
-            named = re.search("<Region>(.*?)</Region>", error)
-            region = headers.get("x-amz-bucket-region") or (named[1] if named else "")
-            if not _REGION.fullmatch(region):
-                return
-            lesson = {"region": region}
-            if own := _AWS_ENDPOINT.fullmatch(self._config().get("endpoint", "")):
-                lesson["endpoint"] = f"{own[1]}.{region}{own[2]}"
-        else:
-            return
-        _learned.setdefault((self._settings.endpoint, self._place.bucket), {}).update(lesson)
 
     def _client(self) -> clouds.Client:
         return clouds.client_with(self._place, _with_full_names(self._config()))
 
     def _config(self) -> dict[str, str]:
         given: Any = clouds.client_of(self._place, self._settings).config
-        learned = _learned.get((self._settings.endpoint, self._place.bucket), {})
-        return {name: str(value) for name, value in given.items() if name != "bucket"} | learned
+        config = {name: str(value) for name, value in given.items() if name != "bucket"}
+        if (self._settings.endpoint, self._place.bucket) in _locked:
+            config["checksum_algorithm"] = "sha256"
+        return config
 
     def _option(self, name: str) -> str:
         config, variable = self._config(), f"AWS_{name.upper()}"
@@ -189,7 +167,7 @@ class ClientsS3Bucket(S3Bucket):
             query[clouds.OWNER_HEADER] = self._terms.owner
         while True:
             with self._failing(prefix):
-                some, token = await self._send(lambda: asyncio.to_thread(self._page, query))
+                some, token = await asyncio.to_thread(self._page, query)
             found += some
             if not token:
                 return found
@@ -215,13 +193,9 @@ class ClientsS3Bucket(S3Bucket):
         if _DOTS.search(name):
             raise AccessRefused(f"{name!r} has a part `.` or `..`, which no URL keeps: rename it")
         self._check_open(re.sub("/+", "/", name).lstrip("/"))  # as some stores read it
-
-        async def send() -> T:
+        with self._failing(name):
             url = f"{self._url()}/{quote(name)}"
             return await request(await asyncio.to_thread(self._client_at, url), "-")
-
-        with self._failing(name):
-            return await self._send(send)
 
     def _client_at(self, url: str) -> Any:
         """Return a client that signs exactly this URL: obstore's path lands in the fragment."""

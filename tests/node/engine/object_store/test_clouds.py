@@ -61,5 +61,8 @@ def test_a_client_is_kept_until_its_credentials_change(tmp_path):
     assert client_of(place, settings).config["access_key_id"] == "second"
 
     (tmp_path / "AWS_ACCESS_KEY_ID").write_text("third", "utf-16")
-    with pytest.raises(AccessRefused, match="cannot be read"):
+    assert client_of(place, settings).config["access_key_id"] == "third"
+
+    (tmp_path / "AWS_ACCESS_KEY_ID").write_text("März", "cp1252")
+    with pytest.raises(AccessRefused, match="AWS_ACCESS_KEY_ID, line 1: the byte 0xE4"):
         client_of(place, settings)

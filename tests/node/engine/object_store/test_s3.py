@@ -98,7 +98,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 @pytest.fixture
 def s3(tmp_path, monkeypatch):
-    monkeypatch.setattr(s3_module, "_learned", {})
+    monkeypatch.setattr(s3_module, "_locked", set())
     for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
         (tmp_path / name).write_text("any")
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
@@ -121,8 +121,17 @@ async def contents(bucket, prefix):
 @pytest.mark.parametrize(
     "elsewhere", [(301, "PermanentRedirect"), (400, "AuthorizationHeaderMalformed")]
 )
-def test_a_locked_bucket_of_another_region_is_written_and_read(s3, elsewhere):
-    s3.region, s3.elsewhere, s3.is_locked = "eu-west-1", elsewhere, True
+def test_a_bucket_of_another_region_is_refused_with_the_setting_that_names_it(s3, elsewhere):
+    s3.region, s3.elsewhere = "eu-west-1", elsewhere
+    archive, bucket = s3.store.archive, s3.store.bucket("imports")
+
+    for request in (archive.create("a", b""), archive.get("a"), bucket.listed("a")):
+        with pytest.raises(RequestRefused, match=r"another Region.*--store-region"):
+            asyncio.run(request)
+
+
+def test_a_locked_bucket_is_written_and_read(s3):
+    s3.is_locked = True
 
     async def story():
         uploads = (s3.store.bucket("exports").upload(name, b"1") for name in ("a", "ab"))
@@ -155,7 +164,7 @@ def test_only_the_prefix_is_listed_and_its_odd_keys_are_read(s3):
         (400, "KMS.DisabledException", RequestRefused),
         (403, "AccessDenied", AccessRefused),
         (400, "RequestTimeout", StoreFailed),
-        (503, "SlowDown", StoreFailed),
+        pytest.param(503, "SlowDown", StoreFailed, marks=pytest.mark.long),
     ],
 )
 def test_what_will_not_pass_is_told_from_what_may(s3, status, code, kind):
@@ -169,7 +178,7 @@ def test_what_will_not_pass_is_told_from_what_may(s3, status, code, kind):
 
 @pytest.mark.parametrize("is_readable", [True, False])
 def test_a_kms_key_goes_with_its_object_alone(s3, is_readable):
-    s3.region, s3.elsewhere, s3.is_locked = "eu-west-1", (301, "PermanentRedirect"), True
+    s3.is_locked = True
     s3.is_readable, bucket = is_readable, s3.store.bucket("exports")
     keyed = s3.store.bucket("exports", Terms(algorithm="KMS", kms_key="alias/one"))
 

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from stator_node.engine.object_store import obstore_buckets
-from stator_node.engine.object_store.bucket import RequestRefused
+from stator_node.engine.object_store.bucket import RequestRefused, StoreFailed
 from stator_node.engine.object_store.store import open_store
 from support.backups.store_limits import DELETIONS_MAX, NAME_BYTES_MAX, STORES, limited_store
 
@@ -41,7 +41,11 @@ def test_a_name_is_changed_twice_without_a_pause(server):
 
 def test_a_conflict_does_not_count_as_a_taken_name(server):
     server.names.conflicts = 1
-    assert asyncio.run(open_store(server.settings).archive.create("free", b""))
+    archive = open_store(server.settings).archive
+    if server.limits.busy[0] == 409:  # obstore repeats the other refusals by itself.
+        with pytest.raises(StoreFailed, match="neither has free nor takes it"):
+            asyncio.run(archive.create("free", b""))
+    assert asyncio.run(archive.create("free", b""))
     assert "free" in server.objects
 
 

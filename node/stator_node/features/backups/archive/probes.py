@@ -20,8 +20,12 @@ import orjson
 from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.object_store.bucket import NoSuchObject, Objects, StoreFailed
-from stator_node.engine.object_store.retries import SAME_NAME_SECONDS
+from stator_node.engine.object_store.bucket import (
+    SAME_NAME_SECONDS,
+    NoSuchObject,
+    Objects,
+    StoreFailed,
+)
 from stator_node.engine.tables.catalog import Catalog
 
 PROBES = "probes/"

@@ -33,7 +33,7 @@ from stator_node.engine.object_store.bucket import (
     StoreFailed,
     Terms,
 )
-from stator_node.engine.object_store.retries import WRITE_BYTES_PER_SECOND
+from stator_node.engine.object_store.hedging import WRITE_BYTES_PER_SECOND
 from stator_node.interfaces import StorageFailed
 from stator_node.problems import Problems as ProcessProblems
 

@@ -26,7 +26,6 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_node import maintenance, periodic
 from stator_node.engine.object_store.bucket import Objects
-from stator_node.engine.object_store.retries import RetriedObjects
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive.management import removal
 from stator_node.features.backups.archive.management.interval import Interval
@@ -72,9 +71,7 @@ class TimelineContext:
     _bundles: BundleIndex | None = None
 
     def bundles(self) -> BundleIndex:
-        self._bundles = self._bundles or BundleIndex(
-            RetriedObjects(self.archive), self.record.owner
-        )
+        self._bundles = self._bundles or BundleIndex(self.archive, self.record.owner)
         return self._bundles
 
     def forget_bundles(self) -> None:

@@ -29,7 +29,6 @@ from stator_core.model.formats.change_format import Change, ChangeFlag, partitio
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import segment_bounds
 from stator_node.engine.object_store.bucket import ReadableObjects
-from stator_node.engine.object_store.retries import RetriedObjects
 from stator_node.features.backups.archive.reading.changed_items import (
     Changed,
     ChangedItems,
@@ -45,7 +44,7 @@ T = TypeVar("T")
 
 
 class Reader:
-    """Reads the archive, and repeats requests that fail or stall.
+    """Reads the archive.
 
     Changes are sorted in the directory `scratch`, or in memory if it is None. With `by_watermarks`,
     the pool's bundles and watermark count too; without it, only segments do.
@@ -64,7 +63,7 @@ class Reader:
         self._cache = cache or SegmentCache()
         self._by_watermarks = by_watermarks
         self.scratch_cipher = scratch_cipher
-        self._store = RetriedObjects(store)
+        self._store = store
         self._known = Known(self._store)
         self._scratch = scratch
         self._reserve_bytes = reserve_bytes  # of the scratch directory's disk

@@ -33,7 +33,7 @@ from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.batch_memory import BatchMemory
 from stator_node.engine.feeds.portions import Limit
 from stator_node.engine.object_store.bucket import ObjectDamaged, Objects
-from stator_node.engine.object_store.retries import hedged, seconds_to_write
+from stator_node.engine.object_store.hedging import hedged
 from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest, Progress
 from stator_node.features.backups.archive.problems import Problems
 from stator_node.features.backups.archive.writing.packing import packed_in_steps
@@ -316,7 +316,7 @@ class Archiver:
             packed=await packed_in_steps(records),
         )
         create = partial(self._archive.create, name, content)
-        if after < until and not await hedged(create, seconds_to_write(content)):
+        if after < until and not await hedged(create, len(content)):
             # An earlier try or another leader wrote it, perhaps up to another timestamp.
             stored = await self._archive.get(name)
             covers, found = objects.read_segment(name, stored)

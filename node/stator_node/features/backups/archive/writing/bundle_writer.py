@@ -27,7 +27,7 @@ from stator_core.model.formats.object_format import NotRestorable
 from stator_node import machine
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, Objects
-from stator_node.engine.object_store.retries import retried, seconds_to_write
+from stator_node.engine.object_store.hedging import hedged
 from stator_node.features.backups.archive.writing.packing import packed_in_steps
 from stator_node.interfaces import ItemStore, Operation
 
@@ -176,7 +176,7 @@ class BundleWriter:
         records = (each for part in kept for each in part.records)
         content = bundles.encode_bundle(name, bundle, await packed_in_steps(records))
         create = partial(self._archive.create, name, content)
-        is_stored = await retried(create, seconds_to_write(content))
+        is_stored = await hedged(create, len(content))
         is_stored = is_stored or await self._pass(name) == content
         self._is_number_used = True
         return is_stored
@@ -185,7 +185,7 @@ class BundleWriter:
         """Return an existing bundle's bytes. If it reveals a copy, mark all timelines as lost."""
         stored, is_harmless = b"", False
         try:
-            stored = await retried(partial(self._archive.get, name), seconds_to_write(b""))
+            stored = await self._archive.get(name)
             found = bundles.read_bundle(name, stored)
             is_harmless = found.run == self._run or not found.has_changes
         except NoSuchObject:

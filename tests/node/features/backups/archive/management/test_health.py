@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 from stator_core.features.backups.archive import objects
 from stator_core.problems import Cause
-from stator_node.engine.object_store.retries import SAME_NAME_SECONDS
+from stator_node.engine.object_store.bucket import SAME_NAME_SECONDS
 from stator_node.features.backups.archive.management.health import (
     NOT_PROBED,
     NOT_REPORTED,

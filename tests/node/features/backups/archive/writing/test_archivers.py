@@ -27,7 +27,7 @@ from stator_node.features.backups.archive.writing.archivers import (
 )
 from stator_node.memory import MemoryItemStore
 from support.backups.archived_table import ArchivedTable
-from support.backups.memory_store import MemoryBucket, requests_to
+from support.backups.memory_store import MemoryBucket, at_once, requests_to
 from support.backups.scripted_archive import LINE, cover
 from support.engine.scripted_links import LoopClock
 from support.monitoring.sdk_page import page
@@ -155,6 +155,7 @@ def test_a_store_that_fails_or_stalls_one_request_in_ten_delays_little():
             it = await spread(cluster)
             it.archive.before = it.archive.after = trouble
             assert await worst_lag(it, all_keys) < 6
+            it.archive.before = it.archive.after = at_once
             it.reader, it.history = Reader(it.archive), it.history[-1:]
             await it.check_history()
 
