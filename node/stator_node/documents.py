@@ -8,7 +8,6 @@ a secret.
 
 from __future__ import annotations
 
-import codecs
 import json
 import re
 from collections.abc import Callable, Iterator
@@ -17,6 +16,7 @@ from typing import Any, Final
 
 import yaml
 
+from stator_core import text_files
 from stator_core.located import FileRefused, Items, Members, Place, Unquoted
 
 DEPTH_MAX: Final = 32
@@ -31,7 +31,11 @@ _NULLS: Final = ("", "~", "null", "Null", "NULL")
 _MERGE: Final = "<<"
 # Byte-order marks, also of files that were joined, and what comes along from a web page.
 _INVISIBLE: Final = "\ufeff\u200b"
-_JSON_TOKEN: Final = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[\[\]{}\n]|[^\s"\[\]{},:]+')
+_INVISIBLE_AT_QUOTES: Final = re.compile(
+    f'(?<=")[{_INVISIBLE}]+|(?<![{_INVISIBLE}])[{_INVISIBLE}]++(?=")'
+)
+# What JSON has only in strings, and YAML would refuse there or take for a line end.
+_NOT_IN_YAML: Final = re.compile("[\x7f-\x9f\u2028\u2029\ufffe\uffff]")
 _BLANKS: Final = re.compile("^[ \xa0]+|:\xa0+|(?<!\xa0)\xa0+:\xa0*", re.MULTILINE)
 
 
@@ -47,15 +51,9 @@ def documents(
     appended. Kubernetes objects are still refused: there it means that a `---` is missing.
     """
     reader = partial(_Reader, file=file, is_template=is_template, warnings=warnings)
-    written = _text(data, file)
-    text = re.sub(f"[{_INVISIBLE}]", "", written)
-    if _is_json(text):
-        return reader(_json_events(written)).documents()
-    text = _BLANKS.sub(lambda blanks: blanks[0].replace("\xa0", " "), text)
+    text = _as_yaml(text_of(data, file))
     if not text.strip():
         raise FileRefused(Place(file), "is empty; to declare nothing, leave a comment in it")
-    if text.lstrip().startswith(("{", "[")):  # JSON with comments may be indented by tabs.
-        text = text.replace("\t", " ")
     try:
         return _yaml_documents(text, file, reader)
     except yaml.MarkedYAMLError as error:
@@ -66,13 +64,24 @@ def documents(
         raise FileRefused(Place(file, line), "a control character; save it as UTF-8") from None
 
 
-def _text(data: bytes, file: str) -> str:
-    is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+def text_of(data: bytes, file: str) -> str:
+    """Raises FileRefused."""
     try:
-        text = data.decode("utf-16" if is_wide else "utf-8")
-    except UnicodeDecodeError as error:
-        raise FileRefused(Place(file, data.count(b"\n", 0, error.start) + 1), "not UTF-8") from None
-    return re.sub("\r\n?", "\n", text)
+        return text_files.text_of(data)
+    except text_files.NotText as error:
+        raise FileRefused(Place(file, error.line), error.cause) from None
+
+
+def _as_yaml(text: str) -> str:
+    """Return a text for YAML's parser, which reads JSON too, and knows the line of each value."""
+    if _is_json(text):
+        text = _INVISIBLE_AT_QUOTES.sub("", text)
+        text = _NOT_IN_YAML.sub(lambda sign: f"\\u{ord(sign[0]):04x}", text)
+    else:
+        text = re.sub(f"[{_INVISIBLE}]", "", text)
+        text = _BLANKS.sub(lambda blanks: blanks[0].replace("\xa0", " "), text)
+    is_in_brackets = text.lstrip().startswith(("{", "["))  # Only there may tabs indent.
+    return text.replace("\t", " ") if is_in_brackets else text
 
 
 def _is_json(text: str) -> bool:
@@ -83,33 +92,13 @@ def _is_json(text: str) -> bool:
     return True
 
 
-def _json_events(text: str) -> Iterator[Any]:
-    """Valid JSON as YAML's events. YAML's own parser refuses some of it, and changes strings."""
-    line = 0
-    yield yaml.DocumentStartEvent()
-    for found in _JSON_TOKEN.finditer(text):
-        token, mark = found[0].strip(_INVISIBLE), yaml.Mark("", 0, line, 0, None, 0)
-        if token == "\n":
-            line += 1
-        elif token in ("{", "["):
-            start = yaml.MappingStartEvent if token == "{" else yaml.SequenceStartEvent
-            yield start(None, None, True, mark)
-        elif token in ("}", "]"):
-            yield yaml.MappingEndEvent() if token == "}" else yaml.SequenceEndEvent()
-        elif token.startswith('"'):
-            value = json.loads(f'"{token[1:-1].strip(_INVISIBLE)}"')
-            yield yaml.ScalarEvent(None, None, (False, True), value, mark, style='"')
-        elif token:
-            yield yaml.ScalarEvent(None, None, (True, False), token, mark)
-
-
 def _yaml_documents(text: str, file: str, reader: Callable[[Any], _Reader]) -> list[Any]:
     try:
         return reader(yaml.parse(text, _LOADER)).documents()
     except yaml.MarkedYAMLError as error:
         if "Unicode character escape" not in (error.problem or ""):
             raise
-    # JSON that was pasted into YAML has surrogate pairs, which only the slower parser takes.
+    # JSON may have surrogate pairs, which only the slower parser takes.
     try:
         return reader(yaml.parse(text, yaml.BaseLoader)).documents()
     except (ValueError, OverflowError):

@@ -68,6 +68,10 @@ def test_what_is_not_understood_is_refused_with_its_line_and_no_value(text, word
     assert "hush" not in str(refused.value)
 
 
+def test_what_is_invisible_at_the_ends_of_a_string_of_json_is_dropped():
+    assert documents('{"\u200ba": "b\u200b"}'.encode(), "f") == [{"a": "b"}]
+
+
 def test_a_long_run_of_no_break_spaces_is_passed_once():
     """A pattern that began anew at each of them would take an hour, and end at the timeout."""
     text = "x" + "\xa0" * 900_000 + "y"

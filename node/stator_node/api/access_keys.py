@@ -8,26 +8,32 @@ is refused, whatever else is wrong there; watchers are called whenever any key h
 
 from __future__ import annotations
 
-import codecs
 import logging
 import time
-from collections import Counter
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, Protocol
 
+from stator_core import text_files
 from stator_node.api.access_key_forms import (
     ENVIRONMENT_VARIABLE,
     AccessKey,
     AccessKeysRefused,
     parse_environment,
     parse_file,
+    untouched_keys,
 )
-from stator_node.api.access_key_lines import lines_of
 from stator_node.api.certificate_files import state_of
 
-__all__ = ["RELOAD_SECONDS", "AccessKey", "AccessKeys", "AccessKeysRefused", "holds_keys"]
+__all__ = [
+    "RELOAD_SECONDS",
+    "AccessKey",
+    "AccessKeys",
+    "AccessKeysRefused",
+    "holds_keys",
+    "read_keys",
+]
 
 RELOAD_SECONDS: Final = 1.0
 WRITING_SECONDS: Final = 1.0  # A file that has been faulty for less may be half-written.
@@ -74,7 +80,7 @@ class AccessKeys:
     def from_file(cls, path: Path) -> AccessKeys:
         """Read the keys of a file. Raises AccessKeysRefused."""
         stamp = state_of(path)  # Taken first, so that `reload` sees a change during the reading.
-        return cls(_some(_read(path), str(path)), path, stamp)
+        return cls(_some(read_keys(path), str(path)), path, stamp)
 
     @classmethod
     def from_environment(cls, text: str) -> AccessKeys:
@@ -135,7 +141,7 @@ class AccessKeys:
         if not has_changed and not self._reads_again:
             return
         try:
-            keys = _read(self._path)
+            keys = read_keys(self._path)
         except AccessKeysRefused as refused:
             self._faulty_since = self._faulty_since or _changed_at(self._path)
             if abs(time.time() - self._faulty_since) < WRITING_SECONDS:
@@ -171,7 +177,7 @@ class AccessKeys:
 def holds_keys(path: Path) -> bool:
     """Return whether the path could be given as the file of access keys."""
     try:
-        return path.is_file() and bool(_read(path))
+        return path.is_file() and bool(read_keys(path))
     except (AccessKeysRefused, OSError):
         return False
 
@@ -183,20 +189,15 @@ def _some(keys: dict[str, AccessKey], source: str) -> dict[str, AccessKey]:
 
 
 def _still_in(path: Path, keys: Mapping[str, AccessKey]) -> dict[str, AccessKey]:
-    """Return the keys that a faulty file still has, unchanged and on one line of their own.
+    """Return those of the keys that a faulty file still has.
 
     It adds none, because a line may mean something else in a file that is not understood.
     """
     try:
-        lines = [each.text for each in lines_of(_text_of(path), str(path))]
-    except (AccessKeysRefused, ValueError):
+        untouched = untouched_keys(_text_of(path))
+    except AccessKeysRefused:
         return {}
-    mentions = Counter(word.strip("\"':") for line in lines for word in set(line.split()))
-    found: dict[str, AccessKey] = {}
-    for line in lines:
-        with suppress(AccessKeysRefused):
-            found |= parse_file(line, str(path))
-    return {name: it for name, it in keys.items() if found.get(name) == it and mentions[name] == 1}
+    return {name: key for name, key in keys.items() if key in untouched}
 
 
 def _changed_at(path: Path) -> float:
@@ -207,7 +208,8 @@ def _changed_at(path: Path) -> float:
     return 0.0
 
 
-def _read(path: Path) -> dict[str, AccessKey]:
+def read_keys(path: Path) -> dict[str, AccessKey]:
+    """Raises AccessKeysRefused."""
     return parse_file(_text_of(path), str(path))
 
 
@@ -215,17 +217,11 @@ def _text_of(path: Path) -> str:
     try:
         if path.stat().st_size > FILE_BYTES_MAX:
             raise AccessKeysRefused(f"{path}: over {FILE_BYTES_MAX} bytes")
-        data = path.read_bytes()
-        # UTF-16 is what `>` writes in Windows PowerShell.
-        is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-        text = data.decode("utf-16" if is_wide else "utf-8-sig")
+        text = text_files.text_of(path.read_bytes())
     except OSError as error:
         raise AccessKeysRefused(f"{path}: {error.strerror}") from error
-    except UnicodeDecodeError as error:
-        line = error.object.count(b"\n", 0, error.start) + 1
-        raise AccessKeysRefused(f"{path}, line {line}: not UTF-8") from None
-    if "\0" in text:
-        raise AccessKeysRefused(f"{path}: not UTF-8, it holds zero bytes")
+    except text_files.NotText as error:
+        raise AccessKeysRefused(f"{path}, {error}") from None
     if not text.strip():
-        raise AccessKeysRefused(f"{path}: is empty; write `access_key_id secret_access_key` there")
+        raise AccessKeysRefused(f"{path}: is empty; write `ID SECRET` there")
     return text

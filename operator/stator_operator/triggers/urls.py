@@ -13,6 +13,7 @@ from collections.abc import Mapping
 from typing import Final
 from urllib.parse import urlsplit
 
+from stator_core import text_files
 from stator_core.features.triggers.trigger import AUTHORITY, CREDENTIALS
 from stator_operator.backups.allowed_targets import is_allowed, not_allowed
 from stator_operator.backups.outcome import Blocked
@@ -85,12 +86,15 @@ def _entries(name: str, secret: Object | None, wanted: tuple[str, ...]) -> dict[
         raise Blocked("SecretUnusable", f"this namespace has no Secret {name}: make it")
     values = {}
     for key in secret.get("data", {}).keys() & wanted:
-        value = base64.b64decode(secret["data"][key]).strip()  # A file ends with a newline.
+        value = base64.b64decode(secret["data"][key])
         size = AUTHORITY_BYTES_MAX if key == AUTHORITY else VALUE_BYTES_MAX
-        if len(value) > size:
+        if len(value.strip()) > size:
             raise Blocked("SecretUnusable", f"cut the entry {key} of Secret {name} to {size} bytes")
-        if value:
-            values[key] = value.decode("utf-8-sig", "replace")
+        try:
+            if text := text_files.decoded(value).strip():  # A file ends with a newline.
+                values[key] = text
+        except text_files.NotText as error:
+            raise Blocked("SecretUnusable", f"the entry {key} of Secret {name}, {error}") from None
     if not values:
         text = f"Secret {name} has no entry {' or '.join(wanted)}: add what the target needs"
         raise Blocked("SecretUnusable", text)

@@ -1,4 +1,4 @@
-"""Access keys as AWS's tools print them and people type them."""
+"""Access keys as AWS's tools print them and people type them. No other line becomes a key."""
 
 import pytest
 
@@ -9,40 +9,54 @@ from stator_node.api.access_key_forms import (
     parse_file,
 )
 
-BOTH = {"A": AccessKey("A", "s/+="), "B": AccessKey("B", "t")}
-HEADER = "\ufeffAccess key ID,Secret access key\r\n"
+BOTH = {"AKIA1": AccessKey("AKIA1", "s/+="), "B": AccessKey("B", "t")}
+HEADER = "Access key ID,Secret access key\n"
 
 
-@pytest.mark.parametrize(
-    "text",
-    ['"A:s/+=,B:t"', "'A:s/+=','B:t'", '"A":"s/+=", B:"t"', "A:s/+=\r\nB:t\n", "A: s/+=, B : t"],
-)
-def test_the_variable_may_have_quotes_lines_and_blanks(text):
+@pytest.mark.parametrize("text", ["AKIA1:s/+=\r\nB:t\n", "AKIA1: s/+=, B : t"])
+def test_the_variable_may_have_lines_and_blanks(text):
     assert parse_environment(text) == BOTH
+
+
+@pytest.mark.parametrize("text", ['"A:hush"', "B:t,#old:hush", "B:t,hush"])
+def test_an_entry_of_the_variable_that_is_no_key_is_refused(text):
+    with pytest.raises(AccessKeysRefused, match=r"^STATOR_ACCESS_KEYS, entry \d") as refused:
+        parse_environment(text)
+    assert "hush" not in str(refused.value)
 
 
 @pytest.mark.parametrize(
     "text",
     [
-        'A: s/+=\n"B" "t"',
+        '# ours\n\n  AKIA1\ts/+= # new\n"B" "t"',
         (
-            '[{"AccessKey": {"UserName": "u", "AccessKeyId": "A", "SecretAccessKey": "s/+="}},\n'
-            '{"Version": 1, "AccessKeyId": "B", "SecretAccessKey": "t"}]'
+            '[{"AccessKey": {"UserName": "u", "AccessKeyId": "AKIA1", "SecretAccessKey": "s/+="}},'
+            '\n{"Version": 1, "AccessKeyId": "B", "SecretAccessKey": "t"}]'
         ),
-        f"{HEADER}A,s/+=\r\n,\r\n{HEADER}B,t\r\n",
-        "Secret access key\tAccess key ID\ns/+=\tA\nt\tB",
-        'User name;Password;Access key ID;Secret access key;Link\nu;"p;q";A;s/+=;l\n;;B;t;l',
         (
-            "; mine\n[default]\naws_access_key_id = A\naws_secret_access_key = s/+= # new\n"
+            "AccessKey:\n  AccessKeyId: AKIA1\n  SecretAccessKey: 's/+='\n  Status: Active\n"
+            "---\n- {AccessKeyId: B, SecretAccessKey: t}"
+        ),
+        f"{HEADER}AKIA1,s/+=\n,\n#C,revoked\n{HEADER}B,t\n",
+        "Secret access key\tAccess key ID\ns/+=\tAKIA1\nt\tB",
+        'User name;Password;Access key ID;Secret access key;Link\nu;"p;q";AKIA1;s/+=;l\n;;B;t;l',
+        (
+            "; mine\n[default]\naws_access_key_id = AKIA1\naws_secret_access_key = s/+= # new\n"
             "[profile role]\nrole_arn = arn:aws:iam::1:role/r\n"
             "[b]\nAWS_ACCESS_KEY_ID=B\nAWS_SECRET_ACCESS_KEY=t\nregion=eu-west-1\n"
             "[b again]\naws_secret_access_key=t\naws_access_key_id=B\n"
         ),
     ],
-    ids=["lines", "iam", "console", "reordered", "spreadsheet", "credentials"],
+    ids=["lines", "iam", "yaml", "console", "reordered", "spreadsheet", "credentials"],
 )
 def test_every_form_of_a_file_gives_the_same_keys(text):
     assert parse_file(text, "keys") == BOTH
+
+
+EXPORTED = (
+    '{0}AWS_ACCESS_KEY_ID=A\n{0}AWS_SECRET_ACCESS_KEY="s" # new\n{0}AWS_REGION=eu-west-1\n'
+    "{0}AWS_SESSION_TOKEN=t==\n{0}AWS_CREDENTIAL_EXPIRATION=2027-01-15T08:00:00Z"
+)
 
 
 @pytest.mark.parametrize(
@@ -52,31 +66,60 @@ def test_every_form_of_a_file_gives_the_same_keys(text):
             '{"Credentials": {"AccessKeyId": "A", "SecretAccessKey": "s", "SessionToken": "t==",'
             '"Expiration": "2027-01-15T08:00:00+00:00"}}'
         ),
-        (
-            'export AWS_ACCESS_KEY_ID=A\nexport AWS_SECRET_ACCESS_KEY="s"\n'
-            "export AWS_SESSION_TOKEN=t==\nexport AWS_CREDENTIAL_EXPIRATION=2027-01-15T08:00:00Z"
-        ),
+        *map(EXPORTED.format, ("export ", "", "$Env:", "set ")),
     ],
-    ids=["sts", "exported"],
+    ids=["sts", "env", "env-no-export", "powershell", "windows-cmd"],
 )
 def test_a_temporary_key_keeps_its_token_and_its_end(text):
     assert parse_file(text, "keys") == {"A": AccessKey("A", "s", "t==", 1_800_000_000.0)}
 
 
 def test_signs_in_a_secret_are_its_own():
-    assert parse_file('A "#s;"', "keys")["A"].secret_access_key == '"#s;"'
+    shell = "AWS_ACCESS_KEY_ID=A\nAWS_SECRET_ACCESS_KEY=s#t"
+
+    assert parse_file('AKIA1 "#s;"', "keys")["AKIA1"].secret_access_key == '"#s;"'
+    assert parse_file(shell, "keys")["A"].secret_access_key == "s#t"
     assert parse_environment("A:'s: t")["A"].secret_access_key == "'s: t"
+
+
+def test_the_key_that_the_operator_makes_needs_no_quotes():
+    assert list(parse_file("STATORABCDEFGHIJKL27 -s_\n", "keys")) == ["STATORABCDEFGHIJKL27"]
+
+
+@pytest.mark.parametrize(
+    "stray",
+    [
+        *("Production keys", "ACCESS KEYS", "access_key_id secret_access_key", "admin hush"),
+        *("// AKIA2 hush", ";AKIA2 hush", "/*", "region: us-east-1", "AKIA2: hush", "[shop]"),
+        *("AWS_ACCESS_KEY_ID AKIA2", "AKIA2", "AKIA2 hush hush", '"A hush"', "=====", "a,hush"),
+    ],
+)
+def test_a_stray_line_is_refused_wherever_it_stands(stray):
+    with pytest.raises(AccessKeysRefused, match=r"^keys, line 3: not `ID SECRET`") as below:
+        parse_file(f"# mine\nAKIA1 hush\n{stray}\n", "keys")
+    with pytest.raises(AccessKeysRefused, match=r"^keys, line \d") as above:
+        parse_file(f"{stray}\nAKIA1 hush\n", "keys")
+    assert "hush" not in f"{below.value} {above.value}"
 
 
 @pytest.mark.parametrize(
     "text, reason",
     [
-        (f"{HEADER}A,hush\nB\n", "line 3: SecretAccessKey"),
-        ("\n[a]\naws_secret_access_key=hush", "line 2: AccessKeyId"),
+        (f"{HEADER}A,hush\nB,\n", "line 3: SecretAccessKey is missing"),
+        (f"{HEADER}A,hush\nhush\n", "line 3: the header has 2 columns"),
+        (f"{HEADER};A,hush\n", "line 2: an access key id begins"),
+        (f'{HEADER}A,"hush\n', "line 2: not CSV"),
+        ("\n[a]\naws_secret_access_key=hush", "line 2: AccessKeyId is missing"),
         ("[a]\naws_access_key_id=A\nhush", "line 3: neither"),
-        ("aws_secret_access_key=hush\n" * 2, "line 2: aws_secret_access_key is there twice"),
-        ('{\n"SecretAccessKey": hush}', "line 2: not JSON"),
-        ('"A hush"', "line 1: a stray quote"),
+        ("[a]\naws_access_key_id=A\naws_secret_access_key=hush\n  note", "line 1: .* one line"),
+        ("[a]\n" + "aws_secret_access_key=hush\n" * 2, "line 3: this is there twice"),
+        ("; mine\naws_secret_access_key=hush", "line 2: `.profile.` must be above"),
+        ("AWS_SECRET_ACCESS_KEY=hush\n" * 2, "line 2: this is there twice"),
+        ("AWS_ACCESS_KEY_ID=A\nAWS_SECRET_ACCESS_KEY=$hush", "line 2: not `NAME=value`"),
+        ("AWS_ACCESS_KEY_ID=A\nAWS_SECRET_ACCESS_KEY='hush", "line 2: not `NAME=value`"),
+        ("AWS_ACCESS_KEY_ID=A\nunset hush", "line 2: not `NAME=value`"),
+        ('{"AccessKeyId": "A"\n"SecretAccessKey": "hush"}', "line 2: neither YAML nor JSON"),
+        ("users:\n  shop:\n    keys:\n    - id: A\n      secret: hush", "line 1: .* to --access$"),
     ],
 )
 def test_a_refusal_names_the_line_and_no_secret(text, reason):

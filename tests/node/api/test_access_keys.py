@@ -70,20 +70,20 @@ def test_a_file_goes_before_the_environment_and_without_both_any_key_is_taken(pa
 @pytest.mark.parametrize(
     "text, reason",
     [
-        ("AKIA1 one two\n", "line 1: not `access_key_id secret_access_key`"),
+        ("AKIA1 one two\n", "line 1: not `ID SECRET`"),
         ("AKIA1 one\nAKIA1 two\n", "line 2: AKIA1 is there twice"),
-        ("a/b one\n", "line 1: an access key id has no slashes, commas or blanks"),
+        ('"a/b" "one"\n', "line 1: an access key id .* has no slashes"),
         ("", "is empty"),
         ("# nobody\n", "holds no access key"),
         ("[]", "holds no access key"),
-        ("A\0 \0s\0", "not UTF-8"),
-        ("[1]", "entry 1: not an object"),
-        ("[", "not JSON"),
-        ('{"AccessKeyId":"A"}', "entry 1: SecretAccessKey is not a string"),
-        ('{"AccessKeyId":"A","SecretAccessKey":""}', "an empty access key id or secret"),
+        ("A\0 \0s\0", "line 1: the file begins with a zero byte"),
+        ("[\n1]", "line 2: not an object"),
+        ("[", "neither YAML nor JSON"),
+        ('{"AccessKeyId":"A"}', "line 1: SecretAccessKey is missing"),
+        ('{"AccessKeyId":"A","SecretAccessKey":""}', "SecretAccessKey is missing"),
         (
             '{"AccessKeyId":"A","SecretAccessKey":"s","Expiration":"soon"}',
-            "entry 1: Expiration is not ISO 8601",
+            "line 1: Expiration is not ISO 8601",
         ),
     ],
 )
@@ -92,9 +92,8 @@ def test_a_file_that_makes_no_sense_is_refused_with_the_place(
 ) -> None:
     path.write_text(text)
 
-    with pytest.raises(AccessKeysRefused) as refused:
+    with pytest.raises(AccessKeysRefused, match=reason):
         AccessKeys.from_file(path)
-    assert reason in str(refused.value)
 
 
 def test_a_missing_file_and_a_pair_without_colon_are_refused(tmp_path: Path) -> None:
@@ -128,8 +127,9 @@ def test_a_changed_file_is_taken_over_and_the_generation_tells(path: Path) -> No
         ("revoked AKIA1 one\nAKIA2 two\n", ["AKIA2"]),
         ("AKIA1 other\nAKIA2 two\ntypo\n", ["AKIA2"]),
         ("AKIA1 other\nAKIA1 one\nAKIA2 two\n", ["AKIA2"]),
-        ("AKIA2 two\n/*\n", []),
-        ('[{"AccessKeyId": "AKIA2",\n"SecretAccessKey": "two"},]', []),
+        ("AKIA2 two\n<!--\nAKIA1 one\n-->\n", ["AKIA2"]),
+        ("// AKIA1 one\nAKIA2 two\n", ["AKIA2"]),
+        ('[{"AccessKeyId": "AKIA2",\n"SecretAccessKey": "two"}', []),
         ("AKIA2 two\0", []),
         ("", []),
     ],
@@ -192,10 +192,9 @@ def test_a_byte_order_mark_is_no_part_of_a_key(path, encoding):
     assert AccessKeys.from_file(path).find("AKIA1") == AccessKey("AKIA1", "one")
 
 
-@pytest.mark.parametrize("text", ['""', ","])
-def test_a_variable_that_is_set_and_holds_no_key_is_refused(text):
+def test_a_variable_that_is_set_and_holds_no_key_is_refused():
     with pytest.raises(AccessKeysRefused, match="holds no access key"):
-        AccessKeys.load(None, {ENVIRONMENT_VARIABLE: text})
+        AccessKeys.load(None, {ENVIRONMENT_VARIABLE: ","})
 
 
 def test_a_comment_revokes_the_last_key(path, caplog):

@@ -8,6 +8,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from stator_core import text_files
 from stator_core.json_types import Json
 from stator_node.cli.access.arguments import ExplainSettings
 from stator_node.cli.endpoint import Endpoint, Refused
@@ -38,8 +39,8 @@ def _question(settings: ExplainSettings) -> Json:
     request = settings.request
     if request is not None and request.startswith(FILE):
         try:
-            request = Path(request.removeprefix(FILE)).read_text(encoding="utf-8")
-        except (OSError, UnicodeError) as error:
+            request = text_files.text_of(Path(request.removeprefix(FILE)).read_bytes())
+        except (OSError, text_files.NotText) as error:
             raise Refused(f"{settings.request} cannot be read: {error}") from None
     context: dict[str, list[str]] = {}
     for key, value in settings.context:

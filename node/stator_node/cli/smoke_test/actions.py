@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
-from stator_node.api.access_key_forms import AccessKeysRefused, parse_file
+from stator_node.api.access_keys import AccessKeysRefused, read_keys
 from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Refused
 from stator_node.cli.smoke_test import scratch
 from stator_node.cli.smoke_test.arguments import SmokeTestSettings
@@ -102,7 +102,7 @@ def _connect(settings: SmokeTestSettings) -> Call:
 
 
 def _key_variables(file: Path) -> dict[str, str]:
-    keys = parse_file(file.read_text("utf-8", "replace"), str(file))
+    keys = read_keys(file)
     if not keys:
         raise AccessKeysRefused(f"{file} has no key")
     key = max(keys.values(), key=lambda each: each.expiration or math.inf)

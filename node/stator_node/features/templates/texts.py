@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import codecs
 import os
-import re
 from typing import Final
 
 from stator_core.features.templates.template import FileMissing
 from stator_core.located import FileRefused, Place
+from stator_node.documents import text_of
 
 FILE_BYTES_MAX: Final = 4 << 20  # CloudFormation takes 1 MB; a model has its items besides.
 
@@ -32,13 +31,10 @@ def read_text(file: str, bytes_max: int = FILE_BYTES_MAX) -> str:
     """Read a file that the user has not named, such as `.env`. Raises FileRefused.
 
     A directory counts as missing, because virtual environments are often named `.env`. A pipe is
-    refused, because reading it could wait for ever. Invalid UTF-8 is replaced, as Node does.
+    refused, because reading it could wait for ever.
     """
     if os.path.isdir(file) or not os.path.exists(file):
         raise FileMissing(Place(file), "there is no such file")
     if not os.path.isfile(file):
         raise FileRefused(Place(file), "is not a regular file")
-    data = read_bytes(file, bytes_max)
-    is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    text = data.decode("utf-16" if is_wide else "utf-8", errors="replace")
-    return re.sub("\r\n?", "\n", text).replace("\ufeff", "")
+    return text_of(read_bytes(file, bytes_max), file)

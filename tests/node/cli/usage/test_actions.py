@@ -48,9 +48,9 @@ def test_a_wrong_price_file_ends_the_command_with_its_line(command, tmp_path, ca
 def test_a_server_with_keys_is_asked_though_the_environment_names_no_region(
     start_stator, tmp_path, monkeypatch
 ):
-    (tmp_path / "keys").write_text("AKIDEXAMPLE secret\n")
+    (tmp_path / "keys").write_text("AKIAEXAMPLE secret\n")
     server = start_stator(f"--access-keys={tmp_path}/keys")
-    monkeypatch.setenv("AWS_ACCESS_KEY_ID", "AKIDEXAMPLE")
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", "AKIAEXAMPLE")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "secret")
     for name in ("AWS_REGION", "AWS_DEFAULT_REGION"):
         monkeypatch.delenv(name, raising=False)

@@ -6,12 +6,13 @@ the first mistake. Every price must be there: filling gaps from another Region's
 
 from __future__ import annotations
 
-import codecs
 import difflib
 import re
 import tomllib
 from collections.abc import Collection
 from typing import Any, Final, NamedTuple
+
+from stator_core import text_files
 
 BYTES_MAX: Final = 65_536
 PRICE_MAX: Final = 1_000_000
@@ -64,18 +65,14 @@ class BadPrices(ValueError):
 
 
 def text_of(content: bytes) -> str:
-    """Decode UTF-8, or UTF-16 with a byte order mark, with any line ends. Raises BadPrices."""
+    """Raises BadPrices."""
     if len(content) > BYTES_MAX:
         raise BadPrices(1, f"a price file has at most {BYTES_MAX:,} bytes")
-    is_wide = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     try:
-        text = content.decode("utf-16" if is_wide else "utf-8-sig")
-    except UnicodeDecodeError as error:
-        line = content.count(b"\n", 0, error.start) + 1
-        raise BadPrices(line, "this is no UTF-8: save the file as UTF-8") from None
-    if "\0" in text:
-        raise BadPrices(1, "this is no UTF-8: save the file as UTF-8")
-    return re.sub("\r\n?", "\n", text).replace("\N{NO-BREAK SPACE}", " ")  # as pasted from a page
+        text = text_files.text_of(content)
+    except text_files.NotText as error:
+        raise BadPrices(error.line, error.cause) from None
+    return text.replace("\N{NO-BREAK SPACE}", " ")  # as pasted from a page
 
 
 def parse(text: str) -> Prices:

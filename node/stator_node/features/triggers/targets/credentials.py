@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import unquote, urlsplit
 
+from stator_core import text_files
 from stator_core.features.triggers import trigger
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Target
@@ -98,8 +99,10 @@ def _value(folder: Path | None, name: str) -> str:
     if folder is None:
         return os.environ.get(name, "").strip()
     try:
-        return (folder / name).read_text("utf-8-sig", "replace").strip()
+        return text_files.text_of((folder / name).read_bytes()).strip()
     except FileNotFoundError:
         return ""
     except OSError as error:
         raise ValueError(f"{folder / name} cannot be read: {error.strerror}") from None
+    except text_files.NotText as error:
+        raise ValueError(f"{folder / name}, {error}") from None

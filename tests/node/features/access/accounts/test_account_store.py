@@ -193,7 +193,7 @@ def test_a_full_account_takes_only_what_takes_away():
 
 @pytest.mark.long
 def test_a_server_that_is_killed_has_what_boto3_was_answered(start_stator, tmp_path):
-    (tmp_path / "keys").write_text("key secret\n")
+    (tmp_path / "keys").write_text('"key" "secret"\n')
     server = start_stator(f"--access-keys={tmp_path / 'keys'}")
     with closing(client_of("iam", server.url, "query")) as iam:
         iam.create_user(UserName="ann", Tags=[{"Key": "team", "Value": "a b"}])

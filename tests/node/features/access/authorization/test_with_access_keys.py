@@ -23,7 +23,7 @@ ITEM = {"pk": {"S": "a"}}
 @pytest.fixture(scope="module")
 def keyed(tmp_path_factory):
     folder = tmp_path_factory.mktemp("keyed")
-    (folder / "keys").write_text(f'"{blackbox.ACCESS_KEY}" {blackbox.SECRET}\n')
+    (folder / "keys").write_text(f"{blackbox.ACCESS_KEY} {blackbox.SECRET}\n")
     make_keys(folder / "key")  # Else a table that asks for one has gRPC's clients reconnect.
     make_keys(folder / "key.a")
     keys = f"--access-keys={folder / 'keys'}", f"--encryption-key={folder / 'key'}"

@@ -65,13 +65,13 @@ def test_a_bad_file_is_refused_before_anything_is_made(tmp_path):
     "text, is_of_keys",
     [
         ("AKIA1 hush\n", True),
-        ("shop: hush\n", True),
+        ('"shop" "hush"\n', True),
         ("[default]\naws_access_key_id = AKIA1\naws_secret_access_key = hush\n", True),
         ('{"AccessKeyId": "AKIA1", "SecretAccessKey": "hush"}', True),
         ("Access key ID,Secret access key\nAKIA1,hush\n", True),
         (EXAMPLE.replace("Allow", "Permit"), False),
     ],
-    ids=["lines", "colon", "profile", "json", "csv", "users"],
+    ids=["lines", "quoted", "profile", "json", "csv", "users"],
 )
 def test_a_key_file_is_refused_with_the_flag_that_takes_it(tmp_path, text, is_of_keys):
     (tmp_path / "file").write_text(text)
