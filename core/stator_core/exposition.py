@@ -7,7 +7,7 @@ Prometheus, and `sdk_metrics.py` passes them to OpenTelemetry's SDK, which this 
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import accumulate, islice
 from typing import Final, Literal, NamedTuple
@@ -94,7 +94,7 @@ def _number(value: float) -> str:
     return _NOT_FINITE.get(text, text)
 
 
-def text_of(family: Family, number: Callable[[float], str] = _number) -> Iterator[str]:
+def text_of(family: Family) -> Iterator[str]:
     """Yield a family in Prometheus' text format 0.0.4, one series at a time.
 
     Every page is written here. The SDK's exporter would do it in one step, which takes seconds for
@@ -106,11 +106,11 @@ def text_of(family: Family, number: Callable[[float], str] = _number) -> Iterato
         pairs = [f'{key}="{str(labels[key]).translate(_ESCAPES)}"' for key in sorted(labels)]
         named = f"{{{','.join(pairs)}}}" if pairs else ""
         if not isinstance(value, Buckets):
-            yield f"{name}{named} {number(value)}\n"
+            yield f"{name}{named} {_number(value)}\n"
             continue
         at = sum(key < "le" for key in labels)
         start, end = ",".join([*pairs[:at], 'le="']), ",".join(['"', *pairs[at:]])
         counts = zip((*value.bounds, "+Inf"), accumulate(value.counts), strict=True)
-        yield "".join(f"{name}_bucket{{{start}{le}{end}}} {number(it)}\n" for le, it in counts)
-        yield f"{name}_count{named} {number(sum(value.counts))}\n"
-        yield f"{name}_sum{named} {number(value.total)}\n"
+        yield "".join(f"{name}_bucket{{{start}{le}{end}}} {_number(it)}\n" for le, it in counts)
+        yield f"{name}_count{named} {_number(sum(value.counts))}\n"
+        yield f"{name}_sum{named} {_number(value.total)}\n"

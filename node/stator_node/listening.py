@@ -3,24 +3,16 @@
 Used by every listener. `0.0.0.0` and `::` both mean every address, and `127.0.0.1`, `::1` and
 `localhost` all mean loopback, in IPv4 and IPv6. Invariant: a family that the machine lacks stops
 nothing.
-
-The health port and the operator API answer one request a connection, with `one_request` and
-`last_answer`. They do without aiohttp, which would cost every pod 10 MB and a fifth of a second
-at its start, and which bounds neither connections nor a client's time: adding that takes more code
-than these two servers have, and its private methods. The server of `api/http/` is built around
-an executor of signed requests, which they lack.
 """
 
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import errno
 import logging
 import os
 import socket
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from http import HTTPStatus
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Final
 
 from stator_node.printing import host_and_port
@@ -110,27 +102,6 @@ class Listener:
     async def wait_closed(self) -> None:
         for server in self._servers:
             await server.wait_closed()
-
-
-@contextlib.asynccontextmanager
-async def one_request(writer: asyncio.StreamWriter) -> AsyncIterator[None]:
-    """Close a connection after the block. A client that leaves or stalls ends it quietly."""
-    try:
-        with contextlib.suppress(OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
-            yield  # TimeoutError is an OSError.
-    finally:
-        writer.close()
-        with contextlib.suppress(OSError):
-            await writer.wait_closed()
-
-
-def last_answer(status: int, content_type: str, body: bytes) -> bytes:
-    """Return an HTTP answer that tells the client that its connection is closed."""
-    head = (
-        f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\nContent-Type: {content_type}\r\n"
-        f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n"
-    )
-    return head.encode() + body
 
 
 def _is_here(host: str) -> bool:

@@ -28,11 +28,3 @@ def page_of(method: bytes, headers: Mapping[bytes, bytes]) -> bytes | None:
         return None
     host = headers.get(b"host", b"localhost").strip().lower()
     return None if _FIXED_HOST.fullmatch(host) else b"http://" + host
-
-
-def is_of_a_page(head: bytes) -> bool:
-    """Like `page_of`, for the unparsed head of a request."""
-    first, *lines = head.split(b"\r\n")
-    fields = (line.partition(b":") for line in lines)
-    headers = {name.lower(): value for name, _, value in fields}
-    return page_of(first.partition(b" ")[0], headers) is not None

@@ -144,10 +144,8 @@ class Metrics:
 
 
 def page(families: list[Family]) -> str:
-    """Return the text of `/metrics`. Large numbers have an exponent, as in Go's clients."""
-    from prometheus_client.utils import floatToGoString
-
-    return "".join(line for each in families for line in text_of(each, floatToGoString))
+    """Return the text of `/metrics`."""
+    return "".join(line for family in families for line in text_of(family))
 
 
 def _family(type_: Type, name: str, said: str, samples: Iterable[Reading]) -> Family:

@@ -105,7 +105,7 @@ def region_service_name(pool: str) -> str:
 
 
 def supervisor_name(pool: str) -> str:
-    """Name the supervisors' Deployment or StatefulSet, and their Service."""
+    """Name the supervisors' Deployment, and their Service."""
     return f"{pool}-{SUPERVISOR}"
 
 
@@ -149,11 +149,6 @@ def certificate_names(pool: str, namespace: str, more: tuple[str, ...] = ()) -> 
 def peer_name(pool: str, namespace: str) -> str:
     """Return the DNS name that a pool's pods look for in each other's certificates."""
     return f"{storage_service_name(pool)}.{namespace}.svc"
-
-
-def supervisor_pod_name(pool: str) -> str:
-    """Name the pod of the supervisor that has a volume, until its record has moved."""
-    return f"{supervisor_name(pool)}-0"
 
 
 def is_asked(annotations: Mapping[str, str], annotation: str) -> bool:

@@ -2,7 +2,7 @@
 
 The core's `object_records.py` decides. Invariant: a number goes into the StoragePool's annotation
 only after its object was read, so every state of etcd that has the number has had the object.
-A supervisor up to 0.4.0 keeps no records, and there an object's identity is its UID.
+An object for whose record the pool has no room has its UID as its identity.
 """
 
 from __future__ import annotations
@@ -13,7 +13,6 @@ import logging
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass
-from http import HTTPStatus
 from typing import Final
 from weakref import WeakValueDictionary
 
@@ -90,27 +89,29 @@ class ObjectRecords:
 
         A record that changes by itself is not `archived`, since each change would add an object.
         """
-        answer = await self._ask(pool, "GET", _key(body))
-        found = None if answer is None else {each.key: each for each in _records(answer)}
-        return await self._identified(pool, body, _sighting(body, subject, archived), found)
+        key, sighting = _key(body), _sighting(body, subject, archived)
+        record = next(iter(_records(await self._ask(pool, "GET", key))), None)
+        if not _is_bound(record, sighting):
+            record = await self._bind(pool, key, sighting)
+        return await self._identified(body, sighting, record)
 
     async def identify_all(self, pool: Object, bodies: Sequence[Object]) -> list[ObjectRecord]:
         """Return the objects' records. A terminating pool keeps none for a new object."""
-        found: dict[str, dict[str, ObjectRecord] | None] = {}
+        found: dict[str, dict[str, ObjectRecord]] = {}
         records = []
         for body in bodies:
             if (group := _key(body).rpartition("/")[0]) not in found:
                 answer = await self._ask(pool, "GET", group)
-                found[group] = None if answer is None else {it.key: it for it in _records(answer)}
-            kept, sighting = found[group], _sighting(body)
-            if is_ending(pool) and not _is_bound((kept or {}).get(_key(body)), sighting):
-                kept = None
-            records.append(await self._identified(pool, body, sighting, kept))
+                found[group] = {it.key: it for it in _records(answer)}
+            record, sighting = found[group].get(_key(body)), _sighting(body)
+            if not _is_bound(record, sighting):
+                record = None if is_ending(pool) else await self._bind(pool, _key(body), sighting)
+            records.append(await self._identified(body, sighting, record))
         return records
 
     async def save(self, pool: Object, record: ObjectRecord, facts: Object) -> None:
         if record.state is not None and facts != record.facts:
-            await self._ask(pool, "POST", record.key, {"uid": record.uid, "facts": facts})
+            await self._store(pool, "POST", record.key, {"uid": record.uid, "facts": facts})
 
     async def awaiting(self, pool: Object, body: Object) -> ObjectRecord | None:
         """Return the record that the object would continue, and change nothing."""
@@ -147,7 +148,7 @@ class ObjectRecords:
         forgotten = []
         groups: dict[tuple[str, str], set[str]] = {}
         answer = await self._ask(pool, "GET", "")
-        self.full[namespace, name] = [] if answer is None else answer["full"]
+        self.full[namespace, name] = answer["full"]
         for record in _records(answer):
             groups.setdefault((record.kind, record.namespace), set()).add(record.name)
         for group, names in groups.items():
@@ -175,16 +176,10 @@ class ObjectRecords:
             logger.warning("%s could not be annotated with %s: %s", _key(body), annotation, error)
 
     async def _identified(
-        self, pool: Object, body: Object, sighting: Sighting, found: dict[str, ObjectRecord] | None
+        self, body: Object, sighting: Sighting, record: ObjectRecord | None
     ) -> ObjectRecord:
-        """Return an object's record, binding it if need be.
-
-        `found` is None if the pool keeps no records.
-        """
+        """Note the identity on the object. Without a stored `record`, it gets a fresh one."""
         key = _key(body)
-        record = (found or {}).get(key)
-        if found is not None and not _is_bound(record, sighting):
-            record = await self._bind(pool, key, sighting)
         if record is None:
             record = _record(asdict(fresh(sighting)) | {"key": key})
         if record.state is not None or not record.is_copy:  # Otherwise nothing else says so.
@@ -194,7 +189,7 @@ class ObjectRecords:
     async def _bind(self, pool: Object, key: str, sighting: Sighting) -> ObjectRecord | None:
         async with self._lock(pool):
             pool = await self._read_again(pool)
-            if (answer := await self._ask(pool, "PUT", key, asdict(sighting))) is None:
+            if (answer := await self._store(pool, "PUT", key, asdict(sighting))) is None:
                 return None
             newest = f"{pool['metadata']['uid']}/{answer['seen']}"
             await self.annotate(pool, NEWEST_ANNOTATION, newest)
@@ -213,21 +208,29 @@ class ObjectRecords:
             raise SupervisorAway(f"{_key(pool)} has just been deleted")
         return found
 
+    async def _store(self, pool: Object, method: str, key: str, members: Object) -> Object | None:
+        """Return None if the pool has no room for this record."""
+        try:
+            return await self._send(pool, method, key, members)
+        except SupervisorRefused as refused:
+            if refused.reason != "NoRoom":
+                raise SupervisorAway(str(refused)) from refused
+            logger.warning("%s is not recorded by %s: %s", key, _key(pool), refused.message)
+            return None
+
     async def _ask(
         self, pool: Object, method: str, key: str, members: Object | None = None
-    ) -> Object | None:
-        """Return None if the pool keeps no records, or has no room for this one."""
+    ) -> Object:
+        try:
+            return await self._send(pool, method, key, members)
+        except SupervisorRefused as refused:
+            raise SupervisorAway(str(refused)) from refused
+
+    async def _send(self, pool: Object, method: str, key: str, members: Object | None) -> Object:
         if (address := await self._supervisor_of(*_name(pool))) is None:
             raise SupervisorAway(f"no supervisor leads {_key(pool)}")
         path = f"/v1/objects/{key}".removesuffix("/") + f"?seen={newest_record(pool)}"
-        try:
-            return await self._supervisors.ask(address, method, path, members)
-        except SupervisorRefused as refused:
-            if refused.reason == "NoRoom":
-                logger.warning("%s is not recorded by %s: %s", key, _key(pool), refused.message)
-            elif refused.status != HTTPStatus.NOT_FOUND:
-                raise SupervisorAway(str(refused)) from refused
-            return None
+        return await self._supervisors.ask(address, method, path, members)
 
 
 def claimed_identity(body: Object) -> str:
@@ -254,8 +257,8 @@ def _sighting(body: Object, subject: str = "", archived: bool = True) -> Sightin
     return Sighting(own["uid"], created, digest, claimed_identity(body), archived)
 
 
-def _records(answer: Object | None) -> list[ObjectRecord]:
-    return [] if answer is None else [_record(each) for each in answer["records"]]
+def _records(answer: Object) -> list[ObjectRecord]:
+    return [_record(each) for each in answer["records"]]
 
 
 def _record(said: Object) -> ObjectRecord:

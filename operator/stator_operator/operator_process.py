@@ -18,6 +18,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from importlib import import_module
 from typing import Any, Final
 
@@ -25,14 +26,14 @@ from stator_operator.access.account_sync import ACCESS_KINDS, AccountSync
 from stator_operator.backups.reconcile import BACKUP_KINDS, BackupReconcile, concerned
 from stator_operator.certificates.access_key_propagation import AccessKeyPropagator
 from stator_operator.clock import elapsed
-from stator_operator.each_pool import EachPool
+from stator_operator.each_pool import Doing, EachPool
 from stator_operator.feature import Feature
 from stator_operator.global_tables.reconcile import GlobalTableReconcile
 from stator_operator.health_server import HealthServer
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.connection import Connection, NoCluster
-from stator_operator.kubernetes.errors import ApiError, NotFound, RoleLacksRule
+from stator_operator.kubernetes.errors import ApiError, NotFound
 from stator_operator.kubernetes.events import EventPoster
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.lease import LeaseHolder, LeaseLost
@@ -41,6 +42,8 @@ from stator_operator.kubernetes.watch_freshness import WatchFreshness
 from stator_operator.kubernetes.watches import OWN_OBJECTS, Watch, its_pool, itself, watch
 from stator_operator.kubernetes.work_queue import Key, Reconcile, WorkQueue
 from stator_operator.metrics import Metrics
+from stator_operator.migrations.secret_marks import mark_secrets
+from stator_operator.migrations.unrecorded_holders import UnrecordedHolders
 from stator_operator.operator_settings import OperatorSettings
 from stator_operator.partitions.publishing import PartitionPublisher
 from stator_operator.pools.apply import Writer
@@ -61,7 +64,6 @@ logger = logging.getLogger(__name__)
 
 LEASE_LOST: Final = 3
 DEFINITIONS_SECONDS = 5.0
-NEEDED_KINDS: Final = ("StoragePool", "Table")
 
 
 def run(settings: OperatorSettings) -> int:
@@ -121,6 +123,7 @@ class Parts:
         supervisors = Leaders(self.supervisor_client, self._wake_pool)
         observer = Observer(self.api, supervisors)
         tables = TableObserver(observer, namespaces=settings.namespaces)
+        tables.sharing.unrecorded_holders = UnrecordedHolders(tables.sharing).of_pool
         writer = Writer(self.api, Applied(), supervisors)
         poster = EventPoster(self.api, settings.identity, wall)
         status_writer = StatusWriter(self.api, poster, self.metrics)
@@ -155,7 +158,7 @@ class Parts:
             **dict.fromkeys(ACCESS_KINDS, access.reconcile),
         }
         self.queue = WorkQueue(reconciles, settings.workers, self.metrics)
-        doings = (
+        doings: tuple[Doing, ...] = (
             ChangeListener(tables, self.queue.wake).once,
             TableAdoption(tables).once,
             PartitionPublisher(self.api, observer, wall, self._wake_pool).once,
@@ -166,6 +169,7 @@ class Parts:
             self._sample_load,
             triggers.remove_orphans,
             tables.records.sweep,
+            partial(mark_secrets, self.api),
             *(each.for_each_pool for each in self.features),
         )
         self.each_pool = EachPool(self.api, settings.namespaces, doings)
@@ -290,9 +294,8 @@ async def _definitions(parts: Parts) -> None:
     said = ""
     while True:
         try:
-            missing = [each for each in NEEDED_KINDS if not await parts.api.knows(each)]
+            missing = [each for each in parts.resync.kinds if not await parts.api.knows(each)]
             if not missing:
-                await _do_without_what_is_not_installed(parts)
                 return
             doing = f"no CRD of {', '.join(missing)} is installed (crds/): waiting"
         except ApiError as error:
@@ -301,22 +304,6 @@ async def _definitions(parts: Parts) -> None:
             logger.warning("%s", doing)
             said = doing
         await asyncio.sleep(DEFINITIONS_SECONDS)
-
-
-async def _do_without_what_is_not_installed(parts: Parts) -> None:
-    """Stop watching the kinds whose CRD or rule is missing, so that tables need not wait.
-
-    Whoever installs CRDs or roles by hand may have older ones. The resync finds such objects once
-    it can. Raises ApiError.
-    """
-    of_features = (each.kind for each in parts.features)
-    for kind in (*BACKUP_KINDS, "GlobalTable", "Trigger", *of_features, *ACCESS_KINDS):
-        try:
-            for namespace in parts.settings.namespaces or (None,):
-                await parts.api.items(kind, namespace, OWN_OBJECTS)
-        except (NotFound, RoleLacksRule):
-            logger.warning("%s objects are not watched: bring crds/ and the roles up to date", kind)
-            parts.watches = tuple(each for each in parts.watches if each.kind != kind)
 
 
 async def _keep(lease: LeaseHolder) -> None:

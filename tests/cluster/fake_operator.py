@@ -7,6 +7,16 @@ import threading
 import urllib.request
 from typing import Any
 
+from stator_core.features.operator_api.protocol import PROTOCOL_HEADER, PROTOCOL_VERSION
+
+HEADERS = {PROTOCOL_HEADER: PROTOCOL_VERSION}
+
+
+def claim(revision, **more):
+    """What an operator claims for a spec whose losses a person has accepted."""
+    names = {"namespace": "", "name": "object", "digest": "", "table_id": ""}
+    return names | {"revision": revision, "origin": "confirmed", "deletes": 0} | more
+
 
 class FakeOperator:
     """What an operator does, with objects in memory: takes up what clients ask for."""
@@ -27,13 +37,14 @@ class FakeOperator:
 
     def ask(self, method: str, path: str, **members: Any) -> Any:
         body = json.dumps(members).encode() if members else None
-        request = urllib.request.Request(self._address + path, body, method=method)
+        request = urllib.request.Request(self._address + path, body, HEADERS, method=method)
         with urllib.request.urlopen(request, timeout=10) as answer:
             return json.load(answer)
 
     def put(self, name: str, **more: str) -> None:
         """The object of a table as it is now."""
-        self.ask("PUT", f"tables/{name}", uid=f"uid of {name}", **self.objects[name], **more)
+        spec = self.objects[name] | {"claim": claim(self.objects[name]["generation"])}
+        self.ask("PUT", f"tables/{name}", uid=f"uid of {name}", **spec, **more)
 
     def _run(self) -> None:
         while not self._ending.is_set():
@@ -44,7 +55,8 @@ class FakeOperator:
         name = ask["name"]
         if ask["after"] is None:
             del self.objects[name]
-            self.ask("DELETE", f"tables/{name}", uid=f"uid of {name}", ask=ask["id"])
+            seen = {"table_id": self.ask("GET", f"tables/{name}")["description"]["TableId"]}
+            self.ask("DELETE", f"tables/{name}", uid=f"uid of {name}", ask=ask["id"], **seen)
             return
         before = self.objects.get(name, {"generation": 0})
         self.objects[name] = {"generation": before["generation"] + 1, "table": ask["after"]}

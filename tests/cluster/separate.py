@@ -13,6 +13,7 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
+from cluster.fake_operator import HEADERS
 from support import blackbox
 from support.blackbox import STATOR, Server, boto3_client, free_port
 
@@ -119,7 +120,9 @@ class Pods:
     def pool(self) -> Any:
         """What the operator hears of the pool."""
         address = f"http://{self._address}:{self.operator_port}/v1/pool"
-        with urllib.request.urlopen(address, timeout=10) as answer:
+        with urllib.request.urlopen(
+            urllib.request.Request(address, headers=HEADERS), timeout=10
+        ) as answer:
             return json.load(answer)
 
     def is_whole(self) -> bool:

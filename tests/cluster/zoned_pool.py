@@ -18,6 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from botocore.exceptions import ClientError
 
+from cluster.fake_operator import HEADERS
 from cluster.separate import CLUSTER_ID, ZONES, Process
 from cluster.zones import LAG_MAX, cluster_settings
 from stator_core.engine.throttling.refusals import ON_DEMAND_INDEX
@@ -236,7 +237,9 @@ class ZonedPool:
         """What it tells the operator. None: it does not listen."""
         address = f"http://127.0.0.1:{supervisor.operator_port}/v1/pool"
         try:
-            with urllib.request.urlopen(address, timeout=5) as answer:
+            with urllib.request.urlopen(
+                urllib.request.Request(address, headers=HEADERS), timeout=5
+            ) as answer:
                 return json.load(answer)
         except urllib.error.HTTPError as error:
             error.close()

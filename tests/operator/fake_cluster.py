@@ -19,6 +19,7 @@ from aiohttp import web
 
 from fake_api import Asked, FakeApi, Object, refusal
 from samples.sample_pool import BODY, SETTINGS
+from stator_core.format_level import NEWEST
 from stator_core.json_types import Members
 from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.errors import ApiError
@@ -36,6 +37,11 @@ from stator_operator.resources.custom_resource import API_VERSION
 KEY = Key("StoragePool", "music", "default")
 ROUNDS_MAX = 60  # a pool that has not come to rest by then never will
 NOON = datetime(2026, 11, 20, 12, tzinfo=UTC)
+SETTINGS_AT_FIRST = {
+    "/v1/teams": {},
+    "/v1/quotas": {"bytes": {}, "exempt": []},
+    "/v1/deleted-tables": {"prefixes": []},
+}
 
 
 def pool_body(**spec: Any) -> Object:
@@ -67,8 +73,6 @@ def settle(api: FakeApi) -> None:
         number = found["spec"]["replicas"]
         while api.objects.pop(("pods", namespace, f"{name}-x{number}"), None):
             number += 1
-    if ("statefulsets", KEY.namespace, "default-supervisor") not in api.objects:
-        api.objects.pop(("pods", KEY.namespace, "default-supervisor-0"), None)
 
 
 def _make_pod(api: FakeApi, found: Object, ending: str, revision: str) -> None:
@@ -95,13 +99,13 @@ def _make_pod(api: FakeApi, found: Object, ending: str, revision: str) -> None:
 
 @dataclass
 class FakeSupervisor:
-    """Answers GET /v1/pool. `lacking` None: it is away. `epoch` None: it is of a release."""
+    """Answers GET /v1/pool. `lacking` None: it is away."""
 
     cluster_id: str = "u-1"
     lacking: int | None = 0
     gateways: int = 2
-    epoch: int | None = 1
     audited: list[Members] = field(default_factory=list)
+    settings: dict[str, Members] = field(default_factory=lambda: dict(SETTINGS_AT_FIRST))
 
     async def ask(
         self,
@@ -115,16 +119,43 @@ class FakeSupervisor:
         if (method, path) == ("POST", "/v1/deletions"):
             self.audited.append(members)
             return {}
+        if method == "PUT" and path in self.settings:
+            self.settings[path] = members
+            return {}
         assert (method, path) == ("GET", "/v1/pool")
         if self.lacking is None:
             raise SupervisorAway(address.name)
-        return {
-            "cluster_id": self.cluster_id,
-            "partitions": {"lacking": self.lacking},
-            "nodes": [_node(f"default-{zone}-0", zone) for zone in BODY["spec"]["zones"]],
-            "gateways": self.gateways,
-            **({} if self.epoch is None else {"control": {"epoch": self.epoch, "supervisor": "s"}}),
-        }
+        nodes = [_node(f"default-{zone}-0", zone) for zone in BODY["spec"]["zones"]]
+        return pool_facts(
+            self.cluster_id, nodes, self.lacking, self.settings, gateways=self.gateways
+        )
+
+
+def pool_facts(cluster_id, nodes=(), lacking=0, settings=SETTINGS_AT_FIRST, **more):
+    """A supervisor's answer to GET /v1/pool. `settings`: the bodies of its PUTs, by path."""
+    retention = settings["/v1/deleted-tables"]
+    return {
+        "cluster_id": cluster_id,
+        "control": {"epoch": 1, "supervisor": "s"},
+        "nodes": list(nodes),
+        "partitions": {"total": 0, "leaderless": 0, "lacking": lacking},
+        "gateways": 2,
+        "moving": 0,
+        "largest_partition_bytes": 0,
+        "problems": [],
+        "excluded_pods": [],
+        "unseen_kept": [],
+        "format_level": NEWEST,
+        "newest_format_level": NEWEST,
+        "teams": settings["/v1/teams"],
+        "quotas": {"settings": settings["/v1/quotas"], "exceeded": []},
+        "deleted_tables": {
+            "seconds": retention.get("seconds"),
+            "prefixes": retention["prefixes"],
+            "bytes_by_node": {},
+            "early_purges": {},
+        },
+    } | more
 
 
 def _node(pod: str, zone: str, held: int = 2, *, is_draining: bool = False) -> Members:
@@ -165,7 +196,7 @@ class MovingSupervisor(FakeSupervisor):
             nodes = [self._node(pod) for pod in self._pods()]
             self.empty = set(self.draining)
             return {**answer, "nodes": nodes}
-        if method == "POST":
+        if not path.startswith("/v1/nodes/"):
             return await super().ask(address, method, path, members)
         node_id = path.removeprefix("/v1/nodes/")
         assert (method, members) in (("PUT", {"drain": True}), ("PUT", {"drain": False}))

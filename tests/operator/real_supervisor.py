@@ -17,7 +17,7 @@ from urllib.parse import parse_qsl
 import orjson
 
 from fake_api import FakeApi, Object
-from fake_cluster import pool_body
+from fake_cluster import pool_body, pool_facts
 from samples.sample_backups import ARCHIVE
 from samples.sample_table import table_body
 from stator_core.json_types import Members
@@ -28,6 +28,7 @@ from stator_node.features.capacity.scaling.objects import ObjectScaling
 from stator_node.features.operator_api.audit import OperatorAudit
 from stator_node.features.operator_api.backups import OperatorBackups
 from stator_node.features.operator_api.change_requests import ChangeRequests
+from stator_node.features.operator_api.deletions import note_volume
 from stator_node.features.operator_api.exports import OperatorExports
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
 from stator_node.features.operator_api.object_records import OperatorObjects
@@ -76,7 +77,7 @@ class RealSupervisor:
         self, cluster: SmallCluster, archive: bool, want_replicas=None, triggers=None
     ) -> None:
         clock, cluster.tables.keys = cluster.clock, AnyKeys()
-        self.asks = ChangeRequests(cluster.tables, cluster.store)
+        self.asks = ChangeRequests(cluster.tables)
         backups, archive_manager = cluster.backups.operations(), cluster.archive_manager
         if not archive:
             parts = cluster.store, cluster.catalog, cluster.tables
@@ -123,12 +124,20 @@ class RealSupervisor:
             clock,
             tables,
             backups=of_backups,
-            of_features={("PUT", "teams", 1): self.teams.put, **self.objects.handlers()},
+            of_features={
+                ("PUT", "teams", 1): self.teams.put,
+                ("POST", "deletions", 1): partial(note_volume, cluster.tables.deletions),
+                **self.objects.handlers(),
+            },
             exports=self.exports,
             audit=audit,
             want_replicas=want_replicas,
             triggers=triggers and OperatorTriggers(triggers, cluster.catalog, clock),
         )
+        said = pool_facts(CLUSTER)
+        self._requests.more_facts = lambda: {
+            name: said[name] for name in ("deleted_tables", "quotas", "teams")
+        }
         self.is_away = False
         parts = cluster.store, cluster.catalog, cluster.tables, clock
         self.scaling = Scaling(*parts, self.operations)
@@ -201,7 +210,7 @@ class Kept:
     def put_supervisor(self, name: str, namespace: str = NAMESPACE) -> None:
         """The pod that steers a pool."""
         metadata = {
-            "name": naming.supervisor_pod_name(name),
+            "name": f"{naming.supervisor_name(name)}-0",
             "namespace": namespace,
             "labels": naming.labels(name, naming.SUPERVISOR),
         }

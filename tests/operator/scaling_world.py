@@ -59,7 +59,6 @@ class ScalingWorld:
     room: dict[str, int] = field(default_factory=dict)
     lost_zone: str | None = None
     is_answered: bool = True
-    tells_cores: bool = True
     seconds: int = 0
     memory: Memory = field(default_factory=Memory)
     status: dict[str, Any] = field(default_factory=dict)
@@ -139,7 +138,7 @@ class ScalingWorld:
                             replicas=4,
                             used_bytes=used,
                             free_bytes=VOLUME_BYTES - used,
-                            cores=taken if self.tells_cores else None,
+                            cores=taken,
                             operations_per_second=min(1.0, cores) * OPERATIONS_PER_CORE,
                         )
                     )

@@ -42,7 +42,7 @@ def test_a_certificates_end_is_a_metric_while_it_can_be_read() -> None:
     metrics.pools["music", "default"] = PoolMetrics(1_795_000_000.0, 86_400, ("data-0",))
     name = "stator_operator_certificate_end_timestamp_seconds"
 
-    assert f'{name}{{name="default",namespace="music"}} 1.795e+09\n' in metrics.text()
+    assert f'{name}{{name="default",namespace="music"}} 1795000000.0\n' in metrics.text()
     metrics.pools["music", "default"] = PoolMetrics(None, 86_400, ("data-0",))
     assert f"{name}{{" not in metrics.text()
 
@@ -78,6 +78,6 @@ def test_the_page_is_the_one_that_the_sdk_would_write() -> None:
     metrics.lease_held = True
     metrics.worked("Table", 0.3, failed=True)
     metrics.said("StoragePool", "shop", "main", [{"type": "Ready", "status": "Unknown"}])
-    metrics.pools["shop", "main"] = PoolMetrics(1_798_761_600.0, 7_776_000.0, ("data-0",))
+    metrics.pools["shop", "main"] = PoolMetrics(1_798.0, 7_776.0, ("data-0",))
 
     assert metrics.text() == sdk_page.page(metrics.taken())

@@ -95,7 +95,7 @@ def test_it_waits_for_the_definitions_and_ends_in_the_middle_of_it(tmp_path: Pat
             process(tmp_path, address(server)) as running,
         ):
             await running.until_it_says("no CRD of")
-            assert "StoragePool" in running.said
+            assert "StoragePool" in running.said and "AccessKey" in running.said
             assert "is installed (crds/): waiting" in running.said
             running.child.send_signal(signal.SIGTERM)
             assert await running.ended() == 0
@@ -188,23 +188,3 @@ def test_without_its_extra_it_says_what_to_install() -> None:
     assert done.returncode == 1
     assert "kopf, kubernetes" in line
     assert "pip install '.[operator]'" in line
-
-
-@pytest.mark.long
-def test_pools_are_served_under_older_definitions_and_roles(tmp_path: Path) -> None:
-    def answers(asked: Asked) -> web.Response | None:
-        if asked.plural == "restores":
-            said = 'restores.stator.dev is forbidden: User "it" cannot list resource "restores"'
-            return refusal(403, "Forbidden", f'{said} in the namespace "music"')
-        new = "backups", "scheduledexports", "globaltables", "triggers", "caches", "accesskeys"
-        is_new = asked.plural in new
-        return refusal(404, "NotFound") if is_new else None
-
-    async def scene() -> None:
-        async with FakeApi(answers) as server:
-            server.put(pool_body())
-            async with process(tmp_path, address(server)) as running:
-                await running.until_it_says("StoragePool music/default")
-                assert running.said.count("objects are not watched") == 7
-
-    asyncio.run(scene())

@@ -2681,8 +2681,8 @@ spec:
                         format: int64
                         description: 'How often the latest writes are uploaded. This is the recovery point
                           objective (RPO) for a lost pool: it loses the writes of this long, and of the
-                          upload under way. Without it, 5, or 2 in a pool that was created by 0.4.0 or
-                          earlier. A change restarts the supervisors.'
+                          upload under way. Without it, the pool keeps the interval that it began with:
+                          5 for a new one. A change restarts the supervisors.'
                         minimum: 1
                         maximum: 5
                     required:

@@ -20,9 +20,10 @@ import uvloop
 from stator_core.exposition import Family, one
 from stator_core.format_level import OLDEST
 from stator_node import freed_memory, machine, maintenance, open_files
+from stator_node.api.http.health_server import HealthServer
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.features.encryption.flags import KeySettings
-from stator_node.health import Health, HealthServer
+from stator_node.health import Health
 from stator_node.migrations import folders
 from stator_node.migrations.steps import FOLDER_STEPS
 from stator_node.problems import Problems
@@ -158,7 +159,7 @@ async def open_health(
     server = HealthServer(health)
     if port is not None:
         try:
-            await server.start(port, host)
+            await server.start(host, port)
         except OSError as error:
             raise CannotStart(f"cannot listen on health port {port}: {error}") from error
     return health, server

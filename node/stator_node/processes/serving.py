@@ -18,10 +18,11 @@ from typing import TYPE_CHECKING
 from stator_node import machine
 from stator_node.api.http.clock_endpoint import extra_endpoints
 from stator_node.api.http.connection_server import Sockets
+from stator_node.api.http.health_server import HealthServer
 from stator_node.api.http.request import ExtraEndpoint
 from stator_node.engine.operations.request_tables import named_by
 from stator_node.features.log_level.failed_requests import logging_refusals
-from stator_node.health import Health, HealthServer
+from stator_node.health import Health
 from stator_node.interfaces import ApiOperation, Clock, Executor, ItemStore
 from stator_node.movable_clock import MovableClock
 from stator_node.printing import host_and_port
@@ -182,7 +183,7 @@ async def _metrics_server(settings: LocalSettings, health: Health) -> HealthServ
     server, host, port = HealthServer(health), settings.host, settings.metrics_port
     if port is not None:
         try:
-            await server.start(port, host)
+            await server.start(host, port)
         except OSError as error:
             where = host_and_port(host, port)
             raise CannotStart(f"cannot listen on {where} (--metrics-port): {error}") from error

@@ -14,7 +14,6 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
-from http import HTTPStatus
 from typing import Final
 from weakref import WeakKeyDictionary
 
@@ -161,10 +160,8 @@ class AccountSync:
         try:
             bodies = await self._objects(pool.namespace, name)
         except (NotFound, RoleLacksRule) as error:
-            # The process has said at its start that CRDs or roles are older than it is.
-            level = logging.WARNING if pool.has_had_objects else logging.DEBUG
-            logger.log(level, "access to %s/%s stays as it is: %s", pool.namespace, name, error)
-            return ROUND_SECONDS if pool.has_had_objects else IDLE_SECONDS
+            logger.warning("access to %s/%s stays as it is: %s", pool.namespace, name, error)
+            return ROUND_SECONDS
         if (its_pool := await self._sharing.pool((pool.namespace, name))) is None:
             return AWAY_SECONDS
         is_used = bool(bodies or its_pool["spec"].get("teams"))
@@ -262,10 +259,6 @@ class AccountSync:
         except SupervisorAway:
             raise await self._away(namespace, pool) from None
         except SupervisorRefused as refused:
-            if refused.status == HTTPStatus.NOT_FOUND:
-                raise Blocked(
-                    "Postponed", f"{text} is of an earlier release", passes=True
-                ) from None
             raise Blocked("SupervisorRefuses", f"{text} says: {refused.message}") from None
         return list(answer["problems"])
 

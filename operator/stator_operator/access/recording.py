@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
-from http import HTTPStatus
 
 from stator_core.features.access.manifests.manifest import KEY, KINDS, POLICY, ROLE, USER, Manifest
 from stator_core.features.access.manifests.specs import bounds_account
@@ -32,7 +31,7 @@ class AccessRecords:
 
     async def read(self, pool: Object, bodies: list[Object]) -> Past:
         own, forgotten, bound = pool["metadata"], [], set()
-        declaration = (await self._ask(pool, "GET")).get("declared", {})
+        declaration = (await self._ask(pool, "GET"))["declared"]
         uids = {(it["kind"], it["metadata"]["name"]): it["metadata"]["uid"] for it in bodies}
         for kind in KINDS:
             for record in await self.records.listed(pool, kind, own["namespace"]):
@@ -101,6 +100,4 @@ class AccessRecords:
         try:
             return await self.observer.supervisors.ask(address, method, "/v1/access", members)
         except SupervisorRefused as refused:
-            if refused.status != HTTPStatus.NOT_FOUND:
-                raise SupervisorAway(str(refused)) from None
-            return {}  # A supervisor up to 0.4.0 does not say what it has.
+            raise SupervisorAway(str(refused)) from None

@@ -35,14 +35,13 @@ _CERTIFICATE: Final = re.compile(r"-----BEGIN CERTIFICATE-----[^-]+-----END CERT
 _WRITES: Final = """
     PutItem UpdateItem DeleteItem BatchWriteItem PartiQLInsert PartiQLUpdate PartiQLDelete
 """
-# StatorListDe* is for dead letters and deleted tables: 0.4.0 refuses an action that it lacks.
 _ALLOWED: Final = f"""
     {_WRITES} GetItem BatchGetItem Query Scan ConditionCheckItem PartiQLSelect SearchVectors
     ListTables ListStreams DescribeStream GetShardIterator GetRecords
     DescribeTable DescribeTimeToLive DescribeContinuousBackups ListTagsOfResource GetResourcePolicy
     ListBackups DescribeBackup ListExports DescribeExport
-    StatorListTriggers StatorListDe* StatorRedriveDeadLetters StatorDeleteDeadLetters
-    StatorListHotKeys StatorDescribeChecks StatorListConflicts
+    StatorListTriggers StatorListDeadLetters StatorRedriveDeadLetters StatorDeleteDeadLetters
+    StatorListHotKeys StatorDescribeChecks StatorListConflicts StatorListDeletedTables
 """
 
 

@@ -154,7 +154,6 @@ def outcome(pool: str, answer: Object) -> Outcome:
     }
     if details["BackupStatus"] == "AVAILABLE":
         return Outcome((Condition("Succeeded", True, "Completed"),), fields)
-    # The supervisor of an older version gives no cause.
     text = answer.get("Message", f"if this lasts, see the condition Archiving of pool {pool}")
     reason = answer["Trouble"]["Reason"] if "Trouble" in answer else "Copying"
     return Outcome((Condition("Succeeded", None, reason, text),), fields, UNDER_WAY_SECONDS)

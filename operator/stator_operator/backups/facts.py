@@ -1,8 +1,7 @@
 """Which facts of a status an object's record keeps, and when they replace that status. Pure.
 
 A record is written before its status, so it is usually at least as far. After a quorum recovery, or
-a time under an older version without records, the status is further. The one that is further
-counts.
+where the pool had no record of the object, the status is further. The one that is further counts.
 """
 
 from __future__ import annotations

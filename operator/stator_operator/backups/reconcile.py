@@ -298,16 +298,7 @@ async def _scheduled_export(context: ReconcileContext, body: Object, look: _Look
     its_pool = await context.pool(pool)
     allowed_targets.check_export(body["spec"], its_pool, context.team(its_pool))
     path = f"{path_of('exports', table_name)}?token={export_plan.token(body)}"
-    try:
-        said = await context.ask(pool, "GET", path, None)
-    except Blocked as held:
-        # A supervisor answers NotFound while it lacks the archive, and if it lacks this path.
-        if held.error != "NotFound" or "archive" not in await context.ask(
-            pool, "GET", "/v1/pool", None
-        ):
-            raise
-        text = f"StoragePool {pool} runs a release without scheduled exports: upgrade its image"
-        raise Blocked("PoolTooOld", text) from None
+    said = await context.ask(pool, "GET", path, None)
     plan = export_plan.plan(body, said, look.now)
     if plan.start is not None:
         within = f"{context.namespace}/" if context.is_shared(pool) else ""

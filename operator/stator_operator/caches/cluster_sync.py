@@ -10,7 +10,6 @@ import asyncio
 from collections import defaultdict
 from contextlib import suppress
 from dataclasses import dataclass, field
-from http import HTTPStatus
 from typing import Final
 
 from stator_core.features.cache.clusters.objects import Change
@@ -33,13 +32,12 @@ from stator_operator.pools.observe import Observer
 from stator_operator.pools.supervisor_client import (
     SupervisorAddress,
     SupervisorAway,
-    SupervisorRefused,
 )
 
 PATH: Final = "/v1/caches"
 WAIT_SECONDS_MAX: Final = 30.0  # the supervisor answers after 20
 AWAY_SECONDS: Final = 1.0
-UNKNOWN_SECONDS: Final = 30.0  # where supervisor or cluster know no caches
+UNKNOWN_SECONDS: Final = 30.0  # while Caches cannot be listed
 DELETION_COST: Final = "controller.kubernetes.io/pod-deletion-cost"
 NOT_INSTALLED: Final = (
     "The operator cannot list Cache objects: upgrade its chart, or crds/ and roles."
@@ -72,10 +70,6 @@ class ClusterSync:
             await self.observer.supervisors.ask(address, "GET", PATH, seconds=WAIT_SECONDS_MAX)
         except LeaderChanged:
             pass
-        except SupervisorRefused as refused:
-            if refused.status == HTTPStatus.NOT_FOUND:
-                return UNKNOWN_SECONDS
-            raise
         return 0.0
 
     async def report(self, namespace: str, pool: str) -> None:

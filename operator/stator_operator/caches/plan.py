@@ -136,7 +136,7 @@ def _ready(
     for pod in pods:
         name = pod["metadata"]["name"]
         if refusal := refusal_of(pod):
-            text = f"pod {name} does not start: {refusal}; the pool's image must know caches"
+            text = f"pod {name} does not start: {refusal}"
             return Condition("Ready", False, "PodRefuses", text)
         if (placed := condition_of(pod, "PodScheduled")).get("reason") == "Unschedulable":
             text = f"pod {name} has no room: lower spec.memory or spec.resources, or add a machine"

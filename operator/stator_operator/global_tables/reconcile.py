@@ -73,7 +73,7 @@ async def _record(
     """Note the spec in object and pool. Raises Blocked if it is old and would remove a replica."""
     name, version = context.table_name, outdated.version(body)
     entry = supervisor_entry(await context.ask(pool, "GET", path_of("tables", name), None))
-    if entry.holder is None or entry.object_uid is None:
+    if entry.object_uid is None:
         return
     if outdated.is_outdated(body, entry.holder.global_table):
         table = await context.ask(pool, "PUT", "/v1/replicas", request | {"DryRun": True})

@@ -68,7 +68,6 @@ EVENTS: Final[dict[str, EventType]] = {
     "AllPodsServe": "Normal",
     "AllReplicas": "Normal",
     "SupervisorStandsBy": "Normal",
-    "RecordMoves": "Normal",
     "PodsStart": "Normal",
     "PodRestarts": "Normal",
     "RestartsWait": "Normal",

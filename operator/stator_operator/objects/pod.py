@@ -43,16 +43,14 @@ def container(pool: Pool, name: str, arguments: list[str], ports: dict[str, int]
         arguments = [*arguments, *_tls_arguments(pool)]
     if pool.ca_bundle is not None:
         mounts.append({"name": CA_BUNDLE, "mountPath": CA_BUNDLE_PATH, "readOnly": True})
-    if pool.enforces_capacity:
-        arguments = [*arguments, "--enforce-capacity"]
     return {
         "name": name,
         "image": pool.image,
         "imagePullPolicy": pool.settings.image_pull_policy,
-        "args": arguments,
+        "args": [*arguments, *_setting_arguments(pool, name)],
         # What a process says at its end is in the pod's status, for `pod_reading.py`.
         "terminationMessagePolicy": "FallbackToLogsOnError",
-        "env": _variables(pool, name),
+        "env": _variables(pool),
         "ports": [
             {"name": name, "containerPort": port, "protocol": "TCP"}
             for name, port in {**ports, "health": HEALTH_PORT}.items()
@@ -177,7 +175,7 @@ def _ca_bundle_volume(bundle: CaBundle) -> Object:
     return volume
 
 
-def _variables(pool: Pool, container_name: str) -> list[Object]:
+def _variables(pool: Pool) -> list[Object]:
     """Return a container's variables.
 
     Those of the spec come last, and replace others of their name.
@@ -187,25 +185,27 @@ def _variables(pool: Pool, container_name: str) -> list[Object]:
         {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
         *_telemetry_variables(pool),
         *({"name": name, "value": value} for name, value in trust.items()),
-        *_setting_variables(pool, container_name),
     ]
     given = {each["name"] for each in pool.variables}
     return [*(each for each in own if each["name"] not in given), *map(dict, pool.variables)]
 
 
-def _setting_variables(pool: Pool, container_name: str) -> list[Object]:
-    """Return the settings that are variables, because an older image would refuse their flags."""
-    values: dict[str, object] = {"STATOR_SLOW_REQUEST_SECONDS": pool.slow_request_seconds}
-    values["STATOR_LOG_LEVEL"] = pool.log_level
-    if not pool.compresses_links:
-        values["STATOR_LINK_COMPRESSION"] = "off"
-    if pool.archive is not None and container_name == naming.SUPERVISOR:
-        values["STATOR_ARCHIVE_INTERVAL_SECONDS"] = pool.archive.get("intervalSeconds")
-    return [{"name": name, "value": str(each)} for name, each in values.items() if each is not None]
+def _setting_arguments(pool: Pool, container_name: str) -> list[str]:
+    """Return the flags for the settings that pods of every kind have."""
+    arguments = []
+    if pool.enforces_capacity:
+        arguments.append("--enforce-capacity")
+    if pool.slow_request_seconds is not None:
+        arguments.append(f"--slow-request-seconds={pool.slow_request_seconds}")
+    if pool.log_level is not None:
+        arguments.append(f"--log-level={pool.log_level}")
+    if not pool.compresses_links and container_name != naming.SUPERVISOR:
+        arguments.append("--link-compression=off")
+    return arguments
 
 
 def _telemetry_variables(pool: Pool) -> list[Object]:
-    """Return the telemetry's settings as variables, which an older image can ignore."""
+    """Return the telemetry's settings as OpenTelemetry's variables."""
     if pool.telemetry is None:
         return []
     whose = f"k8s.namespace.name={pool.namespace},k8s.pod.name=$(POD_NAME),stator.pool={pool.name}"

@@ -78,8 +78,6 @@ def with_pool_key(pool: Pool, spec: Object) -> Object:
     While its Secret is missing, a running pod keeps it.
     """
     (container,) = spec["containers"]
-    # This is a variable and not `--pool-key`, so that an older image ignores it.
-    file = f"{POOL_KEY_PATH}/{POOL_KEY_ENTRY}"
-    container["env"].append({"name": "STATOR_POOL_KEY_FILE", "value": file})
+    container["args"].append(f"--pool-key={POOL_KEY_PATH}/{POOL_KEY_ENTRY}")
     mount_secret(spec, naming.pool_key_secret_name(pool.name), POOL_KEY_PATH)
     return spec

@@ -33,9 +33,6 @@ POD_INFO_PATH = "/etc/stator/pod"
 FENCE_FILE = "fenced"
 # Leaders go within seconds; the rest is for a disk that takes its time.
 GRACE_SECONDS = 60
-# A variable and not a flag: a pool that keeps an older image passes over it.
-MEMORY_VARIABLE = "STATOR_MEMORY_REQUEST"
-NODE_DEFAULT_BYTES = 1152 * 2**20  # what a node sizes its cache for if it is told nothing
 
 
 def stateful_set(pool: Pool, zone: str, pods: int) -> Object:
@@ -61,6 +58,8 @@ def stateful_set(pool: Pool, zone: str, pods: int) -> Object:
 
 
 def _pod(pool: Pool, zone: str) -> Object:
+    # The machine keeps a pod's request for it, but perhaps not up to its limit.
+    requested = int(amount(pool.resources["requests"]["memory"]))
     arguments = [
         "node",
         f"--folder={FOLDER}",
@@ -71,12 +70,12 @@ def _pod(pool: Pool, zone: str) -> Object:
         f"--zone={zone}",
         f"--seeds={seeds(pool)}",
         f"--fence-file={POD_INFO_PATH}/{FENCE_FILE}",
+        f"--memory-request={bytes_text(requested)}",
     ]
     if pool.move_bytes_per_second is not None:
         arguments.append(f"--move-bytes-per-second={pool.move_bytes_per_second}")
     storage = container(pool, "storage", arguments, {"frames": FRAMES_PORT})
     storage["resources"] = pool.resources
-    storage["env"] += _memory_variables(pool)
     storage["volumeMounts"] += [
         {"name": DATA, "mountPath": DATA_PATH},
         {"name": POD_INFO, "mountPath": POD_INFO_PATH, "readOnly": True},
@@ -97,18 +96,6 @@ def _pod(pool: Pool, zone: str) -> Object:
     labels = naming.selector(pool.name, naming.STORAGE)
     spec["topologySpreadConstraints"] = [spread_over(HOSTNAME, labels)]
     return spec
-
-
-def _memory_variables(pool: Pool) -> list[Object]:
-    """Tell the node its request, which the machine keeps for it; it may not have up to its limit.
-
-    Nothing where the cache would stay as it is, because a changed template restarts the pods.
-    """
-    requested = int(amount(pool.resources["requests"]["memory"]))
-    is_given = any(each["name"] == MEMORY_VARIABLE for each in pool.variables)
-    if is_given or requested <= NODE_DEFAULT_BYTES:
-        return []
-    return [{"name": MEMORY_VARIABLE, "value": bytes_text(requested)}]
 
 
 def _pod_info() -> Object:

@@ -1,14 +1,13 @@
 """The Deployment, Service and NetworkPolicy of a pool's supervisors.
 
 In: a `Pool`. Out: the objects. Two pods stand in different zones, and one of them leads. What they
-must remember is on the storage pods, so their directories are scratch copies. The StatefulSet is
-for a record that has not moved there yet (`planning/volume_of_0_1.py`).
+must remember is on the storage pods, so their directories are scratch copies.
 """
 
 from __future__ import annotations
 
 from stator_operator import naming
-from stator_operator.kubernetes.kinds import Object, new_object
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.objects.network_policies import from_components, from_operator, policy
 from stator_operator.objects.pod import (
     HEALTH_PORT,
@@ -17,7 +16,6 @@ from stator_operator.objects.pod import (
     host_flag,
     mount_secret,
     pod_spec,
-    pod_template,
     spread_over,
 )
 from stator_operator.objects.pod_features import (
@@ -32,9 +30,7 @@ from stator_operator.objects.stateful_set import (
     DATA_PATH,
     FOLDER,
     FRAMES_PORT,
-    VOLUMES_STAY,
     seeds,
-    volume_claim,
 )
 from stator_operator.resources.pool_schema.supervisor import SUPERVISOR_REQUESTS
 from stator_operator.resources.storage_pool import Kinesis, Pool
@@ -65,23 +61,6 @@ def supervisor_deployment(pool: Pool) -> Object:
     return deployment(pool, own, selector, spec, SUPERVISORS)
 
 
-def supervisor_set(pool: Pool) -> Object:
-    """Return the StatefulSet of one supervisor with a volume of the size and class of `pool`."""
-    name = naming.supervisor_name(pool.name)
-    own = pool.metadata(name, naming.SUPERVISOR)
-    selector = naming.selector(pool.name, naming.SUPERVISOR)
-    spec = {
-        "replicas": 0 if pool.is_suspended else 1,
-        "serviceName": name,
-        "revisionHistoryLimit": 3,
-        "persistentVolumeClaimRetentionPolicy": VOLUMES_STAY,
-        "selector": {"matchLabels": selector},
-        "template": pod_template(pool, own["labels"], selector, _pod(pool)),
-        "volumeClaimTemplates": [volume_claim(pool, pool.volume_size, selector)],
-    }
-    return new_object("StatefulSet", own, spec=spec)
-
-
 def _pod(pool: Pool) -> Object:
     arguments = [
         "supervisor",
@@ -98,6 +77,8 @@ def _pod(pool: Pool) -> Object:
         arguments.append(f"--region={pool.region['name']}")
     if pool.moves_per_pod is not None:
         arguments.append(f"--moves-per-pod={pool.moves_per_pod}")
+    if pool.archive is not None and "intervalSeconds" in pool.archive:
+        arguments.append(f"--archive-interval={pool.archive['intervalSeconds']}")
     secrets = {name for each in pool.functions if (name := each.get("credentialsSecretName"))}
     folders = {secret: f"{FUNCTIONS_PATH}-{at}" for at, secret in enumerate(sorted(secrets))}
     for function in sorted(pool.functions, key=lambda each: each["name"]):

@@ -1,6 +1,6 @@
 """Tells a pool's supervisor its period for deleted tables and its teams, and posts early purges.
 
-These are no flags, so a change restarts no pod, and an older image is never asked.
+These are no flags, so a change restarts no pod.
 """
 
 from __future__ import annotations
@@ -27,15 +27,15 @@ async def sync_deleted_tables(
 
     Return False if the supervisor has yet to be told.
     """
-    facts, spec = found.facts or {}, found.body["spec"]
-    said = facts.get("deleted_tables")
-    if said is None or found.supervisor is None or facts["cluster_id"] != pool.cluster_id:
+    facts, spec = found.facts, found.body["spec"]
+    if facts is None or found.supervisor is None or facts["cluster_id"] != pool.cluster_id:
         return True
+    said = facts["deleted_tables"]
     seconds, purges = spec.get("keepDeletedSeconds"), said["early_purges"]
     listed, home = spec.get("teams", ()), found.body["metadata"]["namespace"]
     prefixes = sorted(each["tablePrefix"] for each in listed)
     teams = {each["tablePrefix"]: each["namespace"] for each in listed if each["namespace"] != home}
-    lacks_teams = facts.get("teams", teams) != teams
+    lacks_teams = facts["teams"] != teams
     if not (purges or lacks_teams) and (said["seconds"], said["prefixes"]) == (seconds, prefixes):
         return True
     await poster.post(found.body, (_announcement(*each) for each in purges.items()))

@@ -5,14 +5,13 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterable
 from dataclasses import dataclass
-from http import HTTPStatus
 
 from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.pools.evidence import NeverProvided, PoolEmptied, VolumeEvidence
 from stator_operator.pools.leaders import Leaders
-from stator_operator.pools.supervisor_client import SupervisorAddress, SupervisorRefused
+from stator_operator.pools.supervisor_client import SupervisorAddress
 
 logger = logging.getLogger(__name__)
 
@@ -69,8 +68,4 @@ class Dropping:
             "evidence": type(evidence).__name__,
             "reason": evidence.reason,
         }
-        try:
-            await self.supervisors.ask(self.supervisor, "POST", "/v1/deletions", members)
-        except SupervisorRefused as refused:
-            if refused.status != HTTPStatus.NOT_FOUND:  # 0.4.0 and earlier lack this route.
-                raise
+        await self.supervisors.ask(self.supervisor, "POST", "/v1/deletions", members)

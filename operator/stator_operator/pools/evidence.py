@@ -56,8 +56,6 @@ def lack_of_copies(claim: ObservedClaim, observed: ObservedPool) -> str | None:
         return NOBODY_ANSWERS
     if observed.lacking is None or not observed.hears_any_node:
         return "nobody knows whether all partitions have their replicas"
-    if claim == observed.supervisors.claim and not observed.supervisors.epoch:
-        return "the supervisor's record has not moved to the storage pods"
     if observed.unseen_kept:
         return with_kept_table("not every partition is known to be whole", observed)
     # A node that nobody has met may be on any volume.
@@ -69,7 +67,7 @@ def lack_of_copies(claim: ObservedClaim, observed: ObservedPool) -> str | None:
     if observed.lacking:
         return f"{observed.lacking} partitions lack a replica"
     holders = {each.node_id for each in observed.nodes if each.replicas}
-    for problem in observed.problems or ():
+    for problem in observed.problems:
         if problem.cause == Cause.FILE_DAMAGED.value and problem.node_id in holders:
             return f"pod {problem.pod} has a damaged file"
     return None
@@ -155,8 +153,6 @@ def is_excluded(claim: ObservedClaim, observed: ObservedPool) -> bool:
 
 def lack_of_majority(claim: ObservedClaim, observed: ObservedPool) -> str | None:
     """Return why even a volume that is of no more use must stay."""
-    if claim == observed.supervisors.claim:
-        return None  # It holds no replica.
     if is_excluded(claim, observed):
         return lack_of_leaders(observed)  # No partition that has a leader counts on it.
     if observed.nodes is None:
@@ -196,5 +192,4 @@ def pool_emptied(
     """
     if tables or not observed.hears_any_node:
         return None
-    claims = filter(None, (*observed.claims, observed.supervisors.claim))
-    return tuple(PoolEmptied(each.name, each.uid, table_name) for each in claims)
+    return tuple(PoolEmptied(each.name, each.uid, table_name) for each in observed.claims)

@@ -22,15 +22,13 @@ DETAIL_CHARACTERS_MAX = 600
 def health_conditions(
     pool: Pool, observed: ObservedPool, before: dict[str, Any]
 ) -> tuple[Condition, ...]:
-    """Return the condition Healthy, unless the pool is suspended or too old to report problems."""
+    """Return the condition Healthy, unless the pool is suspended."""
     if pool.is_suspended:
         return ()
     if problems := _problems(observed):
         return (Condition(HEALTHY, False, problems[0].cause, _message(problems, before)),)
     if observed.nodes is None:
         return (Condition(HEALTHY, None, "NotAsked", "no supervisor answers"),)
-    if observed.problems is None:
-        return ()
     heard = {each.pod for each in observed.nodes if each.is_heard}
     silent = [each.name for each in observed.pods if each.name not in heard]
     if silent or not heard:
@@ -40,14 +38,12 @@ def health_conditions(
 
 
 def _problems(observed: ObservedPool) -> list[PartProblem]:
-    found = {
-        (it.pod, it.cause): it for it in (*_of_ended_pods(observed), *(observed.problems or ()))
-    }
+    found = {(it.pod, it.cause): it for it in (*_of_ended_pods(observed), *observed.problems)}
     return sorted(found.values(), key=lambda each: (each.part != "storage", each.headline))
 
 
 def _of_ended_pods(observed: ObservedPool) -> Iterator[PartProblem]:
-    for part, pods in (("storage", observed.pods), ("supervisor", observed.supervisors.all_pods)):
+    for part, pods in (("storage", observed.pods), ("supervisor", observed.supervisors.pods)):
         for pod in pods:
             if pod.damage:
                 yield PartProblem(

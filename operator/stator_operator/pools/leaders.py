@@ -29,7 +29,6 @@ LOOK_SECONDS = 0.5
 PROBE_SECONDS_MAX = 2.0
 SECOND_ANSWER_SECONDS_MAX = 0.5  # after the first answer
 PROBLEMS_SECONDS = 3.0
-RELEASE_SECONDS = 60.0  # until a supervisor that tells no problems is asked again
 UNKNOWN_EPOCH = -1
 
 Answer = tuple[int, str]  # epoch, host
@@ -97,10 +96,8 @@ class Leaders:
             return PROBLEMS_SECONDS
         try:
             told = await self.ask(leader, "GET", "/v1/problems", seconds=PROBE_SECONDS_MAX)
-        except SupervisorAway:
+        except (SupervisorAway, SupervisorRefused):
             return PROBLEMS_SECONDS
-        except SupervisorRefused:
-            return RELEASE_SECONDS
         problems = frozenset((each["pod"], each["cause"]) for each in told["problems"])
         if problems != known.problems:
             known.problems = problems
@@ -171,7 +168,7 @@ class Leaders:
         except (SupervisorAway, SupervisorRefused) as error:
             logger.debug("%s does not lead: %s", address.host, error)
             return None
-        return facts.get("control", {}).get("epoch", 0), address.host
+        return facts["control"]["epoch"], address.host
 
 
 async def _cancel(*tasks: asyncio.Task[object]) -> None:

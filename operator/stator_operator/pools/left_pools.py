@@ -39,8 +39,7 @@ async def end_if_empty(
     try:
         said = await writer.supervisors.ask(found.supervisor, "GET", "/v1/tables")
         living = [each["name"] for each in said["tables"] if _holds_pool(each, table_name)]
-        kept = said.get("kept", [])  # 0.4.0 and earlier keep no tables.
-        witnesses = said.get("witnesses", [])
+        kept, witnesses = said["kept"], said["witnesses"]
         if (evidence := pool_emptied(table_name, living + kept + witnesses, observed)) is None:
             return _why_it_stays(living, kept, witnesses)
         dropping = writer.dropping(found.body["metadata"]["namespace"], found.supervisor)

@@ -142,9 +142,8 @@ class ObservedNode:
     `pod`: where it last said that it runs; two nodes of one pod had two volumes. `is_heard`: it
     answers. `is_given_up`: it is not waited for any more. `replicas`: how many it holds, or
     partitions name it for. `needed`: partitions that would have no majority of good copies without
-    it. `cores`: the CPU that it takes, and `disk_bytes`: the size of its file system; older
-    versions report neither. `folder_bytes`: the size of its own files. `disk_id` is equal for nodes
-    on one file system. 0.2.0 and earlier report neither of these two.
+    it. `cores`: the CPU that it takes. `disk_bytes`: the size of its file system, and
+    `folder_bytes` that of its own files. `disk_id` is equal for nodes on one file system.
     """
 
     node_id: str
@@ -158,7 +157,7 @@ class ObservedNode:
     used_bytes: int = 0
     free_bytes: int = 0
     disk_bytes: int = 0
-    cores: float | None = None
+    cores: float = 0.0
     operations_per_second: float = 0.0
     folder_bytes: int = 0
     disk_id: str = ""
@@ -190,7 +189,7 @@ class ObservedPolicy:
 class ObservedArchive:
     """The supervisor's report on the store. `trouble`: reason and message. `lags`: by table.
 
-    `awaited`: what has not answered yet. The supervisor of an older version does not say.
+    `awaited`: what has not answered yet.
     """
 
     trouble: tuple[str, str] | None
@@ -209,25 +208,10 @@ class ObservedKeys:
 
 @dataclass(frozen=True, slots=True)
 class ObservedSupervisors:
-    """A pool's supervisors. `pods` are the Deployment's; the next three are of the StatefulSet.
+    """A pool's supervisors. `leader` is the pod that has answered."""
 
-    `leader`: the pod that has answered. `epoch`: 0 while the record is on its volume; None where
-    nobody has answered, or a supervisor of an older version.
-    """
-
-    has_deployment: bool = False
     pods: tuple[ObservedPod, ...] = ()
-    set_uid: str | None = None
-    pod_with_volume: ObservedPod | None = None
-    claim: ObservedClaim | None = None
     leader: str | None = None
-    epoch: int | None = None
-    storage_class: str | None = None  # in the StatefulSet's claim template, as is the next
-    volume_size: str | None = None
-
-    @property
-    def all_pods(self) -> tuple[ObservedPod, ...]:
-        return self.pods if self.pod_with_volume is None else (self.pod_with_volume, *self.pods)
 
 
 @dataclass(frozen=True, slots=True)
@@ -239,10 +223,10 @@ class ObservedPool:
     that are being copied.
 
     `nodes` are those that the supervisor knows, or None if it did not answer. `problems` are those
-    of all processes, or None if no supervisor answers or it is too old to report them.
+    that the supervisor and the pods have reported.
 
-    `gateways` counts those that serve, and `linked_gateways` those that have found the supervisor,
-    if it says. `gateway_replicas` is how many their Deployment is to have.
+    `gateways` counts those that serve, and `linked_gateways` those that have found the supervisor.
+    `gateway_replicas` is how many their Deployment is to have.
     """
 
     sets: tuple[ObservedSet, ...] = ()
@@ -254,7 +238,7 @@ class ObservedPool:
     supervisors: ObservedSupervisors = ObservedSupervisors()
     gateways: int = 0
     gateway_obstacle: str = ""  # why one of them does not start
-    linked_gateways: int | None = None
+    linked_gateways: int = 0
     archive: ObservedArchive | None = None
     keys: ObservedKeys | None = None
     gateway_replicas: int = 0
@@ -264,9 +248,9 @@ class ObservedPool:
     policies: tuple[ObservedPolicy, ...] = ()
     leaderless: int | None = None
     partitions: int | None = None  # of all tables; None: nobody knows
-    problems: tuple[PartProblem, ...] | None = None
+    problems: tuple[PartProblem, ...] = ()
     excluded_pods: frozenset[str] = frozenset()  # where the nodes ran that a recovery excluded
-    largest_partition_bytes: int = 0  # supervisors up to 0.3.0 do not report it
+    largest_partition_bytes: int = 0
     unseen_kept: tuple[str, ...] = ()  # kept tables that lack their key, or a leader of some part
 
     @property

@@ -92,7 +92,8 @@ class Observer:
         zones = body["spec"].get("zones", ())
         sets = [("StatefulSet", naming.stateful_set_name(key.name, zone)) for zone in zones]
         children |= await self.named(key.namespace, sets, children)
-        children |= await self._autoscaler(key, body)
+        autoscaler = AUTOSCALER, naming.gateway_name(key.name)
+        children |= await self.named(key.namespace, [autoscaler], {})
         children |= await self._warnings(key, children)
         secrets = await self._secrets(key.namespace, secret_names(body))
         account = body["spec"].get("serviceAccountName")
@@ -108,20 +109,6 @@ class Observer:
             facts = await self._facts(supervisor)
         return PoolObservation(body, children, secrets, supervisor, facts, is_missing)
 
-    async def _autoscaler(self, key: Key, body: Object) -> Children:
-        """Read the gateways' autoscaler.
-
-        An older role that may not do so is enough for a pool that wants none.
-        """
-        try:
-            return await self.named(
-                key.namespace, [(AUTOSCALER, naming.gateway_name(key.name))], {}
-            )
-        except Refused:
-            if "autoScaling" in body["spec"]["gateway"]:
-                raise
-            return {}
-
     async def _warnings(self, key: Key, children: Children) -> Children:
         """Return the Events of storage pods that may be waiting for their volumes."""
         storage = naming.selector(key.name, naming.STORAGE)
@@ -130,10 +117,7 @@ class Observer:
             for each in children.values()
             if has_labels(each, storage) and is_being_created(each)
         ]
-        try:
-            lists = [await self.api.items("Event", key.namespace, fields=it) for it in selectors]
-        except Refused:
-            return {}  # The role of an older version may not list Events.
+        lists = [await self.api.items("Event", key.namespace, fields=it) for it in selectors]
         return {kind_and_name(each): each for listed in lists for each in listed}
 
     async def pool_itself(self, key: Key) -> Object | None:
@@ -153,7 +137,7 @@ class Observer:
         self, found: PoolObservation, observed: ObservedPool
     ) -> ObservedPool:
         """Add why the storage pods that run, and that no supervisor hears, are not ready."""
-        known = observed.problems or ()
+        known = observed.problems
         unheard = [
             pod
             for pod in observed.pods
@@ -171,7 +155,7 @@ class Observer:
         try:
             told = await self.supervisors.ask(*asked, seconds=POD_ANSWER_SECONDS)
         except (SupervisorAway, SupervisorRefused):
-            return []  # 0.4.0 does not know the path.
+            return []
         place = "storage", pod.name, pod.zone, ""
         return [PartProblem(*place, each["cause"], each["detail"]) for each in told["problems"]]
 

@@ -26,8 +26,8 @@ async def sync_quotas(pool: Pool, found: PoolObservation, supervisors: Leaders) 
 
     Return whether the supervisor had them already, so that its facts are about them.
     """
-    facts, wanted = found.facts or {}, settings_of(found.body)
-    if "quotas" not in facts or found.supervisor is None or facts["cluster_id"] != pool.cluster_id:
+    facts, wanted = found.facts, settings_of(found.body)
+    if facts is None or found.supervisor is None or facts["cluster_id"] != pool.cluster_id:
         return True
     if facts["quotas"]["settings"] == wanted:
         return True
@@ -63,9 +63,6 @@ def quota_conditions(body: Object, facts: Object | None) -> Iterator[Condition]:
 def _within_quota(facts: Object | None) -> Condition:
     if facts is None:
         return Condition(WITHIN_QUOTA, None, "NotAsked", "no supervisor answers")
-    if "quotas" not in facts:
-        text = "the pool runs a release without quota.storage: upgrade its image"
-        return Condition(WITHIN_QUOTA, None, "PoolTooOld", text)
     if teams := ", ".join(facts["quotas"]["exceeded"]):
         text = f"these teams cannot add data until they delete some, or get more: {teams}"
         return Condition(WITHIN_QUOTA, False, "StorageQuotaExceeded", text)

@@ -21,7 +21,6 @@ from stator_operator.kubernetes.kinds import (
     controller,
     has_labels,
     is_ending,
-    kind_and_name,
 )
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.objects.stateful_set import DATA
@@ -74,7 +73,6 @@ def observed_pool(
         [each for each in objects if each["kind"] == kind]
         for kind in ("StatefulSet", "Pod", "PersistentVolumeClaim", "Event")
     )
-    own_facts = _own_facts(pool, facts)
     gateway = naming.selector(pool.name, naming.GATEWAY)
     gateways = [each for each in pods if has_labels(each, gateway)]
     by_zone = {
@@ -89,7 +87,7 @@ def observed_pool(
         if each["metadata"]["name"] == naming.gateway_name(pool.name) and has_labels(each, gateway)
     }
     unsettled = any(not is_current(found) for found in by_zone.values())
-    return ObservedPool(
+    observed = ObservedPool(
         sets=tuple(_observed_set(pool, zone, found) for zone, found in by_zone.items()),
         pods=tuple(
             _with_mount(
@@ -101,37 +99,39 @@ def observed_pool(
         claims=tuple(_observed_claim(pool, each) for each in claims if _is_storage(pool, each)),
         lacking=None if unsettled else lacking_of(pool, facts),
         whole_seconds=whole_seconds,
-        nodes=None if own_facts is None else _nodes(own_facts),
-        supervisors=replace(
-            _supervisors(pool, objects, now),
-            leader=None if own_facts is None else leader,
-            epoch=(own_facts or {}).get("control", {}).get("epoch"),
-        ),
+        supervisors=ObservedSupervisors(_supervisor_pods(pool, pods, now)),
         gateways=sum(_observed_pod(pool, each, None, now).serves for each in gateways),
         gateway_obstacle=min(filter(None, map(_gateway_obstacle, gateways)), default=""),
-        linked_gateways=None if facts is None else facts.get("gateways"),
-        archive=_archive(facts["archive"]) if facts and "archive" in facts else None,
-        keys=_keys(facts["encryption"]) if facts and "encryption" in facts else None,
         gateway_replicas=of_gateways.get("Deployment", {}).get("spec", {}).get("replicas", 0),
         autoscaler=_autoscaler(pool, of_gateways.get(AUTOSCALER)),
-        moving=0 if own_facts is None else own_facts.get("moving", 0),
         policies=tuple(_policies(pool, objects)),
-        partitions=None if own_facts is None else own_facts["partitions"].get("total"),
-        leaderless=None if own_facts is None else own_facts["partitions"].get("leaderless"),
-        excluded_pods=frozenset((own_facts or {}).get("excluded_pods", ())),
-        largest_partition_bytes=(own_facts or {}).get("largest_partition_bytes", 0),
-        unseen_kept=tuple((own_facts or {}).get("unseen_kept", ())),
-        problems=_problems(own_facts or {}),
+    )
+    own_facts = _own_facts(pool, facts)
+    return observed if own_facts is None else _with_facts(observed, own_facts, leader)
+
+
+def _with_facts(observed: ObservedPool, facts: dict[str, Any], leader: str | None) -> ObservedPool:
+    kept_bytes = facts["deleted_tables"]["bytes_by_node"]
+    return replace(
+        observed,
+        nodes=tuple(_node(line, kept_bytes.get(line["node_id"], 0)) for line in facts["nodes"]),
+        supervisors=replace(observed.supervisors, leader=leader),
+        linked_gateways=facts["gateways"],
+        archive=_archive(facts["archive"]) if "archive" in facts else None,
+        keys=_keys(facts["encryption"]) if "encryption" in facts else None,
+        moving=facts["moving"],
+        partitions=facts["partitions"]["total"],
+        leaderless=facts["partitions"]["leaderless"],
+        excluded_pods=frozenset(facts["excluded_pods"]),
+        largest_partition_bytes=facts["largest_partition_bytes"],
+        unseen_kept=tuple(facts["unseen_kept"]),
+        problems=tuple(map(PartProblem.from_json, facts["problems"])),
     )
 
 
 def _own_facts(pool: Pool, facts: dict[str, Any] | None) -> dict[str, Any] | None:
     """Return the facts, unless they come from a supervisor of another cluster."""
     return facts if facts is not None and facts.get("cluster_id") == pool.cluster_id else None
-
-
-def _problems(facts: dict[str, Any]) -> tuple[PartProblem, ...] | None:
-    return tuple(map(PartProblem.from_json, facts["problems"])) if "problems" in facts else None
 
 
 def _policies(pool: Pool, objects: Iterable[Object]) -> Iterator[ObservedPolicy]:
@@ -162,7 +162,7 @@ def _archive(said: dict[str, Any]) -> ObservedArchive:
     return ObservedArchive(
         None if trouble is None else (trouble["reason"], trouble["message"]),
         {name: each["lag_seconds"] or 0.0 for name, each in said["tables"].items()},
-        said.get("awaited"),
+        said["awaited"],
     )
 
 
@@ -170,14 +170,8 @@ def _keys(said: dict[str, list[str]]) -> ObservedKeys:
     return ObservedKeys(tuple(said["away"]), tuple(said["left"]), tuple(said["versions"]))
 
 
-def _nodes(facts: dict[str, Any]) -> tuple[ObservedNode, ...]:
-    kept = facts.get("deleted_tables", {}).get("bytes_by_node", {})
-    # A supervisor without format levels may overlook in `needed` what only silent nodes hold.
-    unseen = 0 if "format_level" in facts else facts["partitions"].get("leaderless", 0)
-    return tuple(_node(each, kept.get(each["node_id"], 0), unseen) for each in facts["nodes"])
-
-
-def _node(said: dict[str, Any], kept_bytes: int, unseen: int) -> ObservedNode:
+def _node(said: dict[str, Any], kept_bytes: int) -> ObservedNode:
+    """Read a node's line. That of a node which has never reported lacks its use of resources."""
     is_heard = said["state"] in REPORTING_STATES
     return ObservedNode(
         node_id=said["node_id"],
@@ -188,11 +182,11 @@ def _node(said: dict[str, Any], kept_bytes: int, unseen: int) -> ObservedNode:
         is_given_up=said["given_up"],
         # A silent node's last report still lists the replicas that were repaired elsewhere since.
         replicas=max(said["replicas"], said["named"]) if is_heard else said["named"],
-        needed=said["needed"] if is_heard else said["needed"] or unseen,
+        needed=said["needed"],
         used_bytes=said["size_bytes"],
         free_bytes=said["free_bytes"],
         disk_bytes=said.get("disk_bytes", 0),
-        cores=said.get("cores"),
+        cores=said.get("cores", 0.0),
         operations_per_second=said.get("operations_per_second", 0.0),
         folder_bytes=said.get("folder_bytes", 0),
         disk_id=said.get("disk_id", ""),
@@ -206,10 +200,7 @@ def with_deleted_machines(observed: ObservedPool, machines: dict[str, str]) -> O
     def marked(claim: ObservedClaim) -> ObservedClaim:
         return replace(claim, deleted_machine=machines.get(claim.name, ""))
 
-    supervisors = observed.supervisors
-    if supervisors.claim is not None:
-        supervisors = replace(supervisors, claim=marked(supervisors.claim))
-    return replace(observed, claims=tuple(map(marked, observed.claims)), supervisors=supervisors)
+    return replace(observed, claims=tuple(map(marked, observed.claims)))
 
 
 def with_new_templates(
@@ -333,26 +324,13 @@ def _with_mount(
     return pod
 
 
-def _supervisors(pool: Pool, objects: Iterable[Object], now: datetime) -> ObservedSupervisors:
-    """Find the supervisors by labels and names. They hold no data, so they are never fenced."""
+def _supervisor_pods(pool: Pool, pods: Iterable[Object], now: datetime) -> tuple[ObservedPod, ...]:
+    """Find the supervisors by their labels. They hold no data, so they are never fenced."""
     wanted = naming.selector(pool.name, naming.SUPERVISOR)
-    own = {kind_and_name(it): it for it in objects if has_labels(it, wanted)}
-    name, pod_name = naming.supervisor_name(pool.name), naming.supervisor_pod_name(pool.name)
-    found = own.get(("StatefulSet", name))
-    pods = {
-        called: replace(_observed_pod(pool, each, found, now), is_fenced=False)
-        for (kind, called), each in own.items()
-        if kind == "Pod"
-    }
-    claim = own.get(("PersistentVolumeClaim", f"{DATA}-{pod_name}"))
-    return ObservedSupervisors(
-        has_deployment=("Deployment", name) in own,
-        pods=tuple(each for each in pods.values() if each.name != pod_name),
-        set_uid=None if found is None else found["metadata"]["uid"],
-        pod_with_volume=pods.get(pod_name),
-        claim=None if claim is None else _observed_claim(pool, claim),
-        storage_class=None if found is None else _template_class(found),
-        volume_size=None if found is None else _template_size(found),
+    return tuple(
+        replace(_observed_pod(pool, pod, None, now), is_fenced=False)
+        for pod in pods
+        if has_labels(pod, wanted)
     )
 
 

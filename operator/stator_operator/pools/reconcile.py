@@ -340,8 +340,7 @@ class PoolReconcile:
         return self.clock() - self._whole_since.setdefault(pool.uid, self.clock())
 
     async def _with_machines(self, found: PoolObservation, observed: ObservedPool) -> ObservedPool:
-        pods = (*observed.pods, *observed.supervisors.all_pods)
-        cut_off = [each.name for each in pods if each.cut_off_seconds]
+        cut_off = [each.name for each in observed.pods if each.cut_off_seconds]
         return with_deleted_machines(observed, await self.observer.deleted_machines(found, cut_off))
 
     def _with_losses_as_seen(self, key: Key, observed: ObservedPool) -> ObservedPool:
@@ -359,10 +358,7 @@ class PoolReconcile:
             since[pod.uid] = before.get(pod.uid, now)
             return replace(pod, lost_seconds=min(pod.lost_seconds, now - since[pod.uid]))
 
-        supervisors = observed.supervisors
-        if supervisors.pod_with_volume is not None:
-            supervisors = replace(supervisors, pod_with_volume=as_seen(supervisors.pod_with_volume))
-        return replace(observed, pods=tuple(map(as_seen, observed.pods)), supervisors=supervisors)
+        return replace(observed, pods=tuple(map(as_seen, observed.pods)))
 
     async def _carry_out(
         self, key: Key, wanted: Plan, secrets: Plan, found: PoolObservation

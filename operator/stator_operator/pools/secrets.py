@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import base64
 import secrets
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from stator_operator import naming
@@ -27,7 +27,6 @@ from stator_operator.certificates.x509 import KeyPair, Unreadable
 from stator_operator.kubernetes.kinds import Object, has_labels
 from stator_operator.objects.secrets import (
     ACCESS_KEYS_KEY,
-    NEVER_PRUNED,
     POOL_KEY_ENTRY,
     access_keys_secret,
     authority_secret,
@@ -42,7 +41,6 @@ from stator_operator.pools.issuer_change import (
 )
 from stator_operator.pools.observation import ObservedClaim
 from stator_operator.pools.planning.actions import (
-    Annotate,
     Apply,
     Create,
     NotePoolKey,
@@ -96,19 +94,8 @@ def plan_secrets(
             plan.wait(Reason.SECRET_TAKEN, taken_text("Secret", taken))
         elif leave_cert_manager(pool, found.get(naming.tls_secret_name(pool.name)), issued, plan):
             _plan_certificates(pool, found, now, plan)
-    plan.do(*key.actions, *_keep_from_pruning(pool, found))
+    plan.do(*key.actions)
     return plan
-
-
-def _keep_from_pruning(pool: Pool, found: dict[str, Object]) -> Iterator[Annotate]:
-    """Mark the Secrets that an older version made. What a person has set or brought stays."""
-    irreplaceable = set(own_secret_names(pool.name)) - {naming.tls_secret_name(pool.name)}
-    for name in sorted(irreplaceable):
-        if name in found and has_labels(found[name], naming.MANAGED_BY_US):
-            own = found[name]["metadata"]
-            present = own.get("annotations") or {}
-            if missing := {key: text for key, text in NEVER_PRUNED.items() if key not in present}:
-                yield Annotate("Secret", name, own["uid"], missing)
 
 
 def own_secret_names(pool: str) -> tuple[str, ...]:

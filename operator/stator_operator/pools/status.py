@@ -109,7 +109,7 @@ def _zone(pool: Pool, observed: ObservedPool, zone: str) -> Object:
 
 def _standby(pool: Pool, found: ObservedSupervisors) -> tuple[Condition, ...]:
     """Return the condition StandbyReady, unless the pool is to have no standby."""
-    if pool.is_suspended or not found.has_deployment:
+    if pool.is_suspended:
         return ()
     cause = _why_not_started(found.pods)
     if found.leader is None:
@@ -155,23 +155,14 @@ def _progressing(pool: Pool, observed: ObservedPool, plan: Plan) -> Condition:
 
 def _doing(pool: Pool, plan: Plan, observed: ObservedPool) -> tuple[str, str] | None:
     """Return the reason and the message for the most telling action of the plan."""
-    supervisors = observed.supervisors
     emptied = {each.name for each in observed.claims if each.departure is Departure.EMPTY}
     migrating = {each.uid for each in observed.sets if needs_new_volumes(pool, each)}
     for action in plan.actions:
         match action:
-            case Delete("StatefulSet", name) if name != naming.supervisor_name(pool.name):
-                return "PodsLeave", f"StatefulSet {name} is needed no more"
             case Delete("StatefulSet", name):
-                return Reason.RECORD_MOVES, f"StatefulSet {name} is needed no more"
+                return "PodsLeave", f"StatefulSet {name} is needed no more"
             case DeleteClaim(evidence):
                 text = f"claim {evidence.claim} is deleted, because {evidence.reason}"
-                if (
-                    supervisors.epoch
-                    and supervisors.claim
-                    and evidence.uid == supervisors.claim.uid
-                ):
-                    return Reason.RECORD_MOVES, text
                 return ("PodsLeave" if evidence.claim in emptied else "VolumeReplaced"), text
             case OrphanSet(name, uid) if uid in migrating:
                 return Reason.VOLUMES_MIGRATE, f"StatefulSet {name} gets a new claim template"
@@ -282,7 +273,7 @@ def _lack(pool: Pool, zone: str, observed: ObservedPool) -> str:
 def _problem_of(pods: Iterable[ObservedPod], observed: ObservedPool) -> str:
     """Return a clause for a message, about the first pod that runs and is not ready."""
     unready = {each.name for each in pods if not each.is_ready}
-    found = (f"; {each.headline}" for each in observed.problems or () if each.pod in unready)
+    found = (f"; {each.headline}" for each in observed.problems if each.pod in unready)
     return next(found, "")
 
 
@@ -303,12 +294,11 @@ def _unmet(pool: Pool, observed: ObservedPool) -> str | None:
     They find each other by names, which DNS may tell late.
     """
     if observed.nodes is None:
-        return "no supervisor answers" + _why_not_started(observed.supervisors.all_pods)
+        return "no supervisor answers" + _why_not_started(observed.supervisors.pods)
     for zone in pool.zones:
         if not any(each.is_heard and each.zone == zone for each in observed.nodes):
             return f"the supervisor has heard no storage pod of zone {zone}"
-    # The supervisor of an older image does not count its gateways.
-    if observed.linked_gateways is not None and observed.linked_gateways < pool.gateways:
+    if observed.linked_gateways < pool.gateways:
         return f"{observed.linked_gateways} of {pool.gateways} gateways have found the supervisor"
     return None
 

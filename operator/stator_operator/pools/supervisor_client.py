@@ -17,6 +17,7 @@ from urllib.parse import quote
 import aiohttp
 
 from stator_core.evidence import Evidence
+from stator_core.features.operator_api.protocol import PROTOCOL_HEADER, PROTOCOL_VERSION
 from stator_core.json_types import Members
 from stator_core.tls_verification import explained
 from stator_operator import naming
@@ -126,7 +127,7 @@ class SupervisorClient:
                 method,
                 f"{scheme}://{host}:{address.port}{path}",
                 data=None if members is None else json.dumps(members).encode(),
-                headers={"Content-Type": "application/json"},
+                headers={"Content-Type": "application/json", PROTOCOL_HEADER: PROTOCOL_VERSION},
                 timeout=aiohttp.ClientTimeout(total=seconds),
                 ssl=tls,
                 server_hostname=None if address.identity is None else address.name,

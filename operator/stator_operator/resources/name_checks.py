@@ -1,6 +1,6 @@
 """Names in a stored object that its schema would refuse today.
 
-In: an object. Out: what to change. The API server keeps a value that an earlier CRD let in,
+In: an object. Out: what to change. The API server does not check a stored value again
 for as long as nobody changes it; `kubernetes/status_writing.py` tells of it.
 """
 

@@ -242,11 +242,7 @@ POOL_REFERENCE_CHARACTERS_MAX = 64 + POOL_NAME_CHARACTERS_MAX
 
 
 def pool_reference(description: str, *rules: Rule, default: str | None = None) -> Text:
-    """Return the schema of a reference to a StoragePool of this namespace or of another.
-
-    Both parts are in one field, so that an earlier operator finds no pool. It would ignore a
-    separate field, and use the pool of that name in the object's own namespace.
-    """
+    """Return the schema of a reference to a StoragePool of this namespace or of another."""
     name = f"[a-z]([-a-z0-9]{{0,{POOL_NAME_CHARACTERS_MAX - 2}}}[a-z0-9])?"
     return Text(
         f"{description} One of another namespace is NAMESPACE/NAME, and must list this namespace"

@@ -12,7 +12,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, nullcontext, suppress
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 
 from stator_core.features.operator_api.specs.holder import Claim
 from stator_operator import naming
@@ -42,14 +42,13 @@ from stator_operator.tables.last_seen import noting
 from stator_operator.tables.object import (
     FINALIZER,
     SupervisorEntry,
-    deletion_query,
+    deletion_of,
     desired_state,
     owning_table,
     table_object,
 )
 from stator_operator.tables.observing import TableObserver
 from stator_operator.tables.revisions import (
-    claim_query,
     is_sent,
     may_keep_indexes,
     next_claim,
@@ -133,7 +132,7 @@ class _Change:
                     case RefuseChange(error, message):
                         await self._refuse(error, message)
                     case DeleteBare(object_uid):
-                        await self._tell("DELETE", {"uid": object_uid}, deletion_query(entry))
+                        await self._tell("DELETE", {"uid": object_uid} | deletion_of(entry))
                     case DeleteObject(body):
                         await self._delete(body, entry)
                     case ReleaseObject(body, patch):
@@ -210,7 +209,7 @@ class _Change:
         try:
             await self._delete_object(body, entry)
             members = desired_state(table) | {"uid": entry.object_uid or table.uid}
-            await self._tell("DELETE", members, deletion_query(entry, table.namespace))
+            await self._tell("DELETE", members | deletion_of(entry, table.namespace))
         finally:
             self._observer.deleting.discard(table.uid)
 
@@ -253,12 +252,12 @@ class _Change:
         members = desired_state(table)
         if entry.object_uid not in (None, table.uid):
             members["replaces"] = entry.object_uid
-        await self._tell("PUT", members, claim_query(claim))
+        await self._tell("PUT", members | {"claim": asdict(claim)})
         self._wake(Key("Table", table.namespace, table.name))
 
-    async def _tell(self, method: str, members: Object, query: str = "") -> None:
+    async def _tell(self, method: str, members: Object) -> None:
         path, given = path_of("tables", self._ask["name"]), {**members, "ask": self._ask["id"]}
-        await self._observer.supervisors.ask(self._supervisor, method, path + query, given)
+        await self._observer.supervisors.ask(self._supervisor, method, path, given)
 
     async def _refuse(self, error: str, message: str) -> None:
         logger.info("%s of table %s: %s", self._ask["operation"], self._ask["name"], message)
@@ -271,7 +270,7 @@ def _owner_uid(found: list[Object], entry: SupervisorEntry, pool: str) -> str | 
 
     The holder may have been restored with a uid that the supervisor does not know yet.
     """
-    holder = entry.holder.name if entry.holder else None
+    holder = entry.holder.name
     named = (it.uid for it in map(table_object, found) if (it.name, it.pool) == (holder, pool))
     return next(named, entry.object_uid)
 

@@ -122,7 +122,7 @@ class SupervisorEntry:
     is_over_quota: bool = False
     last_check: Object | None = None
     is_deleting: bool = False  # It was asked for, and may not have begun.
-    holder: Holder | None = None  # None under a supervisor up to 0.4.0
+    holder: Holder = field(default_factory=Holder)
 
     @property
     def table_id(self) -> str:
@@ -134,7 +134,7 @@ class SupervisorEntry:
 
     @property
     def is_held(self) -> bool:
-        return self.object_uid is not None or bool(self.holder and self.holder.name)
+        return self.object_uid is not None or bool(self.holder.name)
 
 
 def table_object(found: Object) -> TableObject:
@@ -199,7 +199,7 @@ def supervisor_entry(members: Object) -> SupervisorEntry:
         scaling=None if scaling is None else (scaling["reason"], scaling["message"]),
         last_check=members.get("check"),
         is_deleting=known.get("deleting", False),
-        holder=Holder(**members["holder"]) if "holder" in members else None,
+        holder=Holder(**members["holder"]),
     )
 
 
@@ -208,15 +208,9 @@ def desired_state(table: TableObject) -> Object:
     return {"uid": table.uid, "generation": table.generation, "table": table.body}
 
 
-def deletion_query(entry: SupervisorEntry | None, namespace: str = "") -> str:
-    """Limit a DELETE to the table that was seen, and name its object's namespace.
-
-    Supervisors up to 0.4.0 ignore the query.
-    """
-    query = f"?namespace={namespace}"
-    if entry is None:
-        return query
-    return f"{query}&table_id={entry.table_id}"
+def deletion_of(entry: SupervisorEntry, namespace: str = "") -> Object:
+    """Return the members that limit a DELETE to the table that was seen, and say whose it is."""
+    return {"table_id": entry.table_id, "namespace": namespace}
 
 
 def owning_table(pool: Object) -> str | None:

@@ -39,7 +39,7 @@ def created_for(body: Object) -> str | None:
 
 
 def may_take(table: TableObject, pool: Object) -> bool:
-    """Return whether the pool was an earlier Table's own. Up to 0.4.0, only its labels say so."""
+    """Return whether the pool was an earlier Table's own."""
     if left_by(pool) is not None:
         return True
     if (owner := controller(pool)) is not None:

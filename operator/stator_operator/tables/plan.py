@@ -285,7 +285,7 @@ def _successor(observed: ObservedTable) -> TableObject | None:
 
 def _retaining(observed: ObservedTable, *, releases: bool = False) -> tuple[RetainTable, ...]:
     table, entry = observed.table, observed.entry
-    if entry is None or entry.holder is None or entry.object_uid != table.uid:
+    if entry is None or entry.object_uid != table.uid:
         return ()
     return (RetainTable(releases and not is_behind(table, entry)),)
 
@@ -302,7 +302,7 @@ def _first(observed: ObservedTable) -> TableObject | None:
     """Return the object that has a prior claim to the table's name, or None if this one has it."""
     table, entry = observed.table, observed.entry
     owner = observed.pool_owner if entry is None else entry.object_uid
-    holder = entry.holder.name if entry is not None and entry.holder is not None else None
+    holder = None if entry is None else entry.holder.name
     for each in (table, *observed.namesakes):
         if each.uid == owner or (each.name, each.pool) == (holder, table.pool):
             return None if each is table else each

@@ -6,8 +6,7 @@ afterwards. So wherever the operator stops, an edit stays an edit and an old cop
 
 from __future__ import annotations
 
-from dataclasses import asdict, replace
-from urllib.parse import urlencode
+from dataclasses import replace
 
 from stator_core.features.operator_api.specs import losses
 from stator_core.features.operator_api.specs.holder import HOME, Claim, Holder, Origin
@@ -26,8 +25,7 @@ def is_sent(table: TableObject, entry: SupervisorEntry) -> bool:
     """Return whether the pool has this very spec, for the table that it has now."""
     if (entry.object_uid, entry.generation) != (table.uid, table.generation) or entry.is_deleting:
         return False
-    if (holder := entry.holder) is None:
-        return True
+    holder = entry.holder
     is_same = holder.digest == table.digest and holder.table_id in ("", entry.table_id)
     return is_same and not (holder.withheld and table.accepted_loss == _loss_id(entry))
 
@@ -37,7 +35,7 @@ def _loss_id(entry: SupervisorEntry) -> str:
 
     The revision alone would not do: it begins again in a restored pool and for a new table.
     """
-    holder = entry.holder or Holder()
+    holder = entry.holder
     record = {"table": entry.table_id, "object": holder.uid, "spec": holder.digest}
     return f"{holder.revision}-{digest(record).hex()[:12]}"
 
@@ -45,10 +43,10 @@ def _loss_id(entry: SupervisorEntry) -> str:
 def is_behind(table: TableObject, entry: SupervisorEntry) -> bool:
     """Return whether the pool has heard from a later state of this object.
 
-    Under 0.4.0 only the generation rises, so that counts too while the UID is the same.
+    A spec may reach the pool without a revision, so the generation counts too for the same UID.
     """
     is_earlier = table.generation < entry.generation
-    if entry.holder is None or not table.seen.revision:
+    if not table.seen.revision:
         return is_earlier
     is_rewound = is_earlier and entry.object_uid == table.uid
     return is_rewound or table.seen.revision < entry.holder.revision
@@ -56,7 +54,7 @@ def is_behind(table: TableObject, entry: SupervisorEntry) -> bool:
 
 def why_outdated(table: TableObject, entry: SupervisorEntry) -> str | None:
     """Return why the object's deletion policies do not count for the table."""
-    holder = entry.holder or Holder()
+    holder = entry.holder
     if entry.description is not None and holder.table_id not in ("", entry.table_id):
         return "it is newer than this Table's"
     if is_behind(table, entry) or {losses.PROTECTION, losses.DELETION} & {*holder.withheld}:
@@ -71,7 +69,7 @@ def next_claim(
 
     `is_patched`: a client's change is about to be merged into the spec.
     """
-    holder, seen, origin = entry.holder or Holder(), table.seen, Origin.UNKNOWN
+    holder, seen, origin = entry.holder, table.seen, Origin.UNKNOWN
     generation = table.generation + is_patched
     revision = max(holder.revision + 1, seen.revision + (seen.generation != generation))
     may_be_edit = seen.revision or table.generation > entry.generation or is_sent(table, entry)
@@ -105,23 +103,19 @@ def _is_old_copy(table: TableObject, entry: SupervisorEntry, holder: Holder) -> 
 def may_keep_indexes(table: TableObject, entry: SupervisorEntry) -> bool:
     """Return whether the pool may withhold the deletion of indexes that this spec lacks."""
     origin = next_claim(table, entry)[0].origin
-    if entry.holder is None or origin is Origin.CONFIRMED:
+    if origin is Origin.CONFIRMED:
         return False
     is_same_table = entry.holder.table_id in ("", entry.table_id)
     return not (origin is Origin.EDITED and is_same_table) or bool(entry.holder.withheld)
-
-
-def claim_query(claim: Claim) -> str:
-    return "?" + urlencode(asdict(claim))
 
 
 def seen_now(table: TableObject, entry: SupervisorEntry | None) -> LastSeen:
     """Return what the object is to note after the pool's answer."""
     if table.is_ending:
         return table.seen
-    if entry is None or not is_sent(table, entry):  # Up to 0.4.0, only the status had the id.
+    if entry is None or not is_sent(table, entry):
         return replace(table.seen, table_id=table.seen.table_id or table.table_id or "")
-    revision = table.seen.revision if entry.holder is None else entry.holder.revision
+    revision = entry.holder.revision
     table_id = entry.table_id or table.seen.table_id or table.table_id or ""
     return replace(table.seen, revision=revision, generation=table.generation, table_id=table_id)
 
@@ -134,7 +128,7 @@ def missing_table(table: TableObject, entry: SupervisorEntry) -> Waiting | None:
     remedy = "bring it back with `kubectl stator undelete` or a restore. To start empty instead,"
     if table.must_exist:
         return Waiting("TableMissing", f"{absent}: {remedy} set adoptionPolicy to AdoptOrCreate")
-    holder, cause = entry.holder or Holder(), "it has existed"
+    holder, cause = entry.holder, "it has existed"
     lost = table.seen.table_id or table.table_id
     if holder.table_id and holder.namespace == (table.namespace if table.is_of_team else HOME):
         if holder.deleted_at is None and not entry.is_deleting:
@@ -163,10 +157,7 @@ def withheld_changes(table: TableObject, entry: SupervisorEntry | None) -> Waiti
     """Return why the pool does not carry out all of the spec that it was just sent."""
     if entry is None or entry.object_uid != table.uid or table.is_ending:
         return None
-    if entry.holder is None and is_behind(table, entry):
-        text = f"pool {table.pool} has seen a later spec, and ignores this one: upgrade its image"
-        return Waiting("PoolTooOld", text)
-    if entry.holder is None or not entry.holder.withheld:
+    if not entry.holder.withheld:
         return None
     return loss_refused(", ".join(entry.holder.withheld), entry)
 

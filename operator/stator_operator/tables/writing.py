@@ -9,8 +9,9 @@ from __future__ import annotations
 
 import logging
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import asdict, replace
 
+from stator_core.features.operator_api.specs.holder import Claim
 from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict, NotFound, Refused, WebhookFails
@@ -30,7 +31,7 @@ from stator_operator.tables.last_seen import LastSeen, noting
 from stator_operator.tables.object import (
     SupervisorEntry,
     TableObject,
-    deletion_query,
+    deletion_of,
     desired_state,
     supervisor_entry,
     table_object,
@@ -52,7 +53,6 @@ from stator_operator.tables.plan import (
     supervisor_away,
 )
 from stator_operator.tables.revisions import (
-    claim_query,
     loss_refused,
     may_keep_indexes,
     next_claim,
@@ -85,7 +85,7 @@ async def carry_out(
                 assert entry is not None
                 claim, seen = next_claim(table, entry)
                 body = await note(api, body, seen)
-                entry = await _put(writer, sharing, action, found, claim_query(claim))
+                entry = await _put(writer, sharing, action, found, claim)
             elif said := await _carry_out(writer, action, found):
                 entry = supervisor_entry(said)
     except (Refused, WebhookFails) as error:
@@ -93,7 +93,7 @@ async def carry_out(
     except SupervisorAway:
         return entry, supervisor_away(found.observed.table.pool)
     except (SupervisorRefused, NotAllowed) as refused:
-        if refused.reason == "ChangesWithheld" and entry is not None and entry.holder is not None:
+        if refused.reason == "ChangesWithheld" and entry is not None:
             return entry, loss_refused(refused.message, entry)
         return entry, Waiting(refused.reason, refused.message)
     if noting(body, seen := seen_now(table_object(body), entry)):
@@ -129,10 +129,10 @@ async def mark_claims(api: KubernetesApi, table: TableObject, policy: str) -> No
 
 
 async def _put(
-    writer: Writer, sharing: Sharing, action: PutTable, found: TableObservation, query: str
+    writer: Writer, sharing: Sharing, action: PutTable, found: TableObservation, claim: Claim
 ) -> SupervisorEntry:
     table = found.observed.table
-    members = desired_state(table)
+    members = desired_state(table) | {"claim": asdict(claim)}
     if action.replaces is not None:
         members["replaces"] = action.replaces
     if table.change_request_id:
@@ -140,7 +140,7 @@ async def _put(
     assert found.pool is not None and found.observed.entry is not None
     keeps = may_keep_indexes(table, found.observed.entry)
     async with sharing.admitting(found.pool, table.namespace, table.body, keeps_indexes=keeps):
-        return supervisor_entry(await _tell(writer, found, "PUT", "tables", members, query))
+        return supervisor_entry(await _tell(writer, found, "PUT", "tables", members))
 
 
 async def _carry_out(writer: Writer, action: Action, found: TableObservation) -> Object | None:
@@ -173,12 +173,12 @@ async def drop_table(
     table = found.observed.table
     logger.debug("table %s is to be deleted, because %s", table.table_name, evidence.reason)
     entry = found.observed.entry
-    if table.deletes_backups and entry and entry.description and not why_outdated(table, entry):
+    assert entry is not None
+    if table.deletes_backups and entry.description and not why_outdated(table, entry):
         await note(writer.api, found.body, replace(table.seen, backups_follow=True))
-    query = deletion_query(entry, table.namespace)
-    if not table.has_manifest:
-        query += "&final=true"
-    return await _tell(writer, found, "DELETE", "tables", desired_state(table), query)
+    members = desired_state(table) | deletion_of(entry, table.namespace)
+    members["is_final"] = not table.has_manifest
+    return await _tell(writer, found, "DELETE", "tables", members)
 
 
 async def drop_backups(

@@ -43,12 +43,6 @@ _SETTINGS: Final = (
     "bisectBatchOnFunctionError",
     "tumblingWindowInSeconds",
 )
-# The members of the request that 0.2.0 refuses, and the fields of the spec that cause them.
-_OF_LATER_RELEASES: Final = {
-    "limit": "maximumConcurrency",
-    "secrets": "spec.target",
-    "on_failure": "onFailure",
-}
 _REASONS: Final = frozenset({"TableUnknown", "NoStream", "InvalidSpec"})  # of the supervisor
 
 
@@ -61,7 +55,7 @@ def subject(spec: Object) -> str:
 def as_first_created(body: Object, record: ObjectRecord) -> Object:
     """Return the object with its first UID and creation time.
 
-    A supervisor up to 0.4.0 keeps no records, so there the object's annotation must do.
+    Where the pool has no room for its record, the object's annotation must do.
     """
     uid, claimed = record.identity, claimed_identity(body)
     if record.state is None and claimed not in ("", ANY_IDENTITY):
@@ -69,13 +63,13 @@ def as_first_created(body: Object, record: ObjectRecord) -> Object:
     return body | {"metadata": body["metadata"] | {"uid": uid, "creationTimestamp": record.created}}
 
 
-def query(record: ObjectRecord) -> str:
-    """Return the query that tells the supervisor whether to continue an existing mapping.
+def continues(record: ObjectRecord) -> bool:
+    """Return whether the supervisor is to continue an existing mapping.
 
     A Trigger keeps the mapping of its name, unless it follows a Trigger that was deleted.
     """
     is_first = record.state is not None and record.earlier is None
-    return "?continues=true" if is_first or record.is_copy or HAS_MAPPING in record.facts else ""
+    return is_first or record.is_copy or HAS_MAPPING in record.facts
 
 
 def request(body: Object, targets: Object) -> Object:
@@ -91,7 +85,7 @@ def request(body: Object, targets: Object) -> Object:
         **_start(body),
     }
     asked = {"uid": body["metadata"]["uid"], "table": spec["tableName"], "mapping": mapping}
-    if "maximumConcurrency" in spec:  # An older supervisor refuses the member.
+    if "maximumConcurrency" in spec:
         asked["limit"] = spec["maximumConcurrency"]
     return asked | targets
 
@@ -111,15 +105,8 @@ def _start(body: Object) -> Object:
     return {"StartingPosition": "AT_TIMESTAMP", "StartingPositionTimestamp": seconds}
 
 
-def refusal(pool: str, held: Blocked) -> Blocked:
+def refusal(held: Blocked) -> Blocked:
     """Return what it means for the Trigger that the supervisor has refused its request."""
-    if held.error == "NotFound":
-        text = f"StoragePool {pool} runs a release without triggers: upgrade its image"
-        return Blocked("PoolTooOld", text)
-    for member, field in _OF_LATER_RELEASES.items():
-        if held.error == "Malformed" and f"{member} is not known here" in held.message:
-            text = f"StoragePool {pool} runs a release without {field}: upgrade its image"
-            return Blocked("PoolTooOld", text)
     if held.error in _REASONS:
         return Blocked(held.error, held.message.removeprefix(f"{held.error}: "))
     return held

@@ -54,10 +54,11 @@ class TriggerReconcile(ObjectReconcile):
         async with context.records(pool) as records:
             record = await records.identify(its_pool, body, plan.subject(body["spec"]))
         asked = plan.request(plan.as_first_created(body, record), targets)
+        asked["continues"] = plan.continues(record)
         try:
-            said = await context.ask(pool, "PUT", path + plan.query(record), asked)
+            said = await context.ask(pool, "PUT", path, asked)
         except Blocked as held:
-            return plan.blocked(plan.refusal(pool, held), Outcome(fields={"pool": pool}))
+            return plan.blocked(plan.refusal(held), Outcome(fields={"pool": pool}))
         async with context.records(pool) as records:
             await records.save(its_pool, record, {plan.HAS_MAPPING: True})
         return plan.outcome(body, pool, said, flaw, self.wall())
@@ -87,10 +88,10 @@ class TriggerReconcile(ObjectReconcile):
         Returns the seconds to the next round. Raises ApiError.
         """
         context = ReconcileContext(self.observer, namespace)
-        with suppress(Blocked, SupervisorAway):  # or its version has no triggers
+        with suppress(Blocked, SupervisorAway):
             said = await context.ask(pool, "GET", "/v1/triggers", None)
             for owner in said["owners"]:
-                path, table_name = f"/v1/triggers/{owner}", said.get("tables", {}).get(owner, "")
+                path, table_name = f"/v1/triggers/{owner}", said["tables"].get(owner, "")
                 its_namespace, _, name = owner.partition("/")
                 reference = naming.pool_reference((namespace, pool), its_namespace)
                 try:

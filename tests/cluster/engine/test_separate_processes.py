@@ -16,6 +16,7 @@ from typing import Any
 
 import pytest
 
+from cluster.fake_operator import HEADERS
 from cluster.separate import ZONES, Pods, Process, client_of, create_music, has, put
 from stator_node.cli.endpoint import Endpoint
 from support import service_clients
@@ -283,7 +284,9 @@ def _an_export_of_the_operator_is_audited(pods: Pods, client: Any) -> None:
 
     def is_past_the_audit() -> bool | None:
         with pytest.raises(urllib.error.HTTPError) as raised:
-            urllib.request.urlopen(address, asked.encode(), timeout=20)
+            urllib.request.urlopen(
+                urllib.request.Request(address, asked.encode(), HEADERS), timeout=20
+            )
         with raised.value as refusal:
             return b"needs an archive" in refusal.read() or None
 

@@ -13,7 +13,7 @@ from stator_node.cli.commands import parse
 from stator_operator.access.status import ACCOUNT
 from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.kinds import KINDS
-from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
+from stator_operator.pools.supervisor_client import SupervisorAway
 
 
 def test_the_account_is_that_of_a_supervisor():
@@ -160,11 +160,6 @@ async def test_a_change_is_not_called_done_until_the_supervisor_has_it(scene):
     scene.trouble = SupervisorAway()
     await asyncio.sleep(1)
     assert (scene.ready(*KEY), scene.ready("AccessUser", "report")) == ("SupervisorAway", "Active")
-
-    scene.trouble = SupervisorRefused(404, "NotFound", "there is no PUT /v1/access")
-    scene.change(*KEY, expiresAt="2040-01-01T00:00:00Z")
-    await asyncio.sleep(1)
-    assert scene.ready(*KEY) == "Postponed"
 
     scene.trouble = None
     await asyncio.sleep(2)

@@ -128,7 +128,11 @@ async def test_deleting_the_secret_replaces_a_restored_key_that_has_no_record(sc
     async def refuse(_):
         raise SupervisorRefused(409, "NoRoom", "the records are at their bound")
 
-    scene.records, (before,) = dict.fromkeys(scene.records, refuse), scene.signers()
+    async def no_records(_):
+        return {"records": []}
+
+    scene.records = {route: no_records if route[0] == "GET" else refuse for route in scene.records}
+    (before,) = scene.signers()
     await bring(scene, restore, lose(scene.server, "AccessKey"), "AccessKey")
     scene.server.remove("secrets", "shop", "report-key")
     await asyncio.sleep(5)

@@ -230,7 +230,7 @@ def test_a_rehearsal_keeps_its_result_and_a_status_that_is_further_counts(bring_
     play(scene, archive=True)
 
 
-def test_a_backup_of_an_earlier_release_is_taken_over():
+def test_a_backup_without_a_record_is_taken_over():
     async def scene(kept):
         as_earlier_release(kept)
         await begin(kept, "Backup")

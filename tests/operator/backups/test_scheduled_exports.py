@@ -175,12 +175,9 @@ def test_each_export_is_in_the_pools_audit(lake):
     play(scene, archive=True)
 
 
-def test_a_table_of_another_namespace_and_a_pool_of_a_release_are_refused(lake):
+def test_a_table_of_another_namespace_is_refused(lake):
     async def scene(kept):
         await lake.begin(kept)
-        del kept.supervisor._requests._handlers["GET", "exports", 2]
-        assert condition_of(await lake.look(), "Accepted")["reason"] == "PoolTooOld"
-
         kept.put_pool(namespace="other")
         body = body_of(KIND)
         kept.server.put(body | {"metadata": body["metadata"] | {"namespace": "other"}})

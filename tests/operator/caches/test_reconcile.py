@@ -242,8 +242,6 @@ async def test_a_client_hears_why_no_object_is_made(shop):
 
     shop.server.answers = lambda _: None
     assert await shop.rest() == "AllPodsServe"
-    shop.pools.supervisor.clusters = None  # of an earlier release
-    assert await shop.sync.once("music", "default") == UNKNOWN_SECONDS
 
 
 @in_a_shop

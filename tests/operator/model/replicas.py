@@ -6,6 +6,7 @@ needs a majority of partition 0, and it remembers the last report of a node that
 
 from dataclasses import dataclass
 
+import fake_cluster
 from stator_node.features.operator_api.pool_facts import pool_facts
 
 PARTITIONS = 4
@@ -77,7 +78,9 @@ class Replicas:
             return None
         nodes = [self._node_line(*each) for each in self.nodes.items()]
         partitions = [self._partition_line(*each) for each in enumerate(self.partitions)]
-        return pool_facts(cluster_id, nodes, partitions, (), []) | {"control": {"epoch": 1}}
+        return fake_cluster.pool_facts(cluster_id) | pool_facts(
+            cluster_id, nodes, partitions, (), []
+        )
 
     def _node_line(self, node_id, node):
         return {

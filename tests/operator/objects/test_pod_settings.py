@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import http.server
-import json
-import os
 import ssl
 import subprocess
 import sys
@@ -12,14 +10,13 @@ import threading
 
 import pytest
 
-from released import releases
 from samples.sample_pool import a_pool
+from stator_node.cli import commands
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.pod import CA_BUNDLE_PATH, TRUST_VARIABLES
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.objects.supervisor import supervisor_deployment
 from stator_operator.pools.planning.plan import common_children
-from support.blackbox import ROOT
 from support.machine.certificates import Authority
 
 WORKLOADS = [
@@ -120,49 +117,6 @@ def test_two_families_are_for_clients_and_regions_and_peers_have_one_address():
         assert "--host=0.0.0.0" in make(pool)["spec"]["template"]["spec"]["containers"][0]["args"]
 
 
-TEMPLATES = """
-import json
-from samples.sample_pool import a_pool
-from stator_operator.objects.stateful_set import stateful_set
-from stator_operator.objects.gateway_deployment import gateway_deployment
-from stator_operator.objects.supervisor import supervisor_set
-pool = a_pool(telemetry={"otlpEndpoint": "http://collector"})
-made = [stateful_set(pool, "zone-1", 1), gateway_deployment(pool), supervisor_set(pool)]
-print(json.dumps([each["spec"].get("template") for each in made]))
-"""
-
-
-@pytest.mark.long
-def test_a_pool_that_says_none_of_it_has_the_pods_of_the_last_release():
-    def templates(release):
-        variables = os.environ | releases.environment(release, ROOT / "tests/operator")
-        return json.loads(subprocess.check_output([sys.executable, "-c", TEMPLATES], env=variables))
-
-    today = templates(None)
-    for each in today:
-        assert each["metadata"].pop("annotations") == {EVICTABLE: "tmp"}
-    assert today[1]["metadata"]["labels"].pop("velero.io/exclude-from-backup") == "true"
-    gateway, zones = today[1]["spec"], sorted(a_pool().zones)
-    in_zones = {"key": "topology.kubernetes.io/zone", "operator": "In", "values": zones}
-    preferred = [{"weight": 100, "preference": {"matchExpressions": [in_zones]}}]
-    nodes = {"preferredDuringSchedulingIgnoredDuringExecution": preferred}
-    assert gateway.pop("affinity") == {"nodeAffinity": nodes}
-    for each in gateway["topologySpreadConstraints"]:
-        assert each.pop("matchLabelKeys") == ["pod-template-hash"]
-    assert without_pool_key(today) == templates("5cc1aab")
-
-
-def without_pool_key(made):
-    """No flag names it: a release would refuse that."""
-    if isinstance(made, dict):
-        return {name: without_pool_key(each) for name, each in made.items()}
-    if not isinstance(made, list):
-        return made
-    names = ("pool-key", "STATOR_POOL_KEY_FILE")
-    kept = (each for each in made if not (isinstance(each, dict) and each.get("name") in names))
-    return [without_pool_key(each) for each in kept]
-
-
 FETCH = """
 import sys, obstore.store
 config = {"access_key_id": "a", "secret_access_key": "b", "region": "r", "endpoint": sys.argv[1]}
@@ -209,27 +163,27 @@ def test_the_stores_client_trusts_the_bundle_and_the_images_authorities(tmp_path
     ]
 
 
-def added_variables(make, **spec):
-    """Return the variables that these fields add. They must change nothing else of the pods."""
+def added_flags(make, **spec):
+    """Return the flags that these fields add. They must change nothing else of the pods."""
     made, plain = make(a_pool(**{"archive": ARCHIVE} | spec)), make(a_pool(archive=ARCHIVE))
     after, before = (
-        it["spec"]["template"]["spec"]["containers"][0].pop("env") for it in (made, plain)
+        it["spec"]["template"]["spec"]["containers"][0].pop("args") for it in (made, plain)
     )
-    assert made == plain, "an older image would refuse a new flag"
-    assert all(each in after for each in before), "a pool without the field must get no variable"
-    return {each["name"]: each["value"] for each in after if each not in before}
+    assert made == plain
+    commands.parse(after)
+    return {*after} ^ {*before}
 
 
 @pytest.mark.parametrize("make", WORKLOADS)
 def test_pods_change_only_when_link_compression_is_switched_off(make):
-    assert added_variables(make, linkCompression=True) == {}
-    assert added_variables(make, linkCompression=False) == {"STATOR_LINK_COMPRESSION": "off"}
+    assert added_flags(make, linkCompression=True) == set()
+    assert added_flags(make, linkCompression=False) == (
+        set() if make is supervisor_deployment else {"--link-compression=off"}
+    )
 
 
 @pytest.mark.parametrize("make", WORKLOADS)
 def test_the_archives_interval_restarts_only_the_supervisors(make):
-    added = added_variables(make, archive=ARCHIVE | {"intervalSeconds": 1})
+    added = added_flags(make, archive=ARCHIVE | {"intervalSeconds": 1})
 
-    assert added == (
-        {"STATOR_ARCHIVE_INTERVAL_SECONDS": "1"} if make is supervisor_deployment else {}
-    )
+    assert added == ({"--archive-interval=1"} if make is supervisor_deployment else set())

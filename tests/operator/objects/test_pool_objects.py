@@ -12,7 +12,6 @@ import pytest
 from samples.sample_pool import SETTINGS, a_pool
 from stator_node.cli.commands import parse
 from stator_node.cli.settings import DrainSettings
-from stator_node.engine.storage.memory_budget import DEFAULT_BYTES
 from stator_node.features.access.flags import AuditSettings, access_of
 from stator_node.features.capacity.flags import prices_of
 from stator_node.features.encryption.flags import keys_of
@@ -35,7 +34,6 @@ from stator_operator.objects.supervisor import (
     supervisor_deployment,
     supervisor_policy,
     supervisor_service,
-    supervisor_set,
 )
 from stator_operator.pools.planning.plan import common_children
 from stator_operator.resources.storage_pool import PodSettings, Pool
@@ -315,17 +313,14 @@ def test_deduplicating_retries_is_one_argument_of_the_gateways_and_nothing_else(
 def test_every_pod_gets_the_threshold_of_slow_requests(seconds) -> None:
     for workload in workloads(a_pool(slowRequestSeconds=seconds)):
         (container,) = workload["spec"]["template"]["spec"]["containers"]
-        variables = {each["name"]: each.get("value") for each in container["env"]}
-        assert settings_of(None, None, {}, variables).slow_request_seconds == seconds
+        assert parse(container["args"]).telemetry.slow_request_seconds == seconds
 
 
 @pytest.mark.parametrize("given", [{}, {"logLevel": "debug"}])
-def test_pods_get_a_log_level_only_if_the_pool_names_one(given) -> None:
+def test_every_pod_gets_the_log_level(given) -> None:
     for workload in workloads(a_pool(**given)):
         (container,) = workload["spec"]["template"]["spec"]["containers"]
-        variables = {each["name"]: each.get("value") for each in container["env"]}
-        assert ("STATOR_LOG_LEVEL" in variables) == bool(given)
-        assert settings_of(None, None, {}, variables).log_level == given.get("logLevel", "info")
+        assert parse(container["args"]).telemetry.log_level == given.get("logLevel", "info")
 
 
 @pytest.mark.parametrize("given, ratio", [({}, 0.001), ({"traceSampleRatio": 0}, 0)])
@@ -342,43 +337,25 @@ def test_telemetry_is_the_environment_of_every_pod_and_nothing_else(given, ratio
     assert pushing == workloads(POOL)
 
 
-def test_the_pool_key_reaches_gateways_and_supervisors_and_no_storage_pod(monkeypatch) -> None:
-    for each in (*workloads(POOL), supervisor_set(POOL)):
+def test_the_pool_key_reaches_gateways_and_supervisors_and_no_storage_pod() -> None:
+    for each in workloads(POOL):
         spec = each["spec"]["template"]["spec"]
         (container,) = spec["containers"]
         if container["name"] == "storage":
             assert "pool-key" not in json.dumps(each)
             continue
-        with monkeypatch.context() as pod:
-            for variable in container["env"]:
-                pod.setenv(variable["name"], variable.get("value", ""))
-            file = parse(container["args"]).pool_key
+        file = parse(container["args"]).pool_key
         (mount,) = [it for it in container["volumeMounts"] if it["mountPath"] == str(file.parent)]
         (volume,) = [it for it in spec["volumes"] if it["name"] == mount["name"]]
         assert (volume["secret"]["secretName"], file.name) == ("default-pool-key", "keys")
 
 
-@pytest.mark.parametrize(
-    "requested, own, told",
-    [
-        (str(DEFAULT_BYTES), [], None),
-        (str(DEFAULT_BYTES + 1), [], DEFAULT_BYTES + 1),
-        ("0.5Ti", [], 2**39),
-        ("4e9", [], 4 * 10**9),
-        ("8Gi", [{"name": "STATOR_MEMORY_REQUEST", "value": "2Gi"}], 2**31),
-    ],
-)
-def test_a_large_storage_pod_is_told_its_memory_by_no_flag(monkeypatch, requested, own, told):
-    def container_of(pool):
-        return stateful_set(pool, "zone-1", 1)["spec"]["template"]["spec"]["containers"][0]
-
-    resources = {"requests": {"memory": requested}, "limits": {"memory": "1Ti"}}
-    container = container_of(a_pool(resources=resources, env=own))
-    for variable in container["env"]:
-        monkeypatch.setenv(variable["name"], variable.get("value", ""))
+@pytest.mark.parametrize("requested, told", [("1Gi", 2**30), ("0.5Ti", 2**39), ("4e9", 4 * 10**9)])
+def test_a_storage_pod_is_told_its_memory_request(requested, told):
+    pool = a_pool(resources={"requests": {"memory": requested}, "limits": {"memory": "1Ti"}})
+    (container,) = stateful_set(pool, "zone-1", 1)["spec"]["template"]["spec"]["containers"]
 
     assert parse(container["args"]).memory_request == told
-    assert container["args"] == container_of(POOL)["args"], "a release would refuse another"
 
 
 def arguments_that_change(**spec: Any) -> dict[str, list[str]]:
@@ -387,7 +364,7 @@ def arguments_that_change(**spec: Any) -> dict[str, list[str]]:
     return {it["kind"]: it["spec"]["template"]["spec"]["containers"][0]["args"] for it in changed}
 
 
-def test_without_limits_for_moves_no_pod_gets_a_flag_that_a_release_would_refuse() -> None:
+def test_without_limits_for_moves_no_pod_gets_a_flag() -> None:
     assert "--move" not in json.dumps(children(POOL))
     assert arguments_that_change(moves={}) == {}
 

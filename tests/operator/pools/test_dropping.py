@@ -14,12 +14,11 @@ from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRe
     "error, is_deleted",
     [
         (None, True),
-        (SupervisorRefused(404, "NotFound", "an earlier release"), True),
         (SupervisorRefused(503, "StoreAway", "it does not lead"), False),
         (SupervisorAway(), False),
     ],
 )
-def test_a_volume_goes_only_once_a_supervisor_that_audits_has_done_so(error, is_deleted, caplog):
+def test_a_volume_goes_only_once_the_supervisor_has_audited_that(error, is_deleted, caplog):
     class Auditing(FakeSupervisor):
         async def ask(self, address, method, *request, **options):
             answer = await super().ask(address, method, *request, **options)

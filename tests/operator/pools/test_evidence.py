@@ -4,12 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from fake_cluster import NOON, _node
 from samples.sample_pool import a_pool, observed, with_claim, with_node, with_pod
 from stator_core.problems import Cause, PartProblem
 from stator_operator.pools import evidence
 from stator_operator.pools.observation import ObservedNode
-from stator_operator.pools.reading import observed_pool
 
 POD, OTHER = "default-zone-1-0", "default-zone-2-0"
 DOWN = with_node(observed(a_pool(), leaderless=0), POD, is_heard=False)
@@ -62,14 +60,6 @@ def test_an_unusable_volume_goes_while_every_partition_keeps_a_majority(world, r
 def test_neither_a_timeout_nor_the_deleted_machine_of_a_node_that_answers_is_evidence():
     assert unusable(with_pod(DOWN, 0, lost_seconds=1e9, blocked_seconds=1e9)) is None
     assert unusable(with_claim(observed(a_pool()), POD, deleted_machine="m-1")) is None
-
-
-@pytest.mark.parametrize("level, needed", [({}, 2), ({"format_level": 2}, 0)])
-def test_under_an_early_supervisor_a_leaderless_partition_needs_every_silent_node(level, needed):
-    facts = {"cluster_id": "u-1", "partitions": {"lacking": 2, "leaderless": 2}}
-    facts["nodes"] = [_node(POD, "zone-1", 0) | {"state": "DEAD"}, _node(OTHER, "zone-2")]
-    seen = observed_pool(a_pool(), [], facts | level, 0, NOON)
-    assert [each.needed for each in seen.nodes] == [needed, 0]
 
 
 def test_a_pool_is_empty_only_by_the_word_of_a_supervisor_that_hears_its_nodes():

@@ -59,7 +59,6 @@ def test_a_new_figure_is_no_news_and_a_further_problem_is():
 
 
 def test_health_is_claimed_only_on_evidence():
-    assert condition(status(observed(POOL))) is None  # The supervisor of a release.
     assert condition(status(observed(POOL, nodes=None)))["status"] == "Unknown"
     assert condition(status(with_node(WELL, POD, is_heard=False)))["status"] == "Unknown"
 

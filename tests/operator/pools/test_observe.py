@@ -6,7 +6,8 @@ from dataclasses import replace
 from fake_api import FakeApi
 from fake_cluster import KEY, FakeSupervisor, Operators, pool_body
 from stator_core.problems import Cause
-from stator_node.health import Health, HealthServer
+from stator_node.api.http.health_server import HealthServer
+from stator_node.health import Health
 from stator_node.processes.storage import UNREADY_WITH
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.pools.supervisor_client import SupervisorClient
@@ -24,7 +25,7 @@ class WithHealthPort(FakeSupervisor):
         health.unready_with = UNREADY_WITH
         health.problems.set(Cause.VOLUME_REWOUND, "recover, or restore")
         server, client = HealthServer(health), SupervisorClient()
-        await server.start(0, "127.0.0.1")
+        await server.start("127.0.0.1", 0)
         try:
             return await client.ask(replace(address, host="127.0.0.1", port=server.port), *asked)
         finally:

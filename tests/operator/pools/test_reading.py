@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from fake_cluster import pool_facts
 from samples.sample_pool import a_pool
 from stator_operator import naming
 from stator_operator.objects.stateful_set import stateful_set
@@ -27,7 +28,7 @@ NODE = {
     "size_bytes": 1_000,
     "free_bytes": 9_000,
 }
-WHOLE = {"cluster_id": "u-1", "partitions": {"lacking": 0}, "nodes": [NODE]}
+WHOLE = pool_facts("u-1", [NODE])
 NOON = datetime(2026, 11, 20, 12, tzinfo=UTC)
 
 
@@ -63,23 +64,14 @@ def test_a_set_of_ours_and_its_pod_are_seen() -> None:
     assert world.lacking == 0
 
 
-def test_the_pod_that_steers_and_its_claim_are_no_storage() -> None:
+def test_a_supervisor_is_no_storage_pod_and_is_never_fenced() -> None:
     labels = naming.selector("default", naming.SUPERVISOR)
-    name = naming.supervisor_pod_name("default")
-    pod = a_pod()
-    pod["metadata"] = {"name": name, "uid": "s", "labels": labels}
-    pod["metadata"]["annotations"] = {naming.FENCED_ANNOTATION: "true"}
-    size = {"resources": {"requests": {"storage": "1Gi"}}}
-    claim = {"metadata": {"name": f"data-{name}", "uid": "c", "labels": labels}, "spec": size}
-    pod["kind"], claim["kind"] = "Pod", "PersistentVolumeClaim"
-    world = observed_pool(POOL, [a_set(), pod, claim], WHOLE, 60.0, NOON)
+    fence = {naming.FENCED_ANNOTATION: "true"}
+    world = read([a_set()], [a_pod(name="default-supervisor-x", labels=labels, annotations=fence)])
 
-    assert world.pods == world.claims == ()
-    (found,) = world.supervisors.all_pods
-    assert (found.name, found.is_fenced, world.supervisors.pods) == (name, False, ())
-    assert world.supervisors.claim == ObservedClaim(
-        f"data-{name}", "", "1Gi", uid="c", has_other_class=True
-    )
+    assert world.pods == ()
+    (found,) = world.supervisors.pods
+    assert (found.name, found.is_fenced) == ("default-supervisor-x", False)
 
 
 def test_a_pod_of_an_older_template_is_not_up_to_date() -> None:

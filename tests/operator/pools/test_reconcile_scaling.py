@@ -16,7 +16,7 @@ from pool_scenes import change, condition, events, play, pool_of
 from samples.sample_pool import BODY
 from scaling_world import scaling
 from stator_core.json_types import Members
-from stator_operator.kubernetes.errors import RoleLacksRule, Unavailable
+from stator_operator.kubernetes.errors import Unavailable
 
 QUICK = scaling(1, 2, scaleOutAfterSeconds=30, scaleInAfterSeconds=90)
 BOUNDS = {"minReplicas": 2, "maxReplicas": 6, "targetCpuPercent": 70}
@@ -200,23 +200,5 @@ def test_an_autoscaler_of_somebody_else_is_neither_deleted_nor_changed() -> None
 
         assert server.objects[AUTOSCALER] == theirs
         assert condition(server, "Accepted")[1] == "NameTaken"
-
-    play(scene)
-
-
-def test_a_role_of_an_earlier_release_does_until_gateways_are_to_scale() -> None:
-    def answers(asked: Asked) -> web.Response | None:
-        text = f'it is forbidden: User "operator" cannot get resource "{asked.plural}"'
-        return refusal(403, "Forbidden", text) if asked.plural == AUTOSCALER[0] else None
-
-    async def scene(operators: Operators, server: FakeApi) -> None:
-        server.answers = answers
-        await begin(operators, server, autoScaling=QUICK)
-        assert condition(server, "Ready")[0] == "True"
-
-        change(server, gateway=GATEWAY)
-        with pytest.raises(RoleLacksRule):
-            await operators.once()
-        assert condition(server, "Accepted")[1] == "RoleLacksRule"
 
     play(scene)

@@ -168,7 +168,7 @@ def test_nothing_of_a_secret_is_said_in_a_status_or_an_event() -> None:
     play(scene)
 
 
-def test_argo_cd_finds_nothing_to_prune_in_a_new_pool_or_in_that_of_a_release():
+def test_argo_cd_finds_nothing_to_prune_in_a_new_pool():
     def prunable(server):
         return [
             own["name"]
@@ -180,10 +180,6 @@ def test_argo_cd_finds_nothing_to_prune_in_a_new_pool_or_in_that_of_a_release():
 
     async def scene(operators, server):
         await operators.once()
-        assert prunable(server) == []
-        del secrets(server)["default-pool-key"]["metadata"]["annotations"]
-        assert prunable(server) == ["default-pool-key"]
-        await operators.until_rest()
         assert prunable(server) == []
 
     play(scene)

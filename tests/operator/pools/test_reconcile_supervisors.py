@@ -1,40 +1,14 @@
-"""A pool's way from one supervisor with a volume to two without, and its pool key."""
+"""A pool's two supervisors, and its pool key."""
 
 import base64
 
 import pytest
 
 from fake_cluster import pool_body
-from pool_scenes import change, condition, events, play
+from pool_scenes import condition, events, play
 from stator_node.engine.storage.pool_key import PoolKey
 
-RELEASE = "stator:0.1.0"
-SET = ("statefulsets", "music", "default-supervisor")
-CLAIM = ("persistentvolumeclaims", "music", "data-default-supervisor-0")
-DEPLOYMENT = ("deployments", "music", "default-supervisor")
 KEY = ("secrets", "music", "default-pool-key")
-
-
-def there(server):
-    return [each for each in (SET, CLAIM, DEPLOYMENT) if each in server.objects]
-
-
-async def released(operators, server):
-    """A pool that runs the image of a release."""
-    operators.supervisor.epoch = None
-    change(server, image=RELEASE)
-    await operators.until_rest()
-    assert there(server) == [SET, CLAIM]
-    assert condition(server, "Progressing")[1] == "AsWanted"
-
-
-async def upgraded_but_not_moved(operators, server):
-    change(server, image="")
-    operators.supervisor.epoch = 0
-    for _ in range(6):
-        assert await operators.once() is not None
-    assert there(server) == [SET, CLAIM]
-    assert condition(server, "Progressing")[:2] == ("True", "RecordMoves")
 
 
 def made_again(server, *without):
@@ -45,88 +19,14 @@ def made_again(server, *without):
     server.put(pool_body())
 
 
-def test_a_new_pool_never_has_a_supervisor_with_a_volume():
+def test_a_pool_says_whether_a_supervisor_stands_by():
     async def scene(operators, server):
         await operators.until_rest()
 
-        assert there(server) == [DEPLOYMENT]
-        assert SET[::2] not in {(each.plural, each.name) for each in server.writes}
         assert condition(server, "StandbyReady")[0] == "True"
         operators.supervisor.lacking = None
         await operators.once()
         assert ("Warning", "NoLeader") in events(server)
-
-    play(scene)
-
-
-def test_a_new_pool_that_names_a_newer_image_gives_its_volume_up():
-    async def scene(operators, server):
-        change(server, image="stator:2")
-        await operators.once()
-        assert there(server) == [SET, CLAIM]
-        await operators.until_rest()
-        assert there(server) == [DEPLOYMENT]
-
-    play(scene)
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("after", [False, True])
-def test_an_upgrade_goes_on_whatever_write_the_operator_is_killed_at(after):
-    killed = []
-
-    async def scene(operators, server):
-        await released(operators, server)
-        await upgraded_but_not_moved(operators, server)
-        operators.supervisor.epoch = 1
-        server.asked.clear()
-        killed.append(await operators.until_rest_killed_at(len(killed) + 1, after=after))
-
-        assert there(server) == [DEPLOYMENT]
-        assert condition(server, "StandbyReady")[0] == "True"
-        assert ("Warning", "VolumeReplaced") not in events(server)
-
-    while False not in killed:
-        play(scene)
-    assert len(killed) > 4
-
-
-def test_a_suspended_pool_moves_when_it_wakes():
-    async def scene(operators, server):
-        await released(operators, server)
-        change(server, suspend=True, image="")
-        for _ in range(3):
-            await operators.once()
-        assert there(server) == [SET, CLAIM]
-        assert server.of("Pod") == []
-
-        change(server, suspend=False)
-        await upgraded_but_not_moved(operators, server)
-        operators.supervisor.epoch = 1
-        await operators.until_rest()
-        assert there(server) == [DEPLOYMENT]
-
-    play(scene)
-
-
-def test_a_pool_that_is_made_again_starts_on_the_old_claim_if_there_is_one():
-    async def scene(operators, server):
-        await released(operators, server)
-        made_again(server)
-        await upgraded_but_not_moved(operators, server)
-        made_again(server, CLAIM)
-        await operators.once()
-        assert there(server) == [DEPLOYMENT]
-
-    play(scene)
-
-
-def test_the_epoch_of_another_cluster_confirms_nothing():
-    async def scene(operators, server):
-        await released(operators, server)
-        operators.supervisor.epoch, operators.supervisor.cluster_id = 1, "another"
-        await operators.once()
-        assert there(server) == [SET, CLAIM]
 
     play(scene)
 

@@ -9,7 +9,13 @@ import pytest
 
 from samples.sample_backups import ARCHIVE
 from samples.sample_pool import a_pool, observed, outdated, with_claim, with_node, with_pod
-from stator_operator.pools.observation import Departure, ObservedArchive, ObservedPool
+from stator_operator.pools.observation import (
+    Departure,
+    ObservedArchive,
+    ObservedPod,
+    ObservedPool,
+    ObservedSupervisors,
+)
 from stator_operator.pools.planning.plan import plan
 from stator_operator.pools.pod_reading import obstacle_of
 from stator_operator.pools.status import pool_status
@@ -28,7 +34,11 @@ def said(pool: Pool, world: ObservedPool) -> dict[str, tuple[str, str]]:
 def test_a_pool_that_is_well_is_ready() -> None:
     pool = a_pool()
 
-    assert said(pool, observed(pool)) == {
+    standby = ObservedPod("standby", "uid", "", is_ready=True, is_updated=True)
+
+    assert said(pool, observed(pool, supervisors=ObservedSupervisors((standby,), "leader"))) == {
+        "Healthy": ("True", "NoProblems"),
+        "StandbyReady": ("True", "SupervisorStandsBy"),
         "Accepted": ("True", "Accepted"),
         "Progressing": ("False", "AsWanted"),
         "FullyReplicated": ("True", "AllReplicas"),
@@ -200,12 +210,6 @@ def test_a_pool_gets_ready_for_tables_and_stays_so_for_items(missing, words, sta
     assert (new["type"], new["status"]) == ("Ready", "False")
     assert words in new["message"]
     assert status(pool, world, status(pool, observed(pool)))["conditions"][3]["status"] == stays
-
-
-def test_a_pool_of_an_image_that_counts_no_gateways_gets_ready() -> None:
-    pool = a_pool()
-
-    assert said(pool, observed(pool, linked_gateways=None))["Ready"][0] == "True"
 
 
 def test_a_pool_has_tables_until_a_supervisor_says_that_it_has_none() -> None:

@@ -1,7 +1,4 @@
-"""A pool as the planners take it, and what is there of it, for tests.
-
-A test imports this under a release too, so it names only modules that 5cc1aab has.
-"""
+"""A pool as the planners take it, and what is there of it, for tests."""
 
 from __future__ import annotations
 

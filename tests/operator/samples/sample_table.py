@@ -66,6 +66,7 @@ def entry_members(**members: Any) -> Object:
         "description": DESCRIPTION,
         "table": None,
         "object": {"uid": "u-1", "generation": 3, "deleting": False},
+        "holder": {"digest": table_object(table_body()).digest},
         "settled": True,
         "waiting": None,
         "refused": None,

@@ -207,7 +207,7 @@ def test_a_policy_is_changed_by_the_object_and_by_clients() -> None:
     play(scene)
 
 
-def test_an_object_of_an_earlier_release_leaves_a_clients_settings_alone() -> None:
+def test_an_object_that_omits_a_clients_settings_leaves_them_alone() -> None:
     async def scene(kept: Kept) -> None:
         await asked(kept, "CreateTable", **BODY, **SETTINGS)
         await kept.until_rest()
@@ -447,8 +447,6 @@ def test_a_table_whose_ask_has_ended_is_made_with_all_that_its_client_said() -> 
         answer = asyncio.ensure_future(kept.client("CreateTable", **body))
         (ask,) = await asks.waiting(1)
         made = decide(ask.members(), [], None, NAMESPACE, "default")
-        for field in FIELDS:  # As the definition of an earlier release drops them.
-            made.bodies[0]["spec"].pop(field, None)
         kept.server.put(made.bodies[0])  # The operator's last act.
         with pytest.raises(InternalServerError):
             await answer

@@ -31,11 +31,11 @@ def owners(kept):
     return {it["metadata"]["name"]: owning_table(it) for it in kept.server.of("StoragePool")}
 
 
-@pytest.mark.parametrize("first", ["Table", "StoragePool", "StoragePool of 0.4.0"])
+@pytest.mark.parametrize("first", ["Table", "StoragePool", "StoragePool without annotations"])
 @story
 async def test_after_a_restore_in_either_order(kept, first):
     table_id = await with_own_pool(kept)
-    if first.endswith("0.4.0"):
+    if first.endswith("annotations"):
         del kept.server.of("StoragePool")[0]["metadata"]["annotations"]
     for body in sorted(
         lose(kept.server, "Table", "StoragePool"), key=lambda it: it["kind"] not in first

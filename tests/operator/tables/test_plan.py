@@ -22,6 +22,7 @@ from stator_operator.tables.plan import (
     DeleteTable,
     LeavePool,
     PutTable,
+    RetainTable,
     SetFinalizers,
     TablePlan,
     plan,
@@ -145,9 +146,9 @@ def test_storage_that_other_tables_lie_in_stays() -> None:
 def test_a_pool_that_never_was_its_own_is_left_alone(policy: str) -> None:
     body = ending(table_body(pool=None, storage=STORAGE, deletionPolicy=policy))
 
-    assert plan(observed(body, pool_owner="u-9")) == TablePlan((SetFinalizers(()),))
+    assert plan(observed(body, pool_owner="u-9", entry=NOBODYS)) == TablePlan((SetFinalizers(()),))
     retained = plan(observed(ending(WITH_STORAGE), pool_owner="u-1"))
-    assert retained == TablePlan((SetFinalizers(()),))
+    assert retained == TablePlan((RetainTable(), SetFinalizers(())))
 
 
 def test_an_object_that_takes_items_along_is_held_before_its_table_is_made() -> None:
@@ -189,7 +190,7 @@ def test_items_go_though_the_supervisor_has_lost_its_record_meanwhile() -> None:
 @pytest.mark.parametrize(
     "world",
     [
-        observed(ending(table_body())),
+        observed(ending(table_body()), entry=None),
         observed(ending(KEPT), pool_uid=None, entry=None),
         observed(ending(KEPT), entry=an_entry(object=OTHERS)),
         observed(ending(KEPT), entry=an_entry(object=None)),

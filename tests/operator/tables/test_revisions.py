@@ -10,11 +10,11 @@ from real_supervisor import NAMESPACE, play
 from samples.sample_table import a_table, an_entry, observed, table_body
 from shared_pool import Namespace
 from stator_core.errors import ResourceInUseException
+from stator_core.features.operator_api.specs.holder import Holder
 from stator_core.features.operator_api.specs.table_objects import spec_of_body
 from stator_operator.kubernetes.errors import ApiError, Conflict
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.tables.plan import plan
-from stator_operator.tables.revisions import withheld_changes
 from stator_operator.tables.writing import carry_out
 from support.small_cluster import CALLER
 from support.table_bodies import UNITS, attributes, create_body, index
@@ -258,7 +258,7 @@ async def test_a_table_that_must_exist_waits_for_its_restore(kept):
     await home.until("Table", "copy", "Progressing", "AsWanted")
 
 
-def test_an_object_of_an_earlier_release_has_had_a_table_if_its_status_says_so():
+def test_an_object_without_the_annotation_has_had_a_table_if_its_status_says_so():
     body, empty = (
         table_body() | {"status": {"tableId": "id-1"}},
         an_entry(description=None, object=None),
@@ -266,29 +266,16 @@ def test_an_object_of_an_earlier_release_has_had_a_table_if_its_status_says_so()
     assert plan(observed(body, entry=empty)).waiting.reason == "TableMissing"
 
 
-def test_an_earlier_supervisor_that_ignores_a_rewound_spec_is_reported():
-    entry = an_entry(object={"uid": "u-1", "generation": 9})
-    assert withheld_changes(a_table(), entry).reason == "PoolTooOld"
-
-
 @story
-async def test_upgrading_such_a_supervisor_does_not_carry_out_the_rewound_spec(kept):
-    usual = kept.supervisor.ask
-
-    async def as_earlier_release(address, method, path, *more, **options):
-        answer = await usual(address, method, path.partition("?")[0], *more, **options)
-        return {name: each for name, each in answer.items() if name != "holder"}
-
-    kept.supervisor.ask = as_earlier_release
+async def test_a_rewound_spec_is_not_carried_out_where_the_pool_knows_only_its_generation(kept):
     await applied(kept, **PLAIN)
     await applied(kept, **OLD)
+    del kept.object()["metadata"]["annotations"]
     saved = snapshot(kept.server)
     await applied(kept, **NEW, deletionProtectionEnabled=True)
     before = parts(kept)
+    kept.supervisor.wanted.holders.save("music", Holder(uid=kept.object()["metadata"]["uid"]))
     rewind(kept.server, saved)
-    assert await look(kept) == "PoolTooOld"
-
-    del kept.supervisor.ask
 
     said = await look(kept)
     await asyncio.sleep(10)

@@ -13,7 +13,7 @@ class CountingSupervisor(FakeSupervisor):
         if path == "/v1/quotas":
             self.quotas["settings"] = members
             return {}
-        return await super().ask(address, method, path) | {"quotas": self.quotas}
+        return await super().ask(address, method, path, members) | {"quotas": self.quotas}
 
 
 def test_quotas_are_sent_and_announced():
@@ -21,7 +21,7 @@ def test_quotas_are_sent_and_announced():
         quota = {"storage": "1.5Ki", "readUnits": 5}
         change(server, teams=[{"namespace": "red", "tablePrefix": "red.", "quota": quota}])
         await operators.until_rest()
-        assert {("Warning", "CapacityNotEnforced"), ("Warning", "PoolTooOld")} <= {*events(server)}
+        assert ("Warning", "CapacityNotEnforced") in events(server)
 
         await operators.end()
         operators.supervisor = CountingSupervisor()

@@ -21,7 +21,7 @@ from stator_core.errors import ValidationException
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.tables.adoption import TableAdoption
 from stator_operator.teams.shares import RELEASED_ANNOTATION, NotAllowed
-from stator_operator.teams.sharing import HOLDERS_SECONDS, Sharing
+from stator_operator.teams.sharing import Sharing
 from support.table_bodies import create_body
 from table_stories import annotate_as_told
 
@@ -115,7 +115,6 @@ async def test_an_older_table_with_the_prefix_is_handed_over_by_deleting_its_obj
 async def test_a_team_that_returns_gets_no_table_that_was_created_meanwhile(kept, red, blue):
     pool = set_teams(kept, team("red"))
     for _ in range(2):
-        await asyncio.sleep(HOLDERS_SECONDS)
         await kept.observer.sharing.shares(pool)
     set_teams(kept)
     await Namespace(kept, NAMESPACE).table("red.a")
@@ -290,14 +289,6 @@ async def test_a_global_table_cannot_redirect_a_region(kept, red, blue):
 
 
 @with_two_teams
-async def test_a_pool_of_an_earlier_release_admits_no_team(kept, red, blue):
-    del kept.supervisor._requests._handlers["GET", "usage", 1]
-
-    assert await red.apply("Table", "red.a") == "PoolTooOld"
-    assert await Namespace(kept, NAMESPACE).apply("Table", "plain") == "Accepted"
-
-
-@with_two_teams
 async def test_a_table_stays_with_a_namespace_that_the_operator_cannot_read(kept, red, blue):
     kept.observer.sharing = Sharing(kept.pools, (NAMESPACE, "red", "blue"))
     await red.table("red.a")
@@ -305,7 +296,6 @@ async def test_a_table_stays_with_a_namespace_that_the_operator_cannot_read(kept
     assert await blue.apply("Table", "red.a") == "NameInUse"
 
     remove_role(kept, "red")
-    await asyncio.sleep(HOLDERS_SECONDS)
 
     assert await blue.look("Table", "red.a") == "NameInUse"
     assert await blue.apply("Table", "red.b") == "Accepted"
@@ -335,7 +325,6 @@ async def test_a_deleted_tables_stream_is_withheld_from_the_team_of_its_prefix(k
     await home.table("red.a", **DELETE, streamSpecification=stream | {"streamEnabled": True})
     pool = set_teams(kept, team("red"))
     await home.delete("Table", "red.a")
-    await asyncio.sleep(HOLDERS_SECONDS)
 
     shares = await kept.observer.sharing.shares(pool)
     assert "red.a" in shares.withheld(shares.teams["red"])
@@ -355,7 +344,6 @@ async def test_a_table_does_not_change_hands_while_its_object_is_lost(kept, red,
     assert await red.apply("Table", "red.a", **DELETE) == "NameInUse"
     await red.delete("Table", "red.a")
     restore(kept.server, lost)
-    await asyncio.sleep(HOLDERS_SECONDS)
     assert await red.apply("Table", "red.a") == "NameInUse"
     assert await home.look("Table", "red.a", "Ready") == "Active"
 
@@ -375,7 +363,6 @@ async def test_deleting_an_older_table_with_the_prefix_gives_nothing_to_the_team
     await home.delete("Table", "red.a")
     kept.server.remove("tables", NAMESPACE, "red.b")
     await as_administrator(kept, "DeleteTable", TableName="red.b")
-    await asyncio.sleep(2 * HOLDERS_SECONDS)
 
     for name in ("red.a", "red.b"):
         source = {"pool": SHARED, "source": {"tableName": name}}
@@ -386,5 +373,4 @@ async def test_deleting_an_older_table_with_the_prefix_gives_nothing_to_the_team
     del kept.server.of("StoragePool")[0]["metadata"]["annotations"][RELEASED_ANNOTATION]
     await red.table("red.b", **DELETE)
     await red.delete("Table", "red.b")
-    await asyncio.sleep(2 * HOLDERS_SECONDS)
     await red.table("red.b")

@@ -64,14 +64,7 @@ def test_the_first_loss_shows_at_once_and_further_ones_in_time():
     assert after(first, 31, counts={"Missed": 2})["status"]["missedRecords"] == 2
 
 
-def test_an_older_pool_is_asked_as_before_and_a_limit_says_that_it_is_too_old():
-    refused = Blocked("Refused", "Malformed: limit is not known here", error="Malformed")
-
-    assert "limit" not in plan.request(a_trigger(), {})
-    assert plan.refusal("default", refused).reason == "PoolTooOld"
-
-
-def test_another_mistake_in_a_newer_member_is_shown_as_it_is():
+def test_a_malformed_request_is_shown_as_it_is():
     refused = Blocked("Refused", "Malformed: limit is from 1 to 1000", error="Malformed")
 
-    assert plan.refusal("default", refused) == refused
+    assert plan.refusal(refused) == refused

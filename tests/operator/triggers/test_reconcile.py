@@ -314,16 +314,6 @@ async def test_dead_letters_get_an_object_even_in_a_tables_own_pool_and_go_with_
 
 
 @in_a_shop
-async def test_a_pool_of_an_earlier_release_is_told(shop):
-    await shop.put_table()
-    shop.kept = Kept(shop.server, shop.cluster)
-    shop.apply()
-    await shop.says("PoolTooOld")
-    assert "upgrade its image" in shop.events()["PoolTooOld"]
-    assert await shop.kept.triggers.remove_orphans(NAMESPACE, POOL)
-
-
-@in_a_shop
 async def test_a_limit_of_calls_reaches_the_target_and_goes_with_its_field(shop):
     async def target_after(**spec):
         shop.apply(**spec)
@@ -547,7 +537,7 @@ async def test_a_copy_of_a_deleted_trigger_goes_on_and_a_new_one_starts_afresh(s
 
 
 @in_a_shop
-async def test_a_mapping_that_an_earlier_operator_has_made_is_taken_over(shop):
+async def test_a_mapping_without_a_record_is_taken_over(shop):
     await sending_existing_items(shop)
     restore(shop.server, lose(shop.server, "Trigger"))
     (body,) = shop.server.of("Trigger")

@@ -7,8 +7,6 @@ has not taken the last record.
 
 from __future__ import annotations
 
-from urllib.parse import urlencode
-
 from cluster.fake_operator import FakeOperator
 from released import answers, features, stores, story, workloads
 from released.answers import call
@@ -88,7 +86,7 @@ def make_teams_and_objects(pool):
             claim = {"namespace": TEAM, "name": name.lower(), "revision": 1, "digest": "a"}
             claim |= {"table_id": table_id, "origin": "edited", "deletes": 1}
             spec = {"uid": wish["object"]["uid"], "generation": 1, "table": wish["table"]}
-            operator.ask("PUT", f"tables/{name}?{urlencode(claim)}", **spec)
+            operator.ask("PUT", f"tables/{name}", **spec, claim=claim)
     for seen, name in enumerate(("nightly", "pruned")):
         operator.ask("PUT", f"objects/Backup/{TEAM}/{name}?seen={seen}", uid=name, **SIGHTING)
     operator.ask("POST", f"objects/Backup/{TEAM}/nightly?seen=2", uid="nightly", facts={"a": "ü"})

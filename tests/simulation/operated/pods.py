@@ -35,9 +35,6 @@ class PodProcess(Process):
     @cached_property
     def _settings(self):
         words = [it for it in self.container["args"] if not it.startswith(IGNORED_FLAGS)]
-        variables = {each["name"]: each.get("value") for each in self.container["env"]}
-        if key := variables.get("STATOR_POOL_KEY_FILE"):
-            words.append(f"--pool-key={key}")
         words += f"--host={self.host}", "--slow-request-seconds=0"
         return commands.parse([each.replace("=/", f"={self.directory}/") for each in words])
 

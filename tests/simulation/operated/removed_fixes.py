@@ -1,4 +1,4 @@
-"""The operator's simulation must find the faults that releases have had.
+"""The operator's simulation must find faults that are planted by removing their fixes.
 
 This works as `simulation.product.removed_fixes` does:
 
@@ -35,7 +35,7 @@ FIXES = {
     "restore-hands-table-to-team": _fix(
         "a table changes hands",
         ("no own storage", "held table", ">restore_by_velero"),
-        ("table_specs.py", "claimed = claim.namespace,", "claimed = None,"),
+        ("table_specs.py", "namespace=claim.namespace,", "namespace=None,"),
     ),
     "restored-table-loses-own-pool": _fix(
         "NameTaken",

@@ -11,6 +11,7 @@ import orjson
 from fake_api import DirectConnection, copied
 from model.cluster import time_of
 from simulation.product.client import connect
+from stator_core.features.operator_api.protocol import PROTOCOL_HEADER, PROTOCOL_VERSION
 from stator_operator import operator_settings
 from stator_operator.kubernetes.kinds import has_labels
 from stator_operator.kubernetes.lease import LeaseLost
@@ -118,7 +119,8 @@ class Operator:
     async def ask(self, address, method, path, members=None, *, seconds):
         """Do what `SupervisorClient.ask` does, in the simulated network."""
         content = b"" if members is None else orjson.dumps(members)
-        head = f"{method} {path} HTTP/1.1\r\nContent-Length: {len(content)}\r\n\r\n"
+        head = f"{method} {path} HTTP/1.1\r\n{PROTOCOL_HEADER}: {PROTOCOL_VERSION}\r\n"
+        head += f"Content-Length: {len(content)}\r\n\r\n"
         answer = None
         with contextlib.suppress(OSError):
             connection = await connect(address.host, address.port)

@@ -1,4 +1,4 @@
-"""What the servers of HTTP and of DAX share: they listen, count their connections, and stop.
+"""What the servers of HTTP, DAX and side ports share: they listen, count connections, and stop.
 
 One sweep a second keeps the time limits of all connections. Invariants: there are never more than
 `connections_max` connections; `held_bytes` is the sum over them.
@@ -43,6 +43,7 @@ C = TypeVar("C", bound=Connection)
 class ConnectionServer(ABC, Generic[C]):
     _listener: Listener
     _timer: asyncio.TimerHandle
+    listens_at_loopback = False  # besides its host
 
     def __init__(self, limits: ServerLimits, clock: Clock) -> None:
         self.limits = limits
@@ -51,6 +52,7 @@ class ConnectionServer(ABC, Generic[C]):
         self.tick = clock.monotonic()
         self.port = 0  # that is listened on, once started
         self._clock = clock
+        self._tls: ssl.SSLContext | None = None
         self._connections: dict[C, None] = {}  # in the order of their arrival
         self._all_gone = asyncio.Event()
 
@@ -67,21 +69,24 @@ class ConnectionServer(ABC, Generic[C]):
         earlier: Sockets | None = None,
     ) -> None:
         """Listen, or go on where an `earlier` server has. Port 0 is a free one. Raises OSError."""
-        context = open_files.with_capacity_check(tls)
-
-        def accept() -> Any:
-            return self._connection() if context is None else TlsStream(context, self._connection())
-
+        if tls is not None:
+            self.use_tls(tls)
         loop = asyncio.get_running_loop()
-        serve = partial(loop.create_server, accept, backlog=BACKLOG)
+        serve = partial(loop.create_server, self._accept, backlog=BACKLOG)
         if earlier is None:
-            self._listener = await Listener.open(serve, host, port)
+            self._listener = await Listener.open(
+                serve, host, port, with_loopback=self.listens_at_loopback
+            )
         else:
             self._listener = await Listener.on(serve, earlier.listening)
             for each in earlier.connected:
-                await loop.connect_accepted_socket(accept, each)
+                await loop.connect_accepted_socket(self._accept, each)
         self.port = self._listener.port
         self._sweep_again()
+
+    def use_tls(self, context: ssl.SSLContext) -> None:
+        """Take further connections under this context."""
+        self._tls = open_files.with_capacity_check(context)
 
     async def stop(self, grace_seconds: float) -> None:
         """Stop listening, let running requests finish for so long, then drop the rest."""
@@ -104,10 +109,13 @@ class ConnectionServer(ABC, Generic[C]):
 
     def admit(self, connection: C) -> bool:
         """Count a new connection in, unless there are too many."""
-        if len(self._connections) >= self.limits.connections_max or not open_files.has_capacity():
+        if len(self._connections) >= self.limits.connections_max or not self.has_capacity():
             return False
         self._connections[connection] = None
         return True
+
+    def has_capacity(self) -> bool:
+        return open_files.has_capacity()
 
     def forget(self, connection: C) -> None:
         """Count a lost connection out."""
@@ -118,6 +126,11 @@ class ConnectionServer(ABC, Generic[C]):
     @abstractmethod
     def _connection(self) -> Any:
         """Make the connection for a new client: a `C` that is also an `asyncio.Protocol`."""
+
+    def _accept(self) -> Any:
+        if self._tls is None:
+            return self._connection()
+        return TlsStream(self._tls, self._connection(), self.limits.handshake_seconds_max)
 
     def _sweep_again(self) -> None:
         loop = asyncio.get_running_loop()

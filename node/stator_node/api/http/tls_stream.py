@@ -16,14 +16,16 @@ import ssl
 from typing import Any, Final, cast
 
 RECORD_BYTES: Final = 16 * 1024  # the most plaintext in one record: RFC 8446, 5.1
-HANDSHAKE_SECONDS_MAX: Final = 60.0
 CLOSE_SECONDS_MAX: Final = 30.0
 
 
 class TlsStream(asyncio.Protocol, asyncio.Transport):
     """The protocol of a socket, and the transport of `protocol` once the handshake is done."""
 
-    def __init__(self, context: ssl.SSLContext, protocol: asyncio.Protocol) -> None:
+    def __init__(
+        self, context: ssl.SSLContext, protocol: asyncio.Protocol, handshake_seconds: float
+    ) -> None:
+        self._handshake_seconds = handshake_seconds
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side=True)
         self._extra = {"sslcontext": context, "ssl_object": self._tls}
@@ -34,7 +36,7 @@ class TlsStream(asyncio.Protocol, asyncio.Transport):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._socket = cast(asyncio.Transport, transport)
-        self._deadline = asyncio.get_running_loop().call_later(HANDSHAKE_SECONDS_MAX, self.abort)
+        self._deadline = asyncio.get_running_loop().call_later(self._handshake_seconds, self.abort)
         self.data_received(b"")  # The handshake's first step checks the limit of open files.
 
     def connection_lost(self, error: Exception | None) -> None:

@@ -7,15 +7,13 @@ writes that into the object and accepts; then the client's own request is carrie
 A request that changes no object is done at once.
 
 Invariants: nothing of a request is done before it is accepted; a change request lives for a few
-seconds, and its client is answered before it gives up; a table has one change request at a time; a
-CreateTable is on record before the operator hears of it (`creations.py`).
+seconds, and its client is answered before it gives up; a table has one change request at a time.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
@@ -32,10 +30,8 @@ from stator_core.json_types import Members
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX
 from stator_core.model.tables.status import IN_USE
 from stator_node import machine
-from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.lifecycle import CHANGES, Change, TableLifecycle
-from stator_node.features.operator_api.creations import KIND, Creations
-from stator_node.interfaces import ApiOperation, Caller, ItemStore, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, StorageFailed
 from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
@@ -88,8 +84,7 @@ class ChangeRequest:
 class ChangeRequests:
     """The requests that wait for the operator."""
 
-    def __init__(self, tables: TableLifecycle, store: ItemStore) -> None:
-        self.creations = Creations(Records(store, KIND, tables.storage_failed))
+    def __init__(self, tables: TableLifecycle) -> None:
         self._tables = tables
         self._operations = tables.operations()
         self._asks: dict[str, ChangeRequest] = {}
@@ -140,7 +135,7 @@ class ChangeRequests:
         """Refuse a request with one of the errors in REFUSALS, unless it is over already."""
         ask = self._asks.pop(change_request_id, None)
         if ask is not None:
-            self._fail_undone(ask, REFUSALS[error](message))
+            ask.answer.fail(REFUSALS[error](message))
 
     def _ask(self, operation: str, body: Members, caller: Caller) -> bytes | Pending[bytes]:
         change = self._tables.prepare(operation, body, caller)
@@ -156,8 +151,6 @@ class ChangeRequests:
         if before == after:
             return self._tables.carry_out(operation, body, caller)
         ask = ChangeRequest(str(machine.new_uuid()), operation, name, before, after, body, caller)
-        if before is None:
-            self.creations.note(ask.change_request_id, name, body)
         self._asks[ask.change_request_id] = ask
         self._more.set()
         asyncio.get_running_loop().call_later(
@@ -173,12 +166,7 @@ class ChangeRequests:
         if ask.was_told:
             ask.answer.fail(InternalServerError(UNKNOWN_OUTCOME))
         else:
-            self._fail_undone(ask, ServiceUnavailable(AWAY))
-
-    def _fail_undone(self, ask: ChangeRequest, error: DynamoDBError) -> None:
-        with suppress(StorageFailed):  # A record without an object does nothing.
-            self.creations.withdraw(ask.change_request_id)
-        ask.answer.fail(error)
+            ask.answer.fail(ServiceUnavailable(AWAY))
 
 
 def _said(operation: str, body: Members, change: Change) -> tuple[Members | None, Members | None]:

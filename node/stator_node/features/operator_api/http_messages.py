@@ -1,7 +1,5 @@
-"""Parses the operator API's HTTP requests and encodes its answers. Pure.
+"""The operator API's requests and refusals. Pure.
 
-In: the head of a request and its body, which `server.py` has read within its limits. Out: an
-`OperatorRequest` that `requests.py` answers, or `Refused` with what is wrong with it.
 Invariants: what is not understood to the letter is refused, never guessed at; a JSON object is the
 only body, on the way in and on the way out.
 """
@@ -18,12 +16,6 @@ import orjson
 
 from stator_core.errors import DynamoDBError
 from stator_core.json_types import Members
-from stator_node.listening import last_answer
-from stator_node.web_pages import is_of_a_page
-
-BODY_BYTES_MAX = 4 << 20  # twice what a pool's objects of access may declare
-METHODS = frozenset({"GET", "PUT", "POST", "DELETE"})
-JSON = "application/json"
 
 
 class Refused(Exception):
@@ -60,24 +52,13 @@ def refusing() -> Iterator[None]:
         raise Refused(HTTPStatus(error.http_status), error.name(), error.message or "") from None
 
 
-def parse_head(head: bytes) -> tuple[OperatorRequest, int]:
-    """Parse a head into a request without members, and the size of its body. Raises Refused."""
-    lines = head.decode("latin-1").removesuffix("\r\n\r\n").split("\r\n")
-    words = lines[0].split(" ")
-    if len(words) != 3 or words[2] not in ("HTTP/1.1", "HTTP/1.0"):
-        raise malformed("the first line is no METHOD PATH HTTP/1.1")
-    if is_of_a_page(head):
-        raise Refused(HTTPStatus.FORBIDDEN, "Forbidden", "no web page is served here")
-    method, target, _ = words
-    if method not in METHODS:
-        raise Refused(
-            HTTPStatus.METHOD_NOT_ALLOWED, "MethodNotAllowed", f"{method} is not asked here"
-        )
-    path, _, query = target.partition("?")
-    return OperatorRequest(method, _path(path), _query(query)), _body_bytes(_fields(lines[1:]))
+def parse_request(method: str, url: str, body: bytes) -> OperatorRequest:
+    """Raises Refused."""
+    path, _, query = url.partition("?")
+    return OperatorRequest(method, _path(path), _query(query), _members(body))
 
 
-def parse_body(body: bytes) -> Members:
+def _members(body: bytes) -> Members:
     """Parse a body as a JSON object. An empty body has no members. Raises Refused."""
     if not body:
         return {}
@@ -88,16 +69,6 @@ def parse_body(body: bytes) -> Members:
     if not isinstance(members, dict):
         raise malformed("the body is no JSON object")
     return members
-
-
-def answer_bytes(status: HTTPStatus, members: Members) -> bytes:
-    """Encode an answer, after which the connection is closed."""
-    return last_answer(status, JSON, orjson.dumps(members))
-
-
-def refusal_bytes(refused: Refused) -> bytes:
-    """Encode the answer to a request that is refused."""
-    return answer_bytes(refused.status, {"reason": refused.reason, "message": refused.message})
 
 
 def check_members(
@@ -139,28 +110,3 @@ def _query(text: str) -> dict[str, str]:
     if len({name for name, _ in pairs}) != len(pairs):
         raise malformed("a parameter of the query stands there twice")
     return dict(pairs)
-
-
-def _fields(lines: list[str]) -> dict[str, str]:
-    fields: dict[str, str] = {}
-    for line in lines:
-        name, colon, value = line.partition(":")
-        if not colon or not name or name != name.strip():
-            raise malformed(f"a header field cannot be read: {line[:80]}")
-        name = name.lower()
-        if name in fields and name in ("content-length", "transfer-encoding"):
-            raise malformed(f"the header field {name} stands there twice")
-        fields[name] = value.strip()
-    return fields
-
-
-def _body_bytes(fields: Mapping[str, str]) -> int:
-    if "transfer-encoding" in fields:
-        raise Refused(HTTPStatus.LENGTH_REQUIRED, "Malformed", "a body needs a Content-Length")
-    length = fields.get("content-length", "0")
-    if not (length.isascii() and length.isdecimal()):
-        raise malformed(f"a Content-Length of {length[:40]} cannot be read")
-    if len(length) > 9 or int(length) > BODY_BYTES_MAX:
-        message = f"a body has at most {BODY_BYTES_MAX} bytes"
-        raise Refused(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, "TooLarge", message)
-    return int(length)

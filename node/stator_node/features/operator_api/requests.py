@@ -7,10 +7,10 @@
                                 (?owner=nobody: those alone of which no object has ever spoken)
                                 and "kept", the names of any that can be undeleted, and "witnesses"
     GET     /v1/tables/TABLE    one of them
-    PUT     /v1/tables/TABLE    {"uid", "generation", "table"}: its object wants it to be so
-                                The query is a `Claim` of `specs/holder.py`; 0.4.0 ignores it
-    DELETE  /v1/tables/TABLE    {"uid", "generation", "table"}: its object wants it to go, with all
-                                items; where "table" is protected it stays
+    PUT     /v1/tables/TABLE    {"uid", "generation", "table", "claim"}: its object wants it so
+                                "claim" is a `Claim` of `specs/holder.py`
+    DELETE  /v1/tables/TABLE    {"uid", "generation", "table", "table_id"}: its object wants it to
+                                go, with all items; where "table" is protected it stays
     GET     /v1/holders         the namespace that holds each table, which is "" for the pool's;
                                 ?table=NAME may leave out those that do not bear on NAME
     PUT     /v1/holders/TABLE   {"global_table"}: which spec of its GlobalTable is carried out
@@ -22,13 +22,13 @@
     DELETE  /v1/nodes/NODE      the node never comes back: what it held is rebuilt elsewhere
     POST    /v1/deletions       {"volume", "uid", "evidence", "reason"}: log and audit its deletion
     PUT     /v1/format-level    {"level"}: finalize the upgrade, unless an old process may still run
-                                ?audit=SINK&object=NAME has it recorded; 0.4.0 ignores that query
+                                ?audit=SINK&object=NAME has it recorded
     PUT     /v1/deleted-tables  {"seconds", "prefixes", "announced"}: the pool's period, its teams,
                                 and the early purges of /v1/pool that have their Events
     PUT     /v1/teams           {PREFIX: NAMESPACE}: whose names an undeleted table may take
     POST    /v1/operations/NAME an operation of `jobs/service.py`, with its request and answer
     DELETE  /v1/backups/TABLE   {"table_id"}: the backups of that table are to go
-                                Both take ?reason=TEXT for the audit; 0.4.0 ignores that query
+                                Both take ?reason=TEXT for the audit
     GET     /v1/exports/TABLE?token=T  the time, how far back it can be exported, the export of T
     POST    /v1/exports         {"request", "object", "audit"}: ExportTableToPointInTime, recorded
                                 in that sink of the audit if there is one
@@ -204,8 +204,7 @@ class OperatorRequests:
         facts = {"gateways": gateways, "control": control, **archive, **self.more_facts()}
         facts["excluded_pods"] = self._excluded_pods
         unseen = [] if self._tables is None else self._tables.unseen_kept()
-        if unseen:
-            facts["unseen_kept"] = sorted({name for name, _ in unseen})
+        facts["unseen_kept"] = sorted({name for name, _ in unseen})
         facts |= {"format_level": self._supervisor.level.number, "newest_format_level": NEWEST}
         # These never get their copies back, so they would hold up every restart for ever.
         deleted = self._supervisor.deleted_partitions()

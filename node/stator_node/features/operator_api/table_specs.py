@@ -187,13 +187,10 @@ class TableSpecs:
 
     # What the operator says.
 
-    def put(
-        self, name: str, wanted: TableSpec, replaces: str | None, claim: Claim | None = None
-    ) -> None:
+    def put(self, name: str, wanted: TableSpec, replaces: str | None, claim: Claim) -> None:
         """Store an object's spec for a table, unless a later request has overtaken this one.
 
-        `replaces` is the UID of the object before, which is gone. An operator of 0.4.0 or earlier
-        sends no `claim`. Raises Refused and StorageFailed.
+        `replaces` is the UID of the object before, which is gone. Raises Refused, StorageFailed.
         """
         assert wanted.body is not None
         desired = _parsed(wanted.body)
@@ -209,27 +206,27 @@ class TableSpecs:
         known, holder = self._wanted.get(name), self.holders.get(name)
         is_new = known is None or known.uid != wanted.uid
         if known is not None and not is_new:
-            if claim is None and known.generation >= wanted.generation:
-                return
-            if claim and (claim.revision, wanted.generation) < (holder.revision, known.generation):
+            if (claim.revision, wanted.generation) < (holder.revision, known.generation):
                 return
         against = None if present is None else table_steps.contradiction(desired, present)
         if against is not None:
             raise Refused(HTTPStatus.CONFLICT, "Contradicts", f"table {name}: {against}")
         if present and present.undeletions and is_new:
             self._check_nothing_dropped(desired, present)
-        if claim is None:
-            holder = Holder(uid=wanted.uid)
-        else:
-            body, withheld = self._without_losses(wanted.body, desired, claim)
-            wanted = replace(wanted, body=body)
-            table_id = claim.table_id if present is None else present.table_id
-            claimed = claim.namespace, claim.name, wanted.uid, claim.revision, claim.digest
-            is_spared = losses.DELETION in withheld
-            deletes = holder.deletes_with(claim.name) if is_spared else claim.deletes
-            holder = Holder(
-                *claimed, table_id, withheld, global_table=holder.global_table, deletes=deletes
-            )
+        body, withheld = self._without_losses(wanted.body, desired, claim)
+        wanted = replace(wanted, body=body)
+        is_spared = losses.DELETION in withheld
+        holder = Holder(
+            namespace=claim.namespace,
+            name=claim.name,
+            uid=wanted.uid,
+            revision=claim.revision,
+            digest=claim.digest,
+            table_id=claim.table_id if present is None else present.table_id,
+            withheld=withheld,
+            global_table=holder.global_table,
+            deletes=holder.deletes_with(claim.name) if is_spared else claim.deletes,
+        )
         if self._scaling is not None and known is not None and is_new:
             self._scaling.disown(name, desired.scaling)
         self._write(name, wanted, holder)
@@ -341,8 +338,6 @@ class TableSpecs:
             return
         present, desired = self._catalog.visible(name), self._desired[name]
         step: Step | Waiting | None
-        if present is not None:
-            self._asks.creations.forget(name)
         if self._wanted[name].deleting:
             # A restore or an import may have taken the name since the last look.
             if present is None or (present.status == "CREATING" and present.fill is not None):
@@ -356,8 +351,6 @@ class TableSpecs:
         elif not self._bind(name, present):
             self._pause(name, "the table for which the spec was sent has vanished")
             return
-        elif asked := self._asks.creations.body_of(self._wanted[name].uid):
-            step = Step("CreateTable", asked)
         else:
             assert desired is not None
             if self._scaling is not None and present is not None:
@@ -372,7 +365,7 @@ class TableSpecs:
             self._take(name, step)
 
     def _encryption_step(self, desired: DesiredTable) -> Step | None:
-        """Ask again for an encryption that 0.5.0 or older only recorded, so the refusal shows."""
+        """Ask for the spec's encryption again in a pool without keys, so that the refusal shows."""
         if desired.create.sse is None or self._tables.keys.encrypts:
             return None
         asked = {"TableName": desired.create.table_name, "SSESpecification": desired.create.sse}

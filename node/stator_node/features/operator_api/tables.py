@@ -12,7 +12,7 @@ from dataclasses import asdict, dataclass, replace
 
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.operator_api.specs import desired_table
-from stator_core.features.operator_api.specs.holder import claim_of
+from stator_core.features.operator_api.specs.holder import Claim, Origin
 from stator_core.json_types import Members
 from stator_core.model.tables.description import TableStatistics, description
 from stator_core.model.tables.status import table_in
@@ -35,8 +35,25 @@ from stator_node.scheduler import running_scheduler
 
 WAIT_SECONDS_MAX = 30
 NOBODY = "nobody"
-_PUT = {"uid": str, "generation": int, "table": dict, "replaces": str, "ask": str}
-_DELETE = {"uid": str, "generation": int, "table": dict, "ask": str}
+_PUT = {"uid": str, "generation": int, "table": dict, "claim": dict, "replaces": str, "ask": str}
+_CLAIM = {
+    "namespace": str,
+    "name": str,
+    "revision": int,
+    "digest": str,
+    "table_id": str,
+    "origin": str,
+    "deletes": int,
+}
+_DELETE = {
+    "uid": str,
+    "generation": int,
+    "table": dict,
+    "table_id": str,
+    "namespace": str,
+    "is_final": bool,
+    "ask": str,
+}
 _REFUSAL = {"error": str, "message": str}
 
 
@@ -64,11 +81,13 @@ class OperatorTables:
         wanted = set(self.wanted.names())
         names = names - wanted if owner == NOBODY else names | wanted
         counts = self._partition_counts(None) if names else {}
-        listed: Members = {"tables": [self._entry(name, counts) for name in sorted(names)]}
-        kept = sorted({each.name for each in self.catalog.deleted.values() if each.is_kept})
-        witnesses = sorted(name for name, each in self.catalog.tables.items() if each.is_witness)
-        unlisted = {"kept": kept, "witnesses": witnesses}
-        return listed | {member: each for member, each in unlisted.items() if each}
+        return {
+            "tables": [self._entry(name, counts) for name in sorted(names)],
+            "kept": sorted(
+                {table.name for table in self.catalog.deleted.values() if table.is_kept}
+            ),
+            "witnesses": sorted(name for name, it in self.catalog.tables.items() if it.is_witness),
+        }
 
     def unseen_kept(self) -> list[tuple[str, list[Members]]]:
         """Return the table's name and the partitions of each kept part that may not be whole.
@@ -102,33 +121,28 @@ class OperatorTables:
 
     async def put(self, request: OperatorRequest) -> Members:
         """Store an object's spec."""
-        members = check_members(request.members, _PUT, frozenset({"uid", "generation", "table"}))
+        required = frozenset({"uid", "generation", "table", "claim"})
+        members = check_members(request.members, _PUT, required)
         spec = TableSpec(members["uid"], members["generation"], members["table"])
-        try:
-            claim = claim_of(request.query) if request.query else None
-        except (KeyError, ValueError) as error:
-            raise malformed(f"the query is no claim: {error}") from None
-        if "ask" in members:  # This comes first, so that no stored spec lacks its request.
-            self.asks.creations.bind(members["ask"], spec.uid)
-        self.wanted.put(request.path[1], spec, members.get("replaces"), claim)
+        self.wanted.put(request.path[1], spec, members.get("replaces"), _claim(members["claim"]))
         return self._accepted(request.path[1], members)
 
     async def delete(self, request: OperatorRequest) -> Members:
         """Store an object's wish to delete its table.
 
-        The query's `table_id` is of the table that the operator saw, and empty if it saw none. A
+        `table_id` is of the table that the operator saw, and empty if it saw none. A
         request that was under way during an undeletion thus leaves the undeleted table alone.
-        Its `namespace` is the object's, and empty if the object is gone.
+        `namespace` is the object's, and empty if the object is gone.
         """
-        members = check_members(request.members, _DELETE, frozenset({"uid"}))
+        members = check_members(request.members, _DELETE, frozenset({"uid", "table_id"}))
         generation, table = members.get("generation", 0), members.get("table")
         spec = TableSpec(members["uid"], generation, table, deleting=True)
-        present, seen = self.catalog.visible(request.path[1]), request.query.get("table_id")
-        if present is None or seen in (None, present.table_id):
-            is_final = "ask" in members or "final" in request.query
+        present = self.catalog.visible(request.path[1])
+        if present is None or present.table_id == members["table_id"]:
+            is_final = "ask" in members or members.get("is_final", False)
             self.wanted.delete(request.path[1], spec, is_final=is_final)
             held_by = self.wanted.holders.get(request.path[1]).namespace
-            namespace = request.query.get("namespace") or held_by
+            namespace = members.get("namespace") or held_by
             if present is not None and namespace is not None:
                 self.note_deletion(present, namespace)
         return self._accepted(request.path[1], members)
@@ -221,6 +235,13 @@ class OperatorTables:
             of_table["leaderless"] += line["leader"] is None
             of_table["lacking"] += is_lacking(line, states)
         return counts
+
+
+def _claim(members: Members) -> Claim:
+    check_members(members, _CLAIM, frozenset(_CLAIM))
+    if members["origin"] not in list(Origin):
+        raise malformed(f"origin is none of {', '.join(Origin)}")
+    return replace(Claim(**members), origin=Origin(members["origin"]))
 
 
 def _object_members(spec: TableSpec) -> Members:

@@ -3,7 +3,7 @@
 An object's `NAMESPACE/NAME` is the owner of its mapping and the name of its function. No flag and
 no request of a client can name a function with a slash. The mapping's UUID follows from the object
 and the stream, and with existing items from the target's place, so another place gets them again.
-With the query `continues`, the object has had another UID, and keeps the mapping of its name.
+With `continues`, the object has had another UID, and keeps the mapping of its name.
 Invariant: an object has at most one mapping, so its calls stay in order. The core's
 `triggers/handover.py` says when that gives way to the mapping of the next stream.
 """
@@ -43,7 +43,7 @@ from stator_node.features.triggers.wiring import Control
 from stator_node.interfaces import Clock, StorageFailed
 
 _REQUIRED: Final = {"uid": str, "table": str, "mapping": dict}
-_PUT: Final = _REQUIRED | {"target": dict, "on_failure": dict, "limit": int}
+_PUT: Final = _REQUIRED | {"target": dict, "on_failure": dict, "limit": int, "continues": bool}
 _WITH_SCHEME: Final = {"url": str, "secrets": dict, "timeout_seconds": int}
 _TARGET: Final = {"url": str, "protocol": str, "timeout_seconds": int, "headers": dict}
 
@@ -69,7 +69,6 @@ class OperatorTriggers:
         members = check_members(request.members, _PUT, frozenset(_REQUIRED))
         if not 1 <= members.get("limit", 1) <= CONCURRENCY_MAX:
             raise malformed(f"limit is from 1 to {CONCURRENCY_MAX}")
-        members = members | {"continues": "continues" in request.query}
         target = on_failure = flaw = None
         try:
             target, on_failure = await _targets_of(members)
@@ -200,11 +199,11 @@ def _is_own(trigger: Trigger, members: Members) -> bool:
         return False
     stream = trigger.table_id, trigger.feed.stream_label or ""
     its_uuid = _uuid_of(members["uid"], *stream, mappings.place_of(trigger))
-    return bool(members["continues"]) or trigger.uuid == its_uuid
+    return bool(members.get("continues")) or trigger.uuid == its_uuid
 
 
 def _uuid_of(uid: str, table_id: str, stream_label: str, place: str) -> str:
-    """Return a mapping's UUID. Without a place, it is the one that 0.2.0 gives."""
+    """Return a mapping's UUID. It is stored, so it must never be derived otherwise."""
     return str(uuid.uuid5(uuid.NAMESPACE_URL, f"{uid}/{table_id}/{stream_label}{place}"))
 
 

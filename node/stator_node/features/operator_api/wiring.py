@@ -127,7 +127,7 @@ def _tables(
 ) -> OperatorTables:
     """Make `Table` objects the truth, so that clients' changes of tables go through them."""
 
-    changes = ChangeRequests(role.life, role.store)
+    changes = ChangeRequests(role.life)
     parts = role.store, role.catalog, role.life, role.clock, role.caller
     specs = TableSpecs(*parts, changes, backups.operations)
     specs.scale_by(ObjectScaling(feature.find(Capacity).targets))

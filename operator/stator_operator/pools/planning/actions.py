@@ -174,7 +174,6 @@ class Reason(StrEnum):
 
     # These end by themselves.
     PODS_START = "PodsStart"
-    RECORD_MOVES = "RecordMoves"
     RESTARTS_WAIT = "RestartsWait"
     REPLACEMENT_WAITS = "ReplacementWaits"
     SCALE_IN_WAITS = "ScaleInWaits"
@@ -217,7 +216,6 @@ class Reason(StrEnum):
 PASSING = frozenset(
     {
         Reason.PODS_START,
-        Reason.RECORD_MOVES,
         Reason.RESTARTS_WAIT,
         Reason.REPLACEMENT_WAITS,
         Reason.SCALE_IN_WAITS,

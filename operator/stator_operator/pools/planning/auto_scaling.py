@@ -25,7 +25,6 @@ from stator_operator.pools.planning.demand import (
     fullness_of,
     sampled,
     shared_disks,
-    without_cores,
 )
 from stator_operator.pools.planning.disruption import absence, unsettled
 from stator_operator.pools.planning.scale_in import FULL_FRACTION
@@ -245,9 +244,6 @@ class _Rules:
                 return _waits(f"zone {zone} is to get more pods: {why}")
         if self.surplus is not None and (why := self._shrink_obstacle(self.surplus[0])):
             return _waits(f"a pod is to leave zone {self.surplus[0]}: {why}")
-        if (old := without_cores(self.observed)) is not None:
-            text = f"pod {old} does not report its CPU time: none leaves until it is upgraded"
-            return Condition(CONDITION, None, "LoadUnknown", text)
         heard = {each.zone for each in self.observed.nodes if each.is_heard}
         if silent := [zone for zone in self.pods if zone not in heard]:
             text = f"no pod of zone {silent[0]} reports its load"

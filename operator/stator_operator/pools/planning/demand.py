@@ -45,7 +45,7 @@ class Sample:
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """Samples, the oldest first. `whole_since`: since when none is missing, nor a figure in one.
+    """Samples, the oldest first. `whole_since`: since when none is missing, nor a zone in one.
 
     `before_moves`: by zone its cores and operations when no replica was being copied.
     """
@@ -88,7 +88,7 @@ def sampled(history: History, pool: Pool, observed: ObservedPool, now: float) ->
     sharing = {each.node_id for group in shared_disks(heard) for each in group}
     for zone in pool.zones:
         nodes = [each for each in heard if each.zone == zone]
-        cores = sum(each.cores or 0.0 for each in nodes)
+        cores = sum(each.cores for each in nodes)
         operations = sum(each.operations_per_second for each in nodes)
         before_moves[zone] = cores, operations
         if observed.moving:
@@ -99,18 +99,12 @@ def sampled(history: History, pool: Pool, observed: ObservedPool, now: float) ->
         fullness = [fullness_of(each) for each in nodes if each.node_id not in sharing]
         disk[zone] = _disk(scaling, zone, fullness)
     whole_since = None
-    if {each.zone for each in heard} >= set(pool.zones) and without_cores(observed) is None:
+    if {each.zone for each in heard} >= set(pool.zones):
         goes_on = history.whole_since is not None and passed <= GAP_SECONDS_MAX
         whole_since = history.whole_since if goes_on else now
     kept = [each for each in history.samples if each.at > now - scaling.scale_in_seconds]
     sample = Sample(now, min(passed, SAMPLE_SECONDS_MAX), load, disk)
     return History((*kept, sample), whole_since, before_moves)
-
-
-def without_cores(observed: ObservedPool) -> str | None:
-    """Return a pod that does not report its CPU time, as older versions do not, or None."""
-    nodes = observed.nodes or ()
-    return min((each.pod for each in nodes if each.is_heard and each.cores is None), default=None)
 
 
 def _without_copying(cores_before: float, operations_before: float, operations: float) -> float:

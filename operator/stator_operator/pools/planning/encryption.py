@@ -32,7 +32,7 @@ def _encrypted(pool: Pool, observed: ObservedPool, keys: ObservedKeys | None) ->
 
 
 def _available(observed: ObservedPool, keys: ObservedKeys | None) -> Condition:
-    pods = (*observed.supervisors.all_pods, *observed.pods)
+    pods = (*observed.supervisors.pods, *observed.pods)
     away = [f"pod {each.name}: {each.refusal}" for each in pods if LOCKED in each.refusal][:3]
     if away := [*(keys.away if keys else ()), *away]:
         return Condition("KeysAvailable", False, "KeyAway", "; ".join(away))

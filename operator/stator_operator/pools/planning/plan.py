@@ -62,16 +62,16 @@ def plan(pool: Pool, observed: ObservedPool) -> Plan:
         if not is_foreign(pool, observed.set_of(zone)):
             plan_scale_in(interim, zone, observed, draft, migration.drained_claim)
         plan_set(pool, zone, pods_for_now(interim, zone, observed, draft), observed, draft)
-    is_busy = plan_supervisors(pool, observed, draft)
+    plan_supervisors(pool, observed, draft)
     if not pool.is_suspended:
-        is_busy = plan_stuck_pods(interim, observed, draft) or is_busy
+        is_busy = plan_stuck_pods(interim, observed, draft)
         is_busy = is_busy or plan_replacement(interim, observed, draft)
         is_busy = migration.plan_step(draft, is_busy=is_busy) or is_busy
         if not is_busy:
             plan_restart(interim, observed, draft)
         plan_successions(pool, observed, draft)
         report_crowding(pool, observed, draft)
-        for pod in (*observed.pods, *observed.supervisors.all_pods):
+        for pod in (*observed.pods, *observed.supervisors.pods):
             _say_what_is_asked(pod, draft)
     return draft
 

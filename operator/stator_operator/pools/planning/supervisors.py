@@ -1,7 +1,4 @@
-"""Plans a pool's supervisors: a Deployment of two, whose pods have no volume.
-
-A pool that may still run version 0.1 is planned by `volume_of_0_1.py` instead.
-"""
+"""Plans a pool's supervisors: a Deployment of two, whose pods have no volume."""
 
 from __future__ import annotations
 
@@ -10,7 +7,6 @@ from stator_operator.pools.observation import (
     ObservedPod,
     ObservedPool,
 )
-from stator_operator.pools.planning import volume_of_0_1
 from stator_operator.pools.planning.actions import (
     Apply,
     Plan,
@@ -19,19 +15,12 @@ from stator_operator.pools.planning.actions import (
 from stator_operator.resources.storage_pool import Pool
 
 
-def plan_supervisors(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
-    """Plan the supervisors' next steps.
-
-    Return whether a volume is being replaced, in which case no other pod may go now.
-    """
-    found = observed.supervisors
-    if volume_of_0_1.is_needed(pool, found):
-        return volume_of_0_1.plan_until_moved(pool, observed, draft)
+def plan_supervisors(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
     draft.do(Apply(supervisor_deployment(pool)))
-    volume_of_0_1.plan_removal(pool, observed, draft)
-    asked = [each for each in found.pods if _needs_new_folder(each) and not each.is_ending]
-    draft.do(*(RestartPod(each.name, each.uid) for each in asked[:1]))
-    return False
+    for pod in observed.supervisors.pods:
+        if _needs_new_folder(pod) and not pod.is_ending:
+            draft.do(RestartPod(pod.name, pod.uid))
+            return
 
 
 def _needs_new_folder(pod: ObservedPod) -> bool:

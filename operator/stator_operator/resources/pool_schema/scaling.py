@@ -7,7 +7,6 @@ from stator_operator.resources.schema import Boolean, Integer, ListOf, Rule, Str
 
 PODS_PER_ZONE_MAX = 100
 GATEWAYS_MAX = 100
-# The API server must store a number, because after a rollback the older operator needs one.
 GATEWAYS_DEFAULT = ZONES_MIN
 # A load need not be high without a break: its seconds are counted over so many times as long.
 SCALE_OUT_WINDOWS = 3

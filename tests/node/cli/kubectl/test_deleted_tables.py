@@ -3,11 +3,11 @@
 import io
 import json
 import os
-import urllib.request
 from contextlib import closing, redirect_stderr, redirect_stdout, suppress
 
 import pytest
 
+from cluster.fake_operator import FakeOperator, claim
 from cluster.separate import ZONES, Pods, client_of
 from node.cli.kubectl import sample_pool_objects as sample
 from stator_node.cli import commands
@@ -70,13 +70,17 @@ def pods(tmp_path):
 
 def as_operator(pods, method, uid):
     """Repeat an object's request until the table is as it wants."""
-    url = f"http://127.0.0.1:{pods.operator_port}/v1/tables/{NAME}"
-    body = json.dumps({"uid": uid, "generation": 1, "table": BODY}).encode()
+    operator, path = FakeOperator(pods.operator_port), f"tables/{NAME}"
 
     def is_settled():
-        request = urllib.request.Request(url, body, method=method)
-        with suppress(OSError), urllib.request.urlopen(request, timeout=10) as answer:
-            return json.load(answer)["settled"] or None
+        with suppress(OSError):
+            entry = operator.ask("GET", path)
+            if method == "PUT" and (entry["object"] or {}).get("uid") == uid:
+                return entry["settled"] or None
+            seen = {"table_id": (entry["description"] or {}).get("TableId", "")}
+            more = {"claim": claim(1, **seen)} if method == "PUT" else seen
+            entry = operator.ask(method, path, uid=uid, generation=1, table=BODY, **more)
+            return entry["settled"] or None
 
     wait_for(is_settled, f"the {method} of {uid}")
 

@@ -6,6 +6,7 @@ from urllib.request import Request, urlopen
 
 import pytest
 
+from cluster.fake_operator import HEADERS
 from cluster.separate import ZONES, Pods
 from support.access.access_policies import deny, document
 from support.blackbox import wait_for
@@ -92,7 +93,7 @@ def test_a_gateway_of_its_own_knows_the_policy_at_once_and_the_table_stays_in_it
             pods.start_node(zone)
         pods.start_supervisor("--table-delay-seconds=0.5")
         url = f"http://127.0.0.1:{pods.operator_port}/v1/teams"
-        urlopen(Request(url, b'{"red.": "red"}', method="PUT"), timeout=10).close()
+        urlopen(Request(url, b'{"red.": "red"}', HEADERS, method="PUT"), timeout=10).close()
         assert pods.pool()["teams"] == {"red.": "red"}
         server = Endpoint(pods.start_gateway(), stack)
         admin, ann = server.admin[THERE], server.ann[THERE]

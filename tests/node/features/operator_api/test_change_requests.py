@@ -36,7 +36,7 @@ class Asked:
 
     def __init__(self) -> None:
         self.node = Node()
-        self.asks = ChangeRequests(self.node.life, self.node.store)
+        self.asks = ChangeRequests(self.node.life)
 
     def send(self, operation: str, **body: Any) -> bytes | Pending[bytes]:
         return self.asks.operations()[operation](body, CALLER)

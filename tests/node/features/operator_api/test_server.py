@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import ssl
 from collections.abc import Awaitable, Callable
 from http import HTTPStatus
@@ -11,17 +12,21 @@ from pathlib import Path
 import orjson
 import pytest
 
+from stator_core.features.operator_api.protocol import PROTOCOL_HEADER
 from stator_core.json_types import Members
 from stator_node.engine.transport.tls_files import for_connecting, for_listening
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
-from stator_node.features.operator_api.server import CONNECTIONS_MAX, HEAD_BYTES_MAX, OperatorServer
+from stator_node.features.operator_api.server import LIMITS, OperatorServer
+from support import virtual_hosts
 from support.machine.certificates import Authority, laid
+
+PROTOCOL = f"{PROTOCOL_HEADER}: 1\r\n".encode()
 
 
 async def send(port: int, content: bytes, tls: ssl.SSLContext | None = None) -> tuple[int, object]:
     """Status and JSON of the answer to these bytes."""
     reader, writer = await asyncio.open_connection("127.0.0.1", port, ssl=tls)
-    writer.write(content)
+    writer.write(content.replace(b"\r\n", b"\r\n" + PROTOCOL, 1))
     top, _, body = (await reader.read()).partition(b"\r\n\r\n")
     writer.close()
     return int(top.split(b" ")[1]), orjson.loads(body)
@@ -67,21 +72,59 @@ def test_refusals_and_failures_are_told_apart() -> None:
         refused = await send(endpoint.port, b"GET /v1/refused HTTP/1.1\r\n\r\n")
         assert refused == (409, {"reason": "NameInUse", "message": "say"})
         failed = await send(endpoint.port, b"GET /v1/other HTTP/1.1\r\n\r\n")
-        assert failed == (500, {"reason": "Failed", "message": "the supervisor's log says why"})
+        assert failed == (500, {"reason": "Failed", "message": "the log says why"})
         unread = await send(endpoint.port, b"nonsense\r\n\r\n")
         assert unread[0] == 400
 
     with_endpoint(answering, body)
 
 
-def test_a_head_without_end_is_refused() -> None:
+@pytest.mark.parametrize(
+    "head, status",
+    [
+        ("GET /v1/pool HTTP/1.1\r\nA: " + "x" * 3 * LIMITS.header_bytes_max, 400),
+        ("GET /v1/pool HTTP/1.1\r\nno colon", 400),
+        ("PUT /v1/x HTTP/1.1\r\nContent-Length: 1\r\nContent-Length: 1", 400),
+        ("PUT /v1/x HTTP/1.1\r\nContent-Length: -1", 400),
+        (f"PUT /v1/x HTTP/1.1\r\nContent-Length: {LIMITS.body_bytes_max + 1}", 413),
+        ("POST /v1/x HTTP/1.1\r\nOrigin: null", 403),
+        ("GET /v1/pool HTTP/1.1\r\nHost: a.test\r\nAccept-Language: en", 403),
+    ],
+    ids=lambda value: str(value)[:60],
+)
+def test_what_is_malformed_too_large_or_of_a_web_page_is_refused(head, status) -> None:
     async def body(endpoint: OperatorServer) -> None:
-        long = b"GET /v1/pool HTTP/1.1\r\nA: " + b"x" * (3 * HEAD_BYTES_MAX)
-        status, members = await send(endpoint.port, long)
-        assert status == 400
-        assert "at most 8192 bytes" in str(members)
+        assert (await send(endpoint.port, f"{head}\r\n\r\n".encode()))[0] == status
 
     with_endpoint(echo, body)
+
+
+def test_an_operator_of_another_protocol_gets_no_json_to_act_on() -> None:
+    async def body(endpoint: OperatorServer) -> None:
+        reader, writer = await asyncio.open_connection("127.0.0.1", endpoint.port)
+        writer.write(b"GET /v1/pool HTTP/1.1\r\n\r\n")
+        answer = await reader.read()
+        writer.close()
+        assert answer.startswith(b"HTTP/1.1 426 ") and answer.endswith(b"upgrade the operator\n")
+
+    with_endpoint(echo, body)
+
+
+def test_an_answer_is_not_waited_for_without_end() -> None:
+    async def run() -> None:
+        loop = asyncio.get_running_loop()
+        endpoint = OperatorServer(lambda _: loop.create_future())
+        await endpoint.start("127.0.0.1", 0)
+        reader, writer = await asyncio.open_connection("127.0.0.1", endpoint.port)
+        began = loop.time()
+        writer.write(b"GET /v1/pool HTTP/1.1\r\n%b\r\n" % PROTOCOL)
+        with contextlib.suppress(ConnectionError):
+            assert await reader.read() == b""
+        assert 45 <= loop.time() - began < 47
+        writer.close()
+        await endpoint.stop()
+
+    virtual_hosts.run(run())
 
 
 def test_who_hangs_up_is_not_waited_for() -> None:
@@ -97,7 +140,7 @@ def test_who_hangs_up_is_not_waited_for() -> None:
 
     async def body(endpoint: OperatorServer) -> None:
         _, writer = await asyncio.open_connection("127.0.0.1", endpoint.port)
-        writer.write(b"GET /v1/asks?wait=30 HTTP/1.1\r\n\r\n")
+        writer.write(b"GET /v1/asks?wait=30 HTTP/1.1\r\n%b\r\n" % PROTOCOL)
         await asked.wait()
         writer.close()
         await ended.wait()
@@ -114,7 +157,7 @@ def test_a_server_that_closes_gives_up_what_waits() -> None:
 
     async def body(endpoint: OperatorServer) -> None:
         reader, writer = await asyncio.open_connection("127.0.0.1", endpoint.port)
-        writer.write(b"GET /v1/asks?wait=30 HTTP/1.1\r\n\r\n")
+        writer.write(b"GET /v1/asks?wait=30 HTTP/1.1\r\n%b\r\n" % PROTOCOL)
         await asked.wait()
         await endpoint.stop()
         assert await reader.read() == b""
@@ -123,17 +166,14 @@ def test_a_server_that_closes_gives_up_what_waits() -> None:
     with_endpoint(waits, body)
 
 
-def test_more_connections_than_there_may_be_are_told_to_come_again() -> None:
+def test_more_connections_than_there_may_be_are_closed() -> None:
     async def body(endpoint: OperatorServer) -> None:
         silent = [
             await asyncio.open_connection("127.0.0.1", endpoint.port)
-            for _ in range(CONNECTIONS_MAX)
+            for _ in range(LIMITS.connections_max)
         ]
-        status, members = await send(endpoint.port, b"GET /v1/pool HTTP/1.1\r\n\r\n")
-        assert (status, members) == (
-            503,
-            {"reason": "Busy", "message": "too many requests at one time: ask again later"},
-        )
+        with pytest.raises((OSError, IndexError)):
+            await send(endpoint.port, b"GET /v1/pool HTTP/1.1\r\n\r\n")
         for _, writer in silent:
             writer.close()
 

@@ -34,13 +34,17 @@ TAGS = [{"Key": "team", "Value": "records"}]
 PATIENCE_SECONDS = 120.0
 
 
+def claimed(revision):
+    return Claim(HOME, "music", revision, "digest", "", Origin.CONFIRMED)
+
+
 class Kept:
     """A node, and what objects want of it."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
         self.held: set[str] = set()
-        asks = ChangeRequests(node.life, node.store)
+        asks = ChangeRequests(node.life)
         asks.is_open = self.held.__contains__
         self.tables = TableSpecs(node.store, node.catalog, node.life, LoopClock(), CALLER, asks)
         self._running = asyncio.ensure_future(self.tables.run())
@@ -49,7 +53,7 @@ class Kept:
         self, generation: int = 1, uid: str = "u1", replaces: str | None = None, **body: Any
     ) -> None:
         wish = TableSpec(uid, generation, create_body(**body))
-        self.tables.put(wish.body["TableName"], wish, replaces)
+        self.tables.put(wish.body["TableName"], wish, replaces, claimed(generation))
 
     def refusal(self, *given: Any, **more: Any) -> tuple[int, str, str]:
         with pytest.raises(Refused) as caught:
@@ -108,7 +112,7 @@ def test_a_spec_becomes_a_table_and_the_next_spec_changes_it() -> None:
     story(tell)
 
 
-def test_a_spec_whose_encryption_a_release_only_recorded_is_refused() -> None:
+def test_a_spec_whose_encryption_the_pool_lacks_is_refused() -> None:
     async def telling() -> None:
         node, asked = Node(), {"SSESpecification": {"Enabled": True}}
         plain, node.life.keys = node.life.keys, AnyKeys()
@@ -169,7 +173,6 @@ def test_an_older_spec_is_passed_over() -> None:
     async def tell(kept: Kept) -> None:
         kept.want(5, Tags=TAGS)
         kept.want(4)
-        kept.want(5)
         await kept.settle()
         assert kept.body == create_body(Tags=TAGS)
 
@@ -211,7 +214,7 @@ def test_a_spec_that_cannot_be_is_refused_in_dynamodbs_messages() -> None:
         assert (status, reason) == (422, "InvalidTable")
         assert "Value 'FREE' at 'billingMode' failed to satisfy constraint" in message
         with pytest.raises(Refused, match="the path says Films, TableName says Music"):
-            kept.tables.put("Films", TableSpec("u1", 1, create_body()), None)
+            kept.tables.put("Films", TableSpec("u1", 1, create_body()), None, claimed(1))
         assert kept.tables.names() == []
 
     story(tell)

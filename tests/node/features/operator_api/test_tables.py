@@ -10,6 +10,7 @@ from typing import Any
 import orjson
 import pytest
 
+from cluster.fake_operator import claim
 from stator_core.errors import ResourceInUseException
 from stator_core.features.operator_api.specs.desired_table import body_of
 from stator_node.engine.supervisor.table_work import ClusterTableWork
@@ -24,6 +25,7 @@ from support.small_cluster import CALLER, CLUSTER, SmallCluster
 from support.table_bodies import UNITS, attributes, create_body, index
 
 TAGS = [{"Key": "team", "Value": "records"}]
+NO_TABLES = {"tables": [], "kept": [], "witnesses": []}
 
 
 class Operator:
@@ -32,7 +34,7 @@ class Operator:
     def __init__(self, cluster: SmallCluster) -> None:
         self.cluster = cluster
         clock = cluster.clock
-        self.asks = ChangeRequests(cluster.tables, cluster.store)
+        self.asks = ChangeRequests(cluster.tables)
         self.wanted = TableSpecs(
             cluster.store, cluster.catalog, cluster.tables, clock, CALLER, self.asks
         )
@@ -53,6 +55,10 @@ class Operator:
         pairs = dict(pair.split("=") for pair in query.split("&") if pair)
         request = OperatorRequest(method, tuple(path.split("/")), pairs, members)
         return await self._requests.answer(request)
+
+    async def delete(self, **more: Any) -> Any:
+        table_id = self.cluster.catalog.tables["Music"].table_id
+        return await self("DELETE", "tables/Music", uid="u1", table_id=table_id, **more)
 
     async def refusal(self, method: str, path: str, **members: Any) -> tuple[int, str, str]:
         with pytest.raises(Refused) as caught:
@@ -83,7 +89,8 @@ def with_operator(story: Callable[[Operator], Awaitable[None]]) -> None:
 
 
 def wish(generation: int = 1, **body: Any) -> dict[str, Any]:
-    return {"uid": "u1", "generation": generation, "table": create_body(**body)}
+    spec = {"uid": "u1", "generation": generation, "table": create_body(**body)}
+    return spec | {"claim": claim(generation)}
 
 
 def test_an_object_makes_a_table_that_is_active_when_its_partitions_have_leaders() -> None:
@@ -99,28 +106,10 @@ def test_an_object_makes_a_table_that_is_active_when_its_partitions_have_leaders
         (listed,) = (await operator("GET", "tables"))["tables"]
         assert listed["name"] == "Music"
 
-        await operator("DELETE", "tables/Music", uid="u1")
+        await operator.delete()
         entry = await operator.settled()
         assert (entry["description"], entry["object"]) == (None, None)
-        assert await operator("GET", "tables") == {"tables": []}
-
-    with_operator(story)
-
-
-@pytest.mark.parametrize("is_its_object", [True, False])
-def test_a_request_outlives_its_supervisor_for_its_own_object_alone(is_its_object) -> None:
-    async def story(operator: Operator) -> None:
-        cluster = operator.cluster
-        operator.client("CreateTable", **create_body(), TableClass="STANDARD_INFREQUENT_ACCESS")
-        (ask,) = (await operator("GET", "asks"))["asks"]
-        made_for = {"ask": ask["id"]} if is_its_object else {}
-        await Operator(cluster)("PUT", "tables/Music", **wish(), **made_for)
-
-        third = Operator(cluster)
-        third.wanted.look()
-        assert (cluster.catalog.tables["Music"].table_class is not None) == is_its_object
-        third.wanted.look()
-        assert list(cluster.store.cursor("meta", b"asked/", b"asked0")) == []
+        assert await operator("GET", "tables") == NO_TABLES
 
     with_operator(story)
 
@@ -131,7 +120,7 @@ def test_a_clients_request_is_answered_when_its_object_is_there() -> None:
         (ask,) = (await operator("GET", "asks?wait=5"))["asks"]
         assert ask["before"] is None
         # The reconcile of the new object may come first: it waits for the client's own request.
-        given = {"uid": "u1", "generation": 1, "table": ask["after"]}
+        given = wish() | {"table": ask["after"]}
         await operator("PUT", "tables/Music", **given)
         await operator("PUT", "tables/Music", **given, ask=ask["id"])
         answer = orjson.loads(await pending)["TableDescription"]
@@ -148,7 +137,7 @@ def test_a_clients_request_is_answered_when_its_object_is_there() -> None:
         pending = operator.client("DeleteTable", TableName="Music")
         (ask,) = (await operator("GET", "asks"))["asks"]
         assert (ask["operation"], ask["after"]) == ("DeleteTable", None)
-        await operator("DELETE", "tables/Music", uid="u1", ask=ask["id"])
+        await operator.delete(ask=ask["id"])
         status = orjson.loads(await pending)["TableDescription"]["TableStatus"]
         assert status == "DELETING"
         assert (await operator.settled())["description"] is None
@@ -177,7 +166,7 @@ def test_a_table_of_which_no_object_has_spoken_is_found() -> None:
         (entry,) = (await operator("GET", "tables?owner=nobody"))["tables"]
         assert (entry["name"], entry["object"], entry["table"]) == ("Music", None, create_body())
         await operator("PUT", "tables/Music", **wish())
-        assert await operator("GET", "tables?owner=nobody") == {"tables": []}
+        assert await operator("GET", "tables?owner=nobody") == NO_TABLES
         assert (await operator.refusal("GET", "tables?owner=me"))[0] == 400
 
     with_operator(story)
@@ -187,7 +176,7 @@ def test_a_step_that_dynamodb_refuses_is_told() -> None:
     async def story(operator: Operator) -> None:
         await operator("PUT", "tables/Music", **wish(DeletionProtectionEnabled=True))
         await operator.settled()
-        await operator("DELETE", "tables/Music", uid="u1")
+        await operator.delete()
         await operator.cluster.until(lambda: operator.wanted.progress("Music").refused)
         entry = await operator("GET", "tables/Music")
         assert entry["refused"]["error"] == "ValidationException"
@@ -200,11 +189,14 @@ def test_a_step_that_dynamodb_refuses_is_told() -> None:
 def test_what_cannot_be_read_is_refused_by_name() -> None:
     async def story(operator: Operator) -> None:
         refused = await operator.refusal("PUT", "tables/Music", uid="u1", generation="1", pool="p")
+        missing = "claim is missing; table is missing"
         assert refused == (
             400,
             "Malformed",
-            "pool is not known here; table is missing; generation is no whole number",
+            f"pool is not known here; {missing}; generation is no whole number",
         )
+        strange = wish() | {"claim": claim(1, origin="elsewhere")}
+        assert "origin is none of" in (await operator.refusal("PUT", "tables/Music", **strange))[2]
         for query in ("asks?wait=31", "asks?wait=x", "asks?waits=1"):
             assert (await operator.refusal("GET", query))[0] == 400
         unknown = await operator.refusal("DELETE", "asks/a", error="Nonsense", message="m")
@@ -250,7 +242,7 @@ def test_specs_are_carried_out_by_whichever_supervisor_there_is(seed: int) -> No
                 stepping.cancel()
                 assert entry["table"] == create_body(**body)
                 assert entry["description"]["TableStatus"] == "ACTIVE"
-            await Operator(cluster)("DELETE", "tables/Music", uid="u1")
+            await Operator(cluster).delete()
             for _ in range(3):
                 await stepping_for(Operator(cluster), chance.uniform(0.0, 0.5))
                 await cluster.begin_supervisor_anew()

@@ -48,7 +48,7 @@ async def test_a_wrong_destination_for_failures_is_the_specs_fault_and_not_an_ol
 
 
 @in_one_process
-async def test_the_uuid_is_that_of_release_0_2_0_so_an_upgrade_keeps_the_mapping(music):
+async def test_the_uuid_is_fixed_so_that_a_stored_mapping_stays_its_objects(music):
     name = f"1/{music.table.table_id}/{music.table.latest_stream_label}"
 
     assert (await put(music))["uuid"] == str(uuid.uuid5(uuid.NAMESPACE_URL, name))

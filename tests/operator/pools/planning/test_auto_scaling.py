@@ -205,14 +205,6 @@ def test_an_operator_that_begins_amid_a_drain_lets_it_end_and_waits_anew(minutes
     assert (world.pods, world.reasons) == ([2, 2, 1], ["ScaledIn"])
 
 
-def test_pods_of_a_release_grow_by_their_data_and_never_shrink() -> None:
-    world = ScalingWorld(data=lambda at: 0.7 if at < HOUR else 0.0, tells_cores=False)
-    world.run(3 * HOUR)
-
-    assert (world.pods, world.reasons) == ([2, 2, 2], ["ScaledOut"])
-    assert "default-zone-1-0 does not report its CPU time" in said(world)[1]
-
-
 @pytest.mark.parametrize("member", ["is_suspended", "is_in_maintenance"])
 def test_a_pool_that_is_to_be_left_alone_is(member: str) -> None:
     world = ScalingWorld(replace(a_pool(autoScaling=scaling()), **{member: True}), lambda _: 2.0)
@@ -442,7 +434,6 @@ def test_a_pod_that_never_starts_is_taken_back_but_not_below_the_minimum(least):
         ({"disk": 2.1}, (False, "AtMaximum")),
         ({"loads": (3, 3)}, (False, "AtMaximum")),
         ({"seen": replace(WELL, nodes=None), "loads": (), "bounds": (1, 1)}, (None, "LoadUnknown")),
-        ({"seen": WELL}, (None, "LoadUnknown")),
         (
             {
                 "seen": with_node(

@@ -15,7 +15,6 @@ from stator_operator.pools.planning.demand import (
     Sample,
     sampled,
     shared_disks,
-    without_cores,
 )
 from stator_operator.pools.planning.scaling_record import record_of
 
@@ -122,16 +121,16 @@ def test_a_load_counts_once_it_has_lasted_long_enough_in_all():
 @pytest.mark.parametrize(
     "now, seen, seconds, whole_since",
     [
-        (0, seen_with(cores=None), [0], 0),
+        (0, seen_with(is_heard=False), [0], 0),
         (4, seen_with(), [0, 4], 0),
         (120, seen_with(), [0, 30], 0),
         (121, seen_with(), [0, 30], 121),
-        (9, seen_with(cores=None), [0, 9], None),
+        (9, seen_with(is_heard=False), [0, 9], None),
         (9, observed(SIZING, nodes=None), [0], 0),
         (3_600, seen_with(), [30], 3_600),
     ],
 )
-def test_a_history_is_whole_since_its_last_gap_or_missing_figure(now, seen, seconds, whole_since):
+def test_a_history_is_whole_since_its_last_gap_or_silent_zone(now, seen, seconds, whole_since):
     history = sampled(sampled(History(), SIZING, seen_with(), 0), SIZING, seen, now)
     assert ([each.seconds for each in history.samples], history.whole_since) == (
         seconds,
@@ -157,8 +156,3 @@ def test_a_disk_is_shared_by_two_nodes_that_answer_and_see_each_others_files():
     assert shared_disks([one, other]) == [[one, other]]
     for change in ({"is_heard": False}, {"free_bytes": 101}):
         assert shared_disks([one, replace(other, **change)]) == []
-
-
-def test_a_silent_node_is_not_taken_for_one_of_an_earlier_release():
-    assert without_cores(seen_with(cores=None, is_heard=False)) is None
-    assert without_cores(observed(SIZING, nodes=None)) is None

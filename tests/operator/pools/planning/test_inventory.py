@@ -126,7 +126,8 @@ def test_a_mark_that_comes_back_on_a_claim_in_use_deletes_nothing(mark):
 def test_the_pods_that_auto_scaling_added_stay():
     async def scene(operators, server):
         change(server, podsPerZone=2)
-        await operators.until_rest()
+        for _ in range(4):
+            await operators.once()
         bounds = {"minPodsPerZone": 1, "maxPodsPerZone": 3}
         targets = {"targetCpuPercent": 60, "targetDiskPercent": 70}
         delays = {"scaleOutAfterSeconds": 60, "scaleInAfterSeconds": 3600}

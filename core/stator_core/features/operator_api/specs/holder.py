@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
@@ -44,10 +44,7 @@ class Origin(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """What the operator claims for a spec.
-
-    It travels as the request's query, which supervisors of 0.4.0 and earlier ignore.
-    """
+    """What the operator claims for a spec."""
 
     namespace: str
     name: str
@@ -56,10 +53,3 @@ class Claim:
     table_id: str  # of the table that the operator saw. Only an empty one allows a creation.
     origin: Origin
     deletes: int = 0  # as in `Holder`
-
-
-def claim_of(query: Mapping[str, str]) -> Claim:
-    """Parse a claim from a request's query. Raises KeyError and ValueError."""
-    names, revision = (query["namespace"], query["name"]), int(query["revision"])
-    origin, deletes = Origin(query["origin"]), int(query["deletes"])
-    return Claim(*names, revision, query["digest"], query["table_id"], origin, deletes)

@@ -1,8 +1,8 @@
 """Settings that a spec may leave unsaid: policy, key, class, on-demand caps and warm throughput.
 
 In: the members of a table or of a global index, and the table that there is. Out: what a body says
-of them, and the change that is still to be made. Invariant: what is not said stays as it is, so a
-spec from an older version takes nothing away. An empty policy or empty caps say that there is none.
+of them, and the change that is still to be made. Invariant: what is not said stays as it is, so
+clients may set it. An empty policy or empty caps say that there is none.
 """
 
 from __future__ import annotations

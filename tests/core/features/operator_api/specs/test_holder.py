@@ -1,11 +1,8 @@
-"""A claim travels as a query."""
+"""What may go with a Table."""
 
-from urllib.parse import parse_qsl
-
-from stator_core.features.operator_api.specs.holder import HOME, Claim, Origin, claim_of
-from stator_operator.tables.revisions import claim_query
+from stator_core.features.operator_api.specs.holder import Holder
 
 
-def test_a_claim_is_read_back_with_its_empty_members():
-    claim = Claim(HOME, "music", 3, "ab", "", Origin.EDITED)
-    assert claim_of(dict(parse_qsl(claim_query(claim)[1:], keep_blank_values=True))) == claim
+def test_nothing_goes_with_an_object_that_was_replaced():
+    holder = Holder(name="music", deletes=2)
+    assert (holder.deletes_with("music"), holder.deletes_with("former")) == (2, 0)

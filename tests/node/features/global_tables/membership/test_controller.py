@@ -128,7 +128,7 @@ async def test_an_override_holds_for_one_replica_until_it_is_undone(west, east):
 @in_regions
 async def test_another_regions_changes_go_through_the_table_object(west, east):
     await linked(west, east)
-    asks = ChangeRequests(east.node.life, east.node.store)
+    asks = ChangeRequests(east.node.life)
     east.tables.change_by(asks.operations())
     await west.call("UpdateTimeToLive", **EXPIRES)
     asks.refuse((await asks.waiting(9))[0].change_request_id, "ValidationException", "no")
