@@ -45,7 +45,7 @@ class Site:
         self._subjects = [each(self) for each in subjects]
 
     def switch_everything_on(self):
-        """But the pool key, which the first two releases lack."""
+        """But the pool key."""
         pool, folder = self.pool, self.pool.folder
         pool.give("node supervisor gateway", "--enforce-capacity", f"--own-region={REGION}")
         self.encryption_key = key_file(folder / "encryption-key")
@@ -75,7 +75,7 @@ class Site:
         regions = regions_flag(self.other_region, **{REGION: ports[0]})
         self.pool.give("supervisor gateway", regions)
         (folder := self.pool.folder / self.other_region).mkdir()
-        other = Stator(folder, f"--region={self.other_region}", regions)
+        self.other = other = Stator(folder, f"--region={self.other_region}", regions)
         self.stack.callback(other.kill)
         other.start()
         self.other_api = Api(lambda: other.url, self.other_region)

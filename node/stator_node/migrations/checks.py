@@ -14,11 +14,13 @@ from pathlib import Path
 
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
+from stator_node.engine.local.streams import read_feeds
 from stator_node.engine.storage import log_files, log_holes, node_identity
 from stator_node.engine.storage.folder import DATABASE, Folder, FolderRefused, without_checksum
 from stator_node.engine.storage.linked_database import WRITTEN_AT_OPENING, readable
 from stator_node.engine.storage.losses import lost_writes
 from stator_node.engine.storage.rocksdb import REOPEN_BYTES_FREE_MIN, RocksItemStore
+from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.encryption.encrypted_folder import open_key_sets
 from stator_node.features.encryption.flags import KeySettings
 from stator_node.features.encryption.key_sets import DataKeySets
@@ -58,7 +60,7 @@ def check(path: Path, keys: KeySettings) -> None:
     try:
         _check_room(folder)
         _check_database(folder, _key_sets(folder, keys))
-    except (StorageFailed, Damaged, LogDamaged) as error:
+    except (StorageFailed, Damaged, LogDamaged, ValueError) as error:
         raise FolderRefused(
             f"{path} cannot be migrated, and is unchanged: {error}. Run `stator verify {path}` to "
             "see what is damaged. Move the directory of a cluster's node away, and it is rebuilt"
@@ -104,6 +106,8 @@ def _check_database(folder: Folder, key_sets: DataKeySets | None) -> None:
         return  # Its first start ended before it had made the database.
     with _read_only(folder.database_path, behind_hole) as database:
         store = database if key_sets is None else EncryptedStore(database, key_sets)
+        Catalog(store)
+        list(read_feeds(store))
         for name in CHECKS:
             pkgutil.resolve_name(name)(folder, store)
 

@@ -27,7 +27,7 @@ VERSION: Final = 1
 def migrate(store: ItemStore) -> None:
     """Run the steps that the store has not had. Raises StorageFailed, Damaged and ValueError."""
     stored = store.get_from("meta", KEY)
-    if stored is None and not store.cursor("meta", b"", b"\xff").take(1):
+    if stored is None and _is_new(store):
         _record(store, list(CONTROL_STEPS))  # A new store needs none.
         return
     done = [] if stored is None else orjson.loads(item_format.payload_of(KEY, stored))["steps"]
@@ -45,6 +45,11 @@ def migrate(store: ItemStore) -> None:
                 store.write(operations, sync=False)
             done.append(name)
             _record(store, done, sync=bool(writes))
+
+
+def _is_new(store: ItemStore) -> bool:
+    """A supervisor's directory has its mark as a copy before it has any record."""
+    return all(key.startswith(b"copy") for key, _ in store.cursor("meta", b"", b"\xff").take(3))
 
 
 def _record(store: ItemStore, steps: list[str], *, sync: bool = False) -> None:

@@ -18,5 +18,9 @@ CHECKS: Final[tuple[str, ...]] = ()
 FOLDER_STEPS: Final[dict[str, str]] = {}
 
 # `changes(store: ItemStore) -> Iterable[Sequence[Operation]]` reads the family "meta" of one
-# process, or a cluster's control store, and yields atomic writes. It passes over a damaged record.
-CONTROL_STEPS: Final[dict[str, str]] = {}
+# process, or a cluster's control store, and yields atomic writes. It only raises for damage
+# that would end the start anyway.
+CONTROL_STEPS: Final[dict[str, str]] = {
+    "deleted feeds": "stator_node.migrations.deleted_feeds:changes",
+    "unmet encryption": "stator_node.migrations.unmet_encryption:changes",
+}

@@ -2,12 +2,15 @@
 
 import os
 import shutil
+from contextlib import closing
 from types import SimpleNamespace
 
 import pytest
 
+from stator_core.model.formats import item_format
 from stator_node.engine.object_store.keyring import make_keys
 from stator_node.engine.storage.folder import FolderRefused, data_folders, locked
+from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.features.encryption.flags import KeySettings
 from stator_node.migrations import folders
 from stator_node.processes.damaged_files import damage_in
@@ -52,6 +55,14 @@ def test_damage_in_one_directory_keeps_all_from_changing(pattern, tmp_path):
 
     refused = refusal(data)
     assert file.name in str(refused) and damage_in(refused)
+
+
+@pytest.mark.parametrize("key", [b"table/Songs1", b"stream/1"])
+def test_a_record_that_the_start_could_not_read(key, tmp_path):
+    with closing(RocksItemStore((data := recorded(tmp_path)) / "rocksdb")) as store:
+        store.write([("meta", key, item_format.encode_record(key, b"{}"))], sync=True)
+
+    assert "cannot be migrated, and is unchanged" in str(refusal(data))
 
 
 def test_a_database_that_is_gone(tmp_path):

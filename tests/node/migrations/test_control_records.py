@@ -16,9 +16,11 @@ def add_step(monkeypatch):
     return lambda name: monkeypatch.setitem(CONTROL_STEPS, name, f"{__name__}:counting")
 
 
-def test_a_new_store_needs_only_the_steps_that_are_added_later(add_step):
+@pytest.mark.parametrize("marks", [[], [("meta", b"copy-of", b"")]])
+def test_a_new_store_needs_only_the_steps_that_are_added_later(marks, add_step):
     add_step("first")
-    control_records.migrate(store := MemoryItemStore())
+    (store := MemoryItemStore()).write(marks, sync=True)
+    control_records.migrate(store)
     control_records.migrate(store)
     assert store.get_from("meta", b"runs") is None
 

@@ -27,7 +27,7 @@ GUARDED = {
             *("tables/delete_table apply", "membership/membership _parted"),
             "membership/strong described",
             # These go on with a deletion that the catalog or a partition has on record.
-            *("model/tables/deleted", "table_work delete", "local/streams __init__"),
+            *("model/tables/deleted", "table_work delete", "migrations/deleted_feeds changes"),
             "catalog_rebuilding _described",
             "quorum_recovery/catalog _newest corrections",
         ),

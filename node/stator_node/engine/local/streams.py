@@ -46,7 +46,6 @@ from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES, identifier_of
 from stator_core.model.tables import table
 from stator_core.model.tables.former import has_had_arn
-from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
 from stator_node import maintenance
@@ -139,10 +138,6 @@ class LocalStreams:
         self.feeds = {feed.table.identifier: feed for feed in read_feeds(self._store)}
         self._watchers: list[Callable[[int], None]] = []
         catalog.feeds = self
-        # Releases up to 0.4 record a deleted table only with its feed.
-        recorded = {*catalog.deleted, *(each.identifier for each in catalog.tables.values())}
-        for identifier in self.feeds.keys() - recorded:
-            catalog.note_deleted(self.feeds[identifier].table.changed(status=DELETED))
 
     # What feed consumers ask: `feeds.sources.LedPartitions`.
 
@@ -296,13 +291,9 @@ class LocalStreams:
             await maintenance.sleep(KEEP_SECONDS)
 
     def begin(self) -> None:
-        """Finish trims after a crash, and give older streams shards. Raises StorageFailed."""
+        """Finish trims after a crash. Raises StorageFailed."""
         for feed in list(self.feeds.values()):
             self._delete_trimmed(feed)
-        for described in self._catalog.tables.values():
-            feed = self.feeds.get(described.identifier, Feed(described))
-            if described.stream_view is not None and not feed.shards:
-                self._catalog.save(described)
 
     def keep(self) -> None:
         """Roll, trim and forget what is due by now. Raises StorageFailed."""

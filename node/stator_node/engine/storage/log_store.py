@@ -44,8 +44,7 @@ class ReplicaRecord:
     - `has_lost_entries`: its log lacks entries that it acknowledged, so it must not be a witness.
     - `destroyed`: it is no longer a member. The record stays so that a late message cannot bring
       the replica back.
-    - `received`: how far a snapshot by files has come. An older release drops this when it rewrites
-      the record, which is correct.
+    - `received`: how far a snapshot by files has come.
     """
 
     replica_id: int

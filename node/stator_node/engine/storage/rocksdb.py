@@ -89,8 +89,7 @@ MANIFEST_BYTES, MANIFEST_BYTES_PER_FILE = 32 * 1024, 1024
 REOPEN_BYTES_FREE_MIN = 8 * 1024 * 1024
 OVERLAPS = "External file requires flush"  # in its refusal to flush for an ingestion
 CLOSED = "the database is closed"
-# Transactions share a column family, under keys of their own: a release that does not know one of
-# a directory's column families cannot open it.
+# Transactions share the column family of "meta", under keys of their own.
 COLUMN_OF: dict[Family, Family] = {name: name for name in FAMILIES} | {"transactions": "meta"}
 COLUMNS = tuple(dict.fromkeys(COLUMN_OF.values()))
 

@@ -20,7 +20,7 @@ The layout (RocksDB: table/format.h; format version 6, checksum XXH3), integers 
                its entry's key. The top of the index lists its partitions, which list data blocks.
                The top of the filter lists the filter's partitions in the same form.
 
-Releases up to 0.2.0 wrote index and filter as one block each, and compressed the index.
+RocksDB also reads a file whose index and filter are one block each. Of that, no index is read here.
 """
 
 from __future__ import annotations

@@ -161,11 +161,11 @@ class Catalog:
         if descriptor.undeletion is not None and descriptor.identifier in self.deleted:
             descriptor = with_name_order(descriptor, next(self.identifiers()))
         operations: list[Operation] = [
-            _stored(TABLE_PREFIX + descriptor.name.encode(), descriptor),
+            descriptor_operation(TABLE_PREFIX + descriptor.name.encode(), descriptor),
             ("meta", IDENTIFIERS_KEY, self._next.to_bytes(8, "big")),
         ]
         if descriptor.identifier in self.deleted:  # It is undeleted.
-            operations.append(("meta", _deleted_key(descriptor), None))
+            operations.append(("meta", deleted_key(descriptor), None))
         self._write(operations, descriptor)
         if (kept := self.deleted.get(descriptor.identifier)) is not None:
             self.forget_deleted(kept)
@@ -183,7 +183,7 @@ class Catalog:
 
     def save_deleted(self, descriptor: Table) -> None:
         """Store a deleted table's descriptor, and free its name. Raises StorageFailed."""
-        operations = [_stored(_deleted_key(descriptor), descriptor)]
+        operations = [descriptor_operation(deleted_key(descriptor), descriptor)]
         named = self.tables.get(descriptor.name)
         is_named = named is not None and named.identifier == descriptor.identifier
         if is_named:
@@ -195,7 +195,7 @@ class Catalog:
 
     def remove_deleted(self, descriptor: Table) -> None:
         """Forget a deleted table once nothing of it is left. Raises StorageFailed."""
-        self._store.write([("meta", _deleted_key(descriptor), None)], sync=True)
+        self._store.write([("meta", deleted_key(descriptor), None)], sync=True)
         self.forget_deleted(descriptor)
 
     def note_deleted(self, descriptor: Table) -> None:
@@ -214,15 +214,15 @@ class Catalog:
     ) -> list[Operation]:
         """Return the writes that make an empty store a catalog of these tables."""
         return [
-            *(_stored(TABLE_PREFIX + each.name.encode(), each) for each in tables),
-            *(_stored(_deleted_key(each), each) for each in deleted),
+            *(descriptor_operation(TABLE_PREFIX + each.name.encode(), each) for each in tables),
+            *(descriptor_operation(deleted_key(each), each) for each in deleted),
             ("meta", IDENTIFIERS_KEY, next_identifier.to_bytes(8, "big")),
         ]
 
     def removals(self, names: Set[str], deleted: Set[int]) -> list[Operation]:
         """Return the writes that remove all records but those of these tables and deleted ones."""
         keys = [TABLE_PREFIX + name.encode() for name in self.tables.keys() - names]
-        keys += [_deleted_key(self.deleted[each]) for each in self.deleted.keys() - deleted]
+        keys += [deleted_key(self.deleted[each]) for each in self.deleted.keys() - deleted]
         return [("meta", key, None) for key in sorted(keys)]
 
     @staticmethod
@@ -262,10 +262,10 @@ class Catalog:
         self.on_changed()
 
 
-def _stored(key: bytes, descriptor: Table) -> Operation:
+def descriptor_operation(key: bytes, descriptor: Table) -> Operation:
     payload = orjson.dumps(table.to_json(descriptor))
     return "meta", key, item_format.encode_record(key, payload)
 
 
-def _deleted_key(descriptor: Table) -> bytes:
+def deleted_key(descriptor: Table) -> bytes:
     return DELETED_PREFIX + str(descriptor.identifier).encode()

@@ -419,9 +419,7 @@ class TableLifecycle:
             request.replicas.check(before, caller.region, [caller.region])
             raise no_regions.refusal("A change of replicas")
         self._check_operations()
-        # Up to 0.5.0 a table could ask for encryption in vain, so it may ask for the same again.
-        is_new = request.sse is not None and self.keys.encrypted() == "DISABLED"
-        updated = request.apply(before.changed(sse=None) if is_new else before, now, identifiers)
+        updated = request.apply(before, now, identifiers)
         if request.sse_given:
             self._catalog.check_key(before)
             updated = self.keys.selected(updated)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Callable, Collection
 from dataclasses import asdict
 from functools import partial
@@ -25,8 +24,6 @@ if TYPE_CHECKING:
     from stator_node.features.encryption.key_manager import KeyManager
     from stator_node.roles.control import ClusterData, ControlRole
     from stator_node.roles.storage import StorageRole
-
-logger = logging.getLogger(__name__)
 
 DESCRIBE_KEY: Final = f"{KMS}:DescribeKey"
 
@@ -72,12 +69,8 @@ class EncryptionAtRest(Feature):
         made = None if self._made_key is None else MadeKeys(self._made_key, role.catalog)
         if (keys := self._keys) is not None:
             self._add_table_keys(role, keys, made)
-            return
-        if made is not None:
+        elif made is not None:
             role.life.keys = FirstKeys(made, self.has_made_key)
-        for name in (name for name, table in role.catalog.tables.items() if table.sse):
-            step = "give the pool a key" if made is None else "repeat its SSESpecification"
-            logger.warning("table %s once asked for encryption, and is plain: %s", name, step)
 
     def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
         self.control(role)

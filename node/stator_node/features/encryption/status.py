@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import TYPE_CHECKING, Final, NotRequired, TypedDict
+from typing import TYPE_CHECKING, Final, TypedDict
 
 from stator_core.exposition import Family, by, one
 from stator_core.model.tables.encryption import Encrypted
@@ -23,9 +23,9 @@ class EncryptionStatus(TypedDict):
     plain_tables: int  # tables and global indexes with plain items
     versions: dict[str, list[str]]  # of each key, those that the directory needs
     away: dict[str, str]  # why each key that is unavailable is so
-    failing: NotRequired[list[str]]  # Older versions do not report it.
-    keyless: NotRequired[list[int]]  # the deleted tables whose keys are unavailable
-    locked: NotRequired[list[int]]  # the tables whose keys have been unavailable since the start
+    failing: list[str]  # the keys whose source fails for the moment
+    keyless: list[int]  # the deleted tables whose keys are unavailable
+    locked: list[int]  # the tables whose keys have been unavailable since the start
 
 
 def of_nodes(nodes: Iterable[NodeView]) -> Encrypted:

@@ -142,7 +142,7 @@ class TableKeys(Keys):
 
     def _away(self) -> set[str]:
         (away, failing), nodes = self._own(), [each for each in self._nodes().values() if each]
-        down = [{*each["away"], *each.get("failing", ())} for each in nodes]
+        down = [{*each["away"], *each["failing"]} for each in nodes]
         well = _of_most(it["versions"].keys() - bad for it, bad in zip(nodes, down, strict=True))
         well.discard(DEFAULT_KEY)
         still_away = ({*failing} - well | _of_most(down)) & self._records.keys()
@@ -157,15 +157,15 @@ class ReportedMissingKeys(MissingKeys):
         self._view = view
 
     def is_keyless(self, table: Table) -> bool:
-        # A node that has missed the deletion, or runs an older version, names only the key.
+        # A node that has missed the deletion names only the key.
         return table.identifier in self._own.keyless or any(
-            table.identifier in each.get("keyless", ()) or table.key_name in each["away"]
+            table.identifier in each["keyless"] or table.key_name in each["away"]
             for each in self._statuses().values()
         )
 
     def is_locked(self, table: Table) -> bool:
         identifier, statuses = table.identifier, self._statuses()
-        nodes = {node for node, each in statuses.items() if identifier in each.get("locked", ())}
+        nodes = {node for node, each in statuses.items() if identifier in each["locked"]}
         partitions = self._view.partitions_of(identifier, 0, HASH_SPACE) if nodes else ()
         unlocked = {each.node_id for each in self._view.fresh()} - nodes
         for voters in ({it.node_id for it in each.voters} for each in partitions):

@@ -355,7 +355,7 @@ class TableSpecs:
             assert desired is not None
             if self._scaling is not None and present is not None:
                 desired = self._scaling.want(desired)
-            step = table_steps.next_step(desired, present) or self._encryption_step(desired)
+            step = table_steps.next_step(desired, present)
         if step is None:
             self._progress[name] = SETTLED
             del self._look_at[name]
@@ -363,13 +363,6 @@ class TableSpecs:
             self._rest(name, Progress(settled=False, waiting=step.text), 0.0)
         else:
             self._take(name, step)
-
-    def _encryption_step(self, desired: DesiredTable) -> Step | None:
-        """Ask for the spec's encryption again in a pool without keys, so that the refusal shows."""
-        if desired.create.sse is None or self._tables.keys.encrypts:
-            return None
-        asked = {"TableName": desired.create.table_name, "SSESpecification": desired.create.sse}
-        return Step("UpdateTable", asked)
 
     def _take(self, name: str, step: Step, answer: Pending[bytes] | None = None) -> None:
         """Take a step. `answer` is set if an earlier look has begun the step already."""

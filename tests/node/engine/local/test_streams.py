@@ -415,19 +415,6 @@ def test_a_damaged_record_is_an_error_and_never_a_wrong_record() -> None:
     run(story())
 
 
-def test_a_table_of_a_version_without_shards_gets_one_at_the_start() -> None:
-    async def story() -> None:
-        node = await streaming()
-        ((stored_key, _),) = list(node.store.cursor("meta", STREAM_PREFIX, STREAM_END))
-        node.store.write([("meta", stored_key, None)], sync=True)
-        again = Node(await node.crash())
-        again.streams.begin()
-        await put(again, 0)
-        assert await records(again, await arn_of(again)) == ["0"]
-
-    run(story())
-
-
 def test_a_feed_that_cannot_be_read_is_no_feed() -> None:
     async def story() -> None:
         node = await streaming()

@@ -26,6 +26,7 @@ from support.one_node import Node
 from support.table_bodies import create_body
 
 NAME = create_body()["TableName"]
+WELL = {"away": {}, "failing": [], "keyless": [], "locked": []}
 
 
 def sse(key):
@@ -36,9 +37,8 @@ def with_keys(node, folder, nodes, own=((), ())):
     make_keys(folder / "key.orders")
     records = Records(node.store, AWAY, node.life.storage_failed)
     source = FileKeySource(folder / "key")
-    node.life.keys = TableKeys(
-        source, node.catalog, records, node.clock, lambda: own, lambda: nodes
-    )
+    statuses = lambda: {name: status and WELL | status for name, status in nodes.items()}
+    node.life.keys = TableKeys(source, node.catalog, records, node.clock, lambda: own, statuses)
     return lambda: node.life.keys.round(node.life.save)
 
 
@@ -103,7 +103,7 @@ def test_a_key_that_was_away_stays_so_while_it_fails_and_nodes_that_unwrap_know_
 def test_a_key_named_before_encryption_is_the_default_until_it_is_named_again(tmp_path):
     async def story():
         node = Node()
-        node.life.keys = AnyKeys()  # as 0.5.0 had them without a key
+        node.life.keys = AnyKeys()
         await node.create(create_body(**sse("orders")))
         named = (await described(node))["SSEDescription"]["KMSMasterKeyArn"]
         with_keys(node, tmp_path, {})()
@@ -141,22 +141,6 @@ def test_a_table_that_asks_for_encryption_is_refused_where_a_process_has_no_key(
     virtual_time.run(story())
 
 
-def test_a_table_that_a_release_stored_plain_is_described_so_and_may_ask_again():
-    async def story():
-        node = Node()
-        node.life.keys = AnyKeys()
-        await node.create(create_body(**sse("orders")))
-        arn = (await described(node))["SSEDescription"]["KMSMasterKeyArn"]
-
-        node = Node(await node.crash())
-
-        assert "SSEDescription" not in await described(node)
-        with pytest.raises(ValidationException, match="has no encryption key"):
-            await node.call("UpdateTable", TableName=NAME, **sse(arn))
-
-    virtual_time.run(story())
-
-
 @pytest.mark.parametrize(
     "stages, said",
     [
@@ -174,7 +158,7 @@ def test_tables_are_encrypted_when_every_node_that_has_reported_is(stages, said)
 
 def reported(folder, **statuses):
     nodes = [
-        SimpleNamespace(node_id=name, report={"encryption": {"away": {}} | it})
+        SimpleNamespace(node_id=name, report={"encryption": WELL | it})
         for name, it in statuses.items()
     ]
     partition = SimpleNamespace(voters=[SimpleNamespace(node_id=name) for name in "abc"])
@@ -190,7 +174,7 @@ def test_a_table_is_locked_by_a_partitions_majority_or_by_its_only_survivor():
     assert not reported(folder, a=locked, b={}, d=locked).is_locked(OWN)
 
 
-def test_a_node_of_an_earlier_release_names_only_the_key():
+def test_a_node_that_has_missed_the_deletion_names_only_the_key():
     assert reported(Folder(), a={"away": {"own": "gone"}}).is_keyless(OWN)
     assert not reported(Folder(), a={"away": {"other": "gone"}}).is_keyless(OWN)
 

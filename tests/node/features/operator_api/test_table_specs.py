@@ -23,7 +23,6 @@ from stator_node.features.operator_api.table_specs import (
     TableSpec,
     TableSpecs,
 )
-from support.encryption.any_keys import AnyKeys
 from support.engine.scripted_links import LoopClock
 from support.one_node import CALLER, Node
 from support.table_bodies import attributes, create_body, index, keys, ranged_body
@@ -110,22 +109,6 @@ def test_a_spec_becomes_a_table_and_the_next_spec_changes_it() -> None:
         assert kept.body == create_body()
 
     story(tell)
-
-
-def test_a_spec_whose_encryption_the_pool_lacks_is_refused() -> None:
-    async def telling() -> None:
-        node, asked = Node(), {"SSESpecification": {"Enabled": True}}
-        plain, node.life.keys = node.life.keys, AnyKeys()
-        await node.create(create_body(**asked))
-        node.life.keys, kept = plain, Kept(node)
-
-        kept.want(**asked, Tags=TAGS)
-        await asyncio.sleep(3)
-
-        assert "spec.encryption" in kept.tables.progress(create_body()["TableName"]).refused[1]
-        assert kept.body["Tags"] == TAGS
-
-    run(telling())
 
 
 def test_a_spec_is_not_dropped_with_the_process() -> None:

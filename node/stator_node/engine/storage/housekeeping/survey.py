@@ -71,4 +71,4 @@ class Surveyor:
     def _read_share_below(self, path: str, key: bytes) -> float:
         index = self._index(path)
         share = None if index is None else index.share_below(path, key)
-        return 0.5 if share is None else share  # The file is gone, or has an old form of index.
+        return 0.5 if share is None else share  # The file is gone, or its index is one block.

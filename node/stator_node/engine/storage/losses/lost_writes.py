@@ -41,8 +41,9 @@ def _loss(database: Path, behind_hole: Sequence[Path]) -> str | None:
     synced = sync_mark.read(database)
     if not (database / "CURRENT").exists():
         # A new data directory has an empty mark before it has its FORMAT.
-        is_old = database.with_name("FORMAT").exists() and not sync_mark.path_of(database).exists()
-        return f"file CURRENT: it is missing from {database}" if synced or is_old else None
+        has_mark = sync_mark.path_of(database).exists()
+        is_lost = synced or (database.with_name("FORMAT").exists() and not has_mark)
+        return f"file CURRENT: it is missing from {database}" if is_lost else None
     manifest = Manifest(database)
     if synced and synced.database_id != manifest.database_id:
         return f"file {manifest.name}: it is emptied, or is of another database"

@@ -5,7 +5,7 @@
 A log that was cut short looks like one that ends there, so the proof must lie elsewhere. The mark
 is overwritten after each sync, and is not synced itself: it survives the end of a process, and a
 power cut leaves an older one. Invariant: it never names a write that is not durable.
-It is empty until the database has been made. Releases up to 0.5.0 ignore it.
+It is empty until the database has been made.
 """
 
 from __future__ import annotations

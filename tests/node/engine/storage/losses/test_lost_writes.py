@@ -84,7 +84,7 @@ def test_a_person_may_go_on_without_the_whole_database(database):
 
 
 @pytest.mark.parametrize("pattern", ["*.log", "*"])
-def test_a_directory_of_a_release_has_no_mark_and_misses_its_files_too(database, pattern):
+def test_a_directory_without_a_mark_misses_its_files_too(database, pattern):
     sync_mark.path_of(database).unlink()
     for each in database.glob(pattern):
         each.unlink()
