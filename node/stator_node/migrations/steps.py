@@ -23,4 +23,5 @@ FOLDER_STEPS: Final[dict[str, str]] = {}
 CONTROL_STEPS: Final[dict[str, str]] = {
     "deleted feeds": "stator_node.migrations.deleted_feeds:changes",
     "unmet encryption": "stator_node.migrations.unmet_encryption:changes",
+    "table descriptors": "stator_node.migrations.catalog:changes",
 }

@@ -33,6 +33,7 @@ _REMEDIES: Final = {
     "Unreachable": "check its endpoint, or set its givenUp if it is lost for good",
     "CertificateRefused": "check the Secret of spec.region.tlsSecretName of both pools",
     "WrongRegion": "correct its name or endpoint",
+    "OtherLevel": "set the same image for the pools of all Regions",
     "NotWanted": "apply this GlobalTable there, and the Table unless it is a witness",
     "TablesDiffer": "replicas need the same Table",
     "HasItems": "or set that Region's mergeTableId to its TableId, in every cluster",

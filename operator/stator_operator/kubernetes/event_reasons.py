@@ -156,6 +156,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "Unreachable": "Warning",
     "CertificateRefused": "Warning",
     "WrongRegion": "Warning",
+    "OtherLevel": "Warning",
     "BadAnswer": "Warning",
     "NotWanted": "Warning",
     "TablesDiffer": "Warning",

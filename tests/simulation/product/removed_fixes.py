@@ -229,8 +229,8 @@ FIXES = {
             EXPIRES_UNASKED,
             (
                 "global_tables/replicated_writes.py",
-                "if changed < head.ttl_version <= expired:",
-                "if not 0 < head.ttl_version <= changed < expired:",
+                "if item_format.version_of(stored)[0] + 1 != write.version[0]:",
+                "if not (history and 0 < head.ttl_version <= history[-1][0] < expired):",
             ),
         ],
     ),

@@ -6,8 +6,8 @@
 
 Integers are big-endian. A key lacks its table's identifier, which differs by Region. A deletion has
 no item. An *offer* has no items at all, and is answered with the numbers of the writes that would
-win. Regions that run different versions exchange these: the head may get members, and nothing else
-may change.
+win. All releases of a format level exchange these: the head may get members, and nothing else may
+change.
 """
 
 from __future__ import annotations
@@ -33,7 +33,6 @@ VERSION: Final = 1
 WRITES_MAX: Final = 512
 STAMP_MAX: Final = 2**63
 DELETION: Final = xxh3_64_intdigest(b"")
-_OPTIONAL: Final = {"is_copy": False, "ttl_version": 0, "ttl_history": ()}
 _HEAD = struct.Struct(">BH")
 _WRITE = struct.Struct(">QHQHQHI")
 
@@ -50,9 +49,9 @@ class Head(NamedTuple):
     target_id: str
     is_offer: bool = False
     forgets_before: int = 0  # of the sender, which tells the age of its data; 0: unknown
-    is_copy: bool = False  # part of a new replica's copy; sent only if so
-    ttl_version: int = 0  # of the time to live setting that the sender knows; sent only if any
-    ttl_history: History = ()  # It is sent only with expiries, and not by 0.4.0 and earlier.
+    is_copy: bool = False  # part of a new replica's copy
+    ttl_version: int = 0  # of the time to live setting that the sender knows
+    ttl_history: History = ()  # empty unless the batch has expiries
 
 
 class Write(NamedTuple):
@@ -73,7 +72,7 @@ class Write(NamedTuple):
     def expired_at(self) -> int:
         """When time to live deleted the item.
 
-        It is 0 for other writes, and in those from 0.3.0 and earlier.
+        It is 0 for other writes, and for a tombstone that does not say.
         """
         has_time = self.digest == DELETION and self.replaced > self.version
         return self.replaced[0] if has_time and is_expiry(self.version) else 0
@@ -89,7 +88,7 @@ def stored_key(table: Table, write: Write) -> bytes:
 
 
 def encode(head: Head, writes: Iterable[Write]) -> bytes:
-    text = orjson.dumps(members_of(head))
+    text = orjson.dumps(head._asdict())
     parts = [_HEAD.pack(VERSION, len(text)), text]
     for key, version, replaced, digest, item in writes:
         sent = b"" if head.is_offer else item
@@ -105,14 +104,9 @@ def decode(data: bytes) -> tuple[Head, list[Write]]:
         raise ValidationException(f"This is no batch of replicated writes: {error}") from None
 
 
-def members_of(head: Head) -> dict[str, Any]:
-    return {name: it for name, it in head._asdict().items() if it or name not in _OPTIONAL}
-
-
 def head_of(members: Any) -> Head:
     """Parse the JSON members of a head. Raises ValueError, KeyError or TypeError."""
-    members = _OPTIONAL | members
-    members["ttl_history"] = read_history(members["ttl_history"])
+    members = members | {"ttl_history": read_history(members["ttl_history"])}
     head = Head(*(members[name] for name in Head._fields))
     if list(map(type, head)) != [str, str, str, str, bool, int, bool, int, tuple]:
         raise ValueError("a member of its head has the wrong type")

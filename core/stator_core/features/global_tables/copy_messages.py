@@ -22,7 +22,7 @@ from typing import Final, NamedTuple
 import orjson
 
 from stator_core.errors import ValidationException
-from stator_core.features.global_tables.batches import Head, head_of, members_of
+from stator_core.features.global_tables.batches import Head, head_of
 
 MARK: Final = b"copy"  # No form of a batch begins like this.
 VERSION: Final = 1
@@ -59,7 +59,7 @@ class Message(NamedTuple):
 
 def encode(message: Message) -> bytes:
     step, ends, run, number, (start, end, packed) = message
-    members = {"step": step, "ends": members_of(ends), "run": run, "number": number}
+    members = {"step": step, "ends": ends._asdict(), "run": run, "number": number}
     text = orjson.dumps(members | {"start": start.hex(), "end": end.hex()})
     return b"".join((_HEAD.pack(MARK, VERSION, len(text)), text, packed))
 

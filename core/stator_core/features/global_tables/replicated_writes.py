@@ -85,9 +85,7 @@ def is_outdated_expiry(table: Table, head: Head, write: Write, key: bytes, store
     if not write.expired_at or table.is_being_filled or not (agreement := Agreement.of(table)):
         return False
     expired, history = milliseconds_of(write.expired_at), history_of(agreement, head.ttl_history)
-    changed, latest = history[-1] if history else (0, "")
-    if changed < head.ttl_version <= expired:
-        return False  # The sender does not say by which setting, and this Region has not seen it.
+    latest = history[-1][1] if history else ""
     if item_format.version_of(stored)[0] + 1 != write.version[0]:
         return False  # The item that expired had already replaced this one.
     item = orjson.loads(item_format.payload_of(key, stored))

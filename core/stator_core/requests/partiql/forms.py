@@ -1,7 +1,7 @@
 """A request template: its expressions are written out, and each call fills in the values.
 
 Made by `select.py` and `writes.py` from the trees of a `Statement`. A form names just the
-placeholders that it uses and has no needless parentheses, so a node of an older version takes it.
+placeholders that it uses and has no needless parentheses, as the usual rules for requests ask.
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ from __future__ import annotations
 import orjson
 
 from stator_core.engine.scheduling import Clients
-from stator_core.features.global_tables import batches, copy_messages
+from stator_core.features.global_tables import batches
 from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.item_executor import ItemExecutor
@@ -28,8 +28,6 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.global_tables.replication.applying import reads_of
 from stator_node.features.global_tables.replication.cluster import (
-    COPIES,
-    REGION_LOGS,
     REPLICATION,
     ClusterReplication,
 )
@@ -56,9 +54,7 @@ class ReplicationRequests:
         node.items.register(RequestKinds(self._of, (OperationCode.JOURNAL,), codes, in_steps=codes))
         requests.register({OperationCode.REPLICATION_PROGRESS: self._progress})
         requests.register({OperationCode.REPLICATION_CONFLICTS: self._conflicts})
-        requests.reported[REPLICATION] = lambda: batches.VERSION
-        requests.reported[REGION_LOGS] = lambda: 1
-        requests.reported[COPIES] = lambda: copy_messages.VERSION
+        requests.reported[REPLICATION] = lambda: True
         node.background.append(periodic.start(self._replicator.run, node.led_partitions))
         node.sources.add_samples(self._replicator.samples)
 

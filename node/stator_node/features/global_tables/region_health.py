@@ -9,8 +9,6 @@ While a Region fails, is filled or is full, it also asks a gateway of each other
 
     asked     {"health": true}
     answered  {"can_serve": BOOL, "backlog": [SECONDS, CHANGES] that wait for who asks}
-
-An older version answers without those members, and then counts as able to serve and as current.
 """
 
 from __future__ import annotations
@@ -208,8 +206,8 @@ class RegionHealth:
         with suppress(DynamoDBError, TimeoutError, *UNREADABLE):
             async with asyncio.timeout(ANSWER_SECONDS):
                 answer = await self._ask(region, endpoint, {QUESTION: True})
-            seconds, changes = answer.get("backlog", Backlog())
-            if answer.get("can_serve", True):
+            seconds, changes = answer["backlog"]
+            if answer["can_serve"]:
                 return Backlog(float(seconds), int(changes))
         return None
 

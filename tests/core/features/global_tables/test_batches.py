@@ -13,8 +13,8 @@ TABLE = music().changed(table_id="t", replication=Replication("west", (Peer("eas
 HEAD = Head("Music", "east", "s", "t")
 WRITE = write_of(b"\0\0\0\7hashhashk", (5, 6), b"{}", (3, 4))
 GOLDEN = (
-    b'\x01\x00\x6c{"table":"Music","source_region":"east","source_id":"s","target_id":"t",'
-    b'"is_offer":false,"forgets_before":0}'
+    b'\x01\x00\x9d{"table":"Music","source_region":"east","source_id":"s","target_id":"t",'
+    b'"is_offer":false,"forgets_before":0,"is_copy":false,"ttl_version":0,"ttl_history":[]}'
     + bytes.fromhex("0000000000000005 0006 0000000000000003 0004 1349cde127705c16 0009 00000002")
     + b"hashhashk{}"
 )
@@ -32,7 +32,7 @@ def test_an_offer_has_no_items():
 
 
 def test_a_later_release_may_add_to_the_head():
-    assert batches.decode(b'\x01\x00\x72{"n":1,' + GOLDEN[4:]) == (HEAD, [WRITE])
+    assert batches.decode(b'\x01\x00\xa3{"n":1,' + GOLDEN[4:]) == (HEAD, [WRITE])
 
 
 @pytest.mark.parametrize(

@@ -10,9 +10,9 @@ from stator_core.features.global_tables.copy_messages import Chunk, Message, Ste
 ENDS = Head("Music", "west", "a", "b", is_copy=True)
 MESSAGE = Message(Step.CHUNK, ENDS, "r", 3, Chunk(b"\x01", b"\x02", b"items"))
 GOLDEN = (
-    b'copy\x01\x00\xc0{"step":"chunk","ends":{"table":"Music","source_region":"west",'
-    b'"source_id":"a","target_id":"b","is_offer":false,"forgets_before":0,"is_copy":true},'
-    b'"run":"r","number":3,"start":"01","end":"02"}items'
+    b'copy\x01\x00\xe1{"step":"chunk","ends":{"table":"Music","source_region":"west",'
+    b'"source_id":"a","target_id":"b","is_offer":false,"forgets_before":0,"is_copy":true,'
+    b'"ttl_version":0,"ttl_history":[]},"run":"r","number":3,"start":"01","end":"02"}items'
 )
 
 

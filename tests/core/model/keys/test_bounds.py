@@ -49,6 +49,6 @@ def test_the_bounds_of_a_read_follow_from_its_keys(start, end, bounds):
     assert bounds_of(start, end) == bounds
 
 
-def test_a_hash_is_written_as_releases_write_it():
+def test_the_text_of_a_hash_never_changes():
     assert bound_text(LAST_BOUND) == "10000000000000000"
     assert bound_from_text("ff") == (255, b"")

@@ -21,7 +21,7 @@ def test_names_and_values_travel_as_placeholders_only():
         ("DELETE FROM Music", delete_item.parse),
     ],
 )
-def test_a_usual_request_needs_no_wider_rules_so_an_older_node_takes_it(start, parse):
+def test_a_usual_request_needs_no_wider_rules(start, parse):
     _, body = request(f"{start} WHERE ((pk = 'a')) AND ((a IS NULL OR NOT ((b = 1 OR c = 1))))")
 
     assert parse(dict(body)).condition.matches({"pk": {"S": "a"}})

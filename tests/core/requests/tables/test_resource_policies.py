@@ -134,7 +134,7 @@ def test_a_table_that_is_being_made_takes_no_other_policy() -> None:
         put(created(create_body()))
 
 
-def test_a_policy_that_an_earlier_release_stored_keeps_its_revision_and_its_text() -> None:
+def test_an_equivalent_stored_policy_keeps_its_revision_and_its_text() -> None:
     table = TABLE.changed(policies=(ResourcePolicy(document(deny(["*"], Principal="*")), "7"),))
 
     assert put(table, OTHER) == (table, "7")

@@ -40,8 +40,7 @@ def noted(table: Table, agreement: Agreement, was: State, now: float) -> Table:
     """Record a loss in the agreement, and return the table with the marks that follow from it.
 
     `was` is this member's stored state. A loss is derived from the states, and not recorded by the
-    request that accepts it, because that request may have gone to a Region that runs an older
-    version.
+    request that accepts it, because that request may have gone to another Region.
     """
     me = agreement.me
     if was is State.FILLING and me.state not in (State.FILLED, State.ACTIVE):

@@ -18,7 +18,7 @@ def note_lost_items(agreement: Agreement, now: float) -> None:
     # `end_copies` orders this after the invitations, and the clock may have gone back since.
     invited_at = max(each.added for each in agreement.everyone()) / 1000
     agreement.put(f"rewound:{agreement.own}", int(now * 1000), max(now, invited_at + 0.001))
-    # This member may have told only one peer of a write, and older versions know only this fact.
+    # This member may have told only one peer of a write, so all compare their items.
     agreement.put("compare", f"{agreement.own} {now}", now)
 
 

@@ -23,10 +23,7 @@ _AUTHORIZED: Final = "JudgedAtTheDoor"
 
 
 def encode_caller(caller: Caller) -> Members:
-    """Return the members that describe the caller in a forwarded request.
-
-    Older versions neither send nor read them.
-    """
+    """Return the members that describe the caller in a forwarded request."""
     members: Members = {"origin": list(caller.origin)}
     if (who := caller.principal) is not None:
         names = who.type, who.arn, who.user_id, who.role_arn
@@ -38,10 +35,10 @@ def encode_caller(caller: Caller) -> Members:
 def decode_caller(members: Members, caller: Caller) -> Caller:
     """Return the caller that a forwarded request describes. Raises ValidationException."""
     try:
-        origin, text = Origin(*members.get("origin", ())), members.get("principal")
+        origin, text = Origin(*members["origin"]), members.get("principal")
         has_boundary = bool(members.get("has_boundary"))
         principal = None if text is None else _stand_in(text, caller.account, has_boundary)
-    except (TypeError, ValueError, AttributeError):
+    except (TypeError, ValueError, KeyError, AttributeError):
         raise ValidationException("The forwarded request cannot be read") from None
     return replace(caller, origin=origin, principal=principal)
 

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import orjson
 
-from stator_core.errors import InternalServerError, ServiceUnavailable, ValidationException
+from stator_core.errors import InternalServerError, ServiceUnavailable
 from stator_core.features.global_tables import copy_messages
 from stator_core.json_types import Members
 from stator_core.model.tables.replication import Peer
@@ -31,7 +31,6 @@ __all__ = ["RegionCalls", "RegionUnreachable"]
 
 ANSWER_SECONDS = 10.0  # more than the other Region's own patience with its partitions
 UNUSED_SECONDS = 60.0
-TOO_LARGE_FOR_A_RELEASE = "A batch must be zstd of at most 16777216 bytes"  # as 0.3.0 answers
 
 
 class RegionCalls:
@@ -65,15 +64,7 @@ class RegionCalls:
         """
         is_final = body.startswith((copy_messages.MARK, protocol.CHECKSUM_MARK))
         history = NO_HISTORY if is_final else int.from_bytes(f"table {peer.table_id}".encode())
-        try:
-            return await self.call(peer.region, peer.endpoint, Call.BATCH, body, history)
-        except ValidationException as error:
-            if error.message != TOO_LARGE_FOR_A_RELEASE:
-                raise
-        raise ServiceUnavailable(
-            f"Region {peer.region} runs a release that takes no item above 16 MiB of JSON. "
-            "Upgrade that Region: this item and all later changes wait for it."
-        )
+        return await self.call(peer.region, peer.endpoint, Call.BATCH, body, history)
 
     async def ask(self, region: str, endpoint: str, members: Members) -> Members:
         """Send a message to that Region's controller, and return its answer.

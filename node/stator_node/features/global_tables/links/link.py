@@ -15,6 +15,8 @@ from stator_node.engine.transport.peer_warnings import PeerWarnings
 from stator_node.engine.transport.tls_files import TlsFiles
 from stator_node.engine.transport.tls_renewal import renewing
 from stator_node.features.global_tables.links.protocol import (
+    OTHER_LEVEL,
+    UPGRADE,
     WRONG_REGION,
     Call,
     address_of,
@@ -23,12 +25,15 @@ from stator_node.features.global_tables.links.protocol import (
 )
 from stator_node.interfaces import Clock
 
-Reason = Literal["Unreachable", "CertificateRefused", "WrongRegion", "BadAnswer"]
+Reason = Literal["Unreachable", "CertificateRefused", "WrongRegion", "OtherLevel", "BadAnswer"]
 
 PATIENCE = 3  # times that between pods: six seconds to connect, four of silence
 SHOWN_CHARACTERS_MAX = 300
+# A process of another protocol refuses with one of these, before it reads our level.
+_OTHER_PROTOCOL = ("pod: protocol version", "a process of protocol")
 # By the transport's messages for the end of a connection. The first that is found counts.
 _REASONS: dict[str, Reason] = {
+    OTHER_LEVEL: "OtherLevel",
     WRONG_REGION: "WrongRegion",
     "refused: a certificate for": "WrongRegion",
     "this is cluster": "WrongRegion",
@@ -84,6 +89,8 @@ class _Attempts(PeerWarnings):
         self.settled.set()
 
     def failed(self, reason: str) -> str:
+        if any(words in reason for words in _OTHER_PROTOCOL):
+            reason = f"it speaks another protocol. {OTHER_LEVEL}. {UPGRADE}"
         self.trouble, self._handshake = (self._handshake or reason)[:SHOWN_CHARACTERS_MAX], ""
         self.settled.set()
         return self.trouble

@@ -1,4 +1,8 @@
-"""The wire protocol of a Region link. Different versions speak it: DO NOT CHANGE any of it."""
+"""The wire protocol of a Region link.
+
+The greeting carries the Region's format level, and only Regions of one level talk. All releases of
+a level speak this, so DO NOT CHANGE any of it without a new level.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +20,8 @@ from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.tls_files import TlsFiles
 
 WRONG_REGION = "this port is of Region"
+OTHER_LEVEL = "Regions of different format levels do not talk"
+UPGRADE = "Upgrade all Regions to one release: see docs/production/upgrade.md"
 CHECKSUM_MARK = b"sum:"
 
 
@@ -33,7 +39,7 @@ def hello_of(region: str) -> Hello:
 
 
 def packed(batch: bytes) -> bytes:
-    """Return a batch in the form that every version accepts."""
+    """Return a batch compressed by itself, for a link that does not compress it."""
     return zstandard.ZstdCompressor(1, write_checksum=True).compress(batch)
 
 

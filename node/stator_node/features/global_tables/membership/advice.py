@@ -28,17 +28,14 @@ PARTINGS = {
 _CHOOSE = "Compare the copies, keep the better one, and add the other Region to it with a new table"
 
 
-def has_items(region: str, table_id: str, *, is_known: bool) -> Problem:
-    """Explain why a table that may have items does not join."""
-    subject = f"The table in {region} (TableId {table_id})"
-    if is_known:
-        why = (
-            f"{subject} has items. Restored, imported or copied items count as new writes, so they "
-            f"would undo updates and deletions in other Regions. {_CHOOSE}"
-        )
-    else:
-        why = f"{subject} may have items, which its release does not report. Upgrade that Region"
-    return Problem(HAS_ITEMS, f"{why}. To join with the items, use `stator regions merge {region}`")
+def has_items(region: str, table_id: str) -> Problem:
+    """Explain why a table that has items does not join."""
+    return Problem(
+        HAS_ITEMS,
+        f"The table in {region} (TableId {table_id}) has items. Restored, imported or copied items "
+        "count as new writes, so they would undo updates and deletions in other Regions. "
+        f"{_CHOOSE}. To join with the items, use `stator regions merge {region}`",
+    )
 
 
 def diverged(region: str, parted: str, mark: str) -> Problem:

@@ -80,7 +80,6 @@ class Link:
     # Only the last answer, under the digest that it was about, so that it ends with any new fact.
     answers: dict[str, Answer] = field(default_factory=dict)
     is_paused_there: bool = False
-    knows_copies: bool = True
     is_behind: bool = False  # it lacks changes that were held back for its copy
     leaving_since: float | None = None  # monotonic: when it was first seen to leave
     # It has all changes made here until then, and those received from this many former members.

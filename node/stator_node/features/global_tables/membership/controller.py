@@ -37,7 +37,6 @@ from stator_node.features.global_tables.membership.context import (
     with_peers,
 )
 from stator_node.features.global_tables.membership.strong_tables import StrongTables
-from stator_node.features.global_tables.replication.copy_sending import NOT_UNDERSTOOD
 from stator_node.features.global_tables.replication.progress import LinkState, Progress, link_state
 from stator_node.pending import Tasks
 
@@ -137,13 +136,11 @@ class Controller:
         context, me = self._context, agreement.me
         if member.source == me.key and copying.is_copied(agreement, member):
             is_too_long = state.lag_seconds > copying.HELD_SECONDS_MAX or peer.since
-            is_able = context.replicating.copying_nodes() and state.trouble != NOT_UNDERSTOOD
-            if state.is_filled or is_too_long or not is_able:
+            if state.is_filled or is_too_long:
                 copying.end(agreement, member, context.clock.now())
-        elif me.source == member.key and copying.is_copied(agreement, me):
-            is_able = context.replicating.copying_nodes() and context.links[member.key].knows_copies
-            if peer.is_paused or not is_able:  # Partitions hear of no pause while they are filled.
-                copying.end(agreement, me, context.clock.now())
+        elif me.source == member.key and copying.is_copied(agreement, me) and peer.is_paused:
+            # Partitions hear of no pause while they are filled.
+            copying.end(agreement, me, context.clock.now())
 
     def _note_drained(self, agreement: Agreement, member: Member, state: LinkState) -> None:
         """Note when a leaving member has been sent all that it must have from here.

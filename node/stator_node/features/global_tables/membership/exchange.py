@@ -3,8 +3,8 @@
     asked     {"tables": {NAME: WORD}, "look": [NAME]}
     answered  {"boot", "now", "tables": {NAME: WORD or END}, "looks": {NAME: LOOK}, "wanted",
               "keyless"}
-    WORD      {"from": KEY, "to": KEY, "table_id", "digest", "filled", "paused", "copies", "facts",
-              "added", "invites", "drained"}
+    WORD      {"from": KEY, "to": KEY, "table_id", "digest", "filled", "paused", "facts", "added",
+              "invites", "drained"}
     END       {"end": "absent", "deleting", "parted", "refused" or "later", "why", "reason"}
 
 Facts are sent only while the digests differ. Unknown members are ignored. Any message may be lost,
@@ -142,7 +142,7 @@ class Exchange:
             was_away = began - contact.answered_at > LONG_ABSENCE_SECONDS
             contact.returns += was_away or boot != contact.boot
         contact.boot, contact.answered_at = boot, began
-        contact.is_keyless = answer.get("keyless") is True
+        contact.is_keyless = answer["keyless"] is True
 
     def _message(self, table: Table, agreement: Agreement, member: Member) -> Members:
         link, peer = self._context.links[member.key], peer_of(table, member.region)
@@ -155,7 +155,6 @@ class Exchange:
             "filled": link.state is not None and link.state.is_filled and not link.is_behind,
             "drained": link.drained_after == count_gone(agreement),
             "paused": peer is not None and peer.is_paused,
-            "copies": True,  # An older version omits this, and would never end a copy.
         }
         if not link.knows(message["digest"]) or member.state is State.GONE:
             message["facts"] = agreement.facts
@@ -239,6 +238,4 @@ class Exchange:
         if answers != link.answers:
             context.news.set()
         link.answers, link.is_paused_there = answers, is_paused
-        # 0.4.0 and earlier do not send "drained".
-        link.is_drained_there = word.get("drained", True) is True
-        link.trouble, link.knows_copies = None, "copies" in word
+        link.trouble, link.is_drained_there = None, word["drained"] is True

@@ -7,7 +7,7 @@ stream, so an invitation to make a table is repeated no longer than that.
 
 An item's version is the time at which it was stored, so the items of a restored, imported or copied
 table would beat the newer ones of other Regions. Therefore a table joins only if it is empty, or a
-person has asked to merge it. Both Regions check that, since either may run an older version.
+person has asked to merge it. Both Regions check that, since it may get items meanwhile.
 
 A table's data keys stay in memory when its key is disabled, so its partitions could still send the
 items. Therefore such a table neither invites a Region nor accepts an invitation.
@@ -59,7 +59,7 @@ class TableSummary(NamedTuple):
     parted: str
     members: dict[str, str]
     likeness: Members
-    has_items: bool | None = None  # None if it was not read, or that Region is too old to say
+    has_items: bool | None = None  # None if it was not read
     mark: str = ""  # see `replicas/marks.py`
 
 
@@ -153,15 +153,12 @@ def items_obstacle(
         return _not_ready(region)
     if joiner.has_items is False or joiner.table_id in merged:
         return None
-    return advice.has_items(region, joiner.table_id, is_known=bool(joiner.has_items))
+    return advice.has_items(region, joiner.table_id)
 
 
 def _not_ready(region: str) -> Problem:
-    return Problem(
-        "NotReady",
-        f"The table in {region} is not ACTIVE, or its storage nodes do not answer or still run an "
-        "earlier release",
-    )
+    said = f"The table in {region} is not ACTIVE, or its storage nodes do not answer"
+    return Problem("NotReady", said)
 
 
 def _key_obstacle(context: RegionsContext, table: Table) -> Problem | None:
@@ -214,7 +211,7 @@ def propose_copy(
 ) -> None:
     """Propose a copy to a member that was just invited, if the table is large."""
     counted = context.life.statistics(table)
-    if file_sinks.is_large(counted.size_bytes) and context.replicating.copying_nodes():
+    if file_sinks.is_large(counted.size_bytes):
         sizes = counted.item_count, counted.size_bytes
         copying.propose(agreement, member, *sizes, context.clock.now())
 
@@ -260,8 +257,6 @@ def accept(
     table, me = context.tables.get(name), agreement.me
     if me.region != context.region:
         raise ValidationException(f"This is Region {context.region}, not {me.region}")
-    if agreement.is_strong:
-        context.replicating.region_logs.check_able()
     if me.is_made:
         if table is not None and table.table_id == me.table_id and not agreement.is_strong:
             return None  # It was accepted before and has parted since, which the answer will say.
@@ -277,8 +272,8 @@ def accept(
         table = table.changed(table_id=me.table_id)
         if attribute := agreement.get("expires_by:"):
             table = table.changed(time_to_live=TimeToLive(attribute, "ENABLED", table.created))
-        if nodes := context.replicating.copying_nodes():
-            table = copying.begun(table, agreement, nodes, context.clock.now())
+        nodes = context.replicating.node_count()
+        table = copying.begun(table, agreement, nodes, context.clock.now())
     elif table is None or table.table_id != me.table_id:
         raise ValidationException("The table was deleted meanwhile")
     elif agreement.is_strong and table.table_id in context.failures:

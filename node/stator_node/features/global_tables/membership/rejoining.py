@@ -8,7 +8,6 @@ its own joining knows no peer to ask, so it rejoins when a peer addresses it by 
 from __future__ import annotations
 
 import logging
-import math
 
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.engine.system_partition.records import SYSTEM_NAME
@@ -64,9 +63,7 @@ def receive(context: RegionsContext, region: str, table: Table, word: Members) -
     """
     is_addressed = table.table_id == word["table_id"]
     if "facts" not in word:
-        may_be_meant = is_addressed and memberships.has_forgotten(
-            table, word.get("added", math.inf)
-        )
+        may_be_meant = is_addressed and memberships.has_forgotten(table, word["added"])
         return "It does not know this global table yet" if may_be_meant else None
     agreement = Agreement(word["to"], {})
     agreement.merge(word["facts"])

@@ -141,9 +141,6 @@ class ReplicaChanges:
         member = agreement.in_region(region)
         if member is None:
             check_at_rest(table)
-            can_merge = there.has_items is not None or not there.is_ready
-            if there.parted and not (can_merge or there.members):
-                raise ValidationException(f"Upgrade {region}: its release merges no former replica")
             if problem := joining.obstacle(settings.likeness_of(table), there, region, merges=True):
                 raise ValidationException(problem.message)
             member = joining.invite(context, table, agreement, region, there)

@@ -138,7 +138,7 @@ def _goes_first(own: str, here: TableSummary, region: str, there: TableSummary) 
 
     A global table goes first, then a table that its replicas have left, then one that has items.
     """
-    by_items = None not in (here.has_items, there.has_items)  # Older versions ignore the items.
+    by_items = None not in (here.has_items, there.has_items)  # Both Regions must rank alike.
 
     def rank(name: str, look: TableSummary) -> tuple[bool, bool, bool, bool, str]:
         is_empty = by_items and not look.has_items

@@ -88,7 +88,7 @@ class StrongChanges:
         context.save(table, agreement)
 
     def receive(self, name: str) -> Members:
-        self._context.replicating.region_logs.check_able()
+        self._context.replicating.check_able()
         table, spec = self._context.tables.get(name), self.specs.get(name)
         problem = table and self._own_problem(table)
         stand = {
@@ -190,7 +190,7 @@ class StrongChanges:
         self, table: Table, looks: Mapping[str, TableSummary | None], asked: ReplicaUpdate
     ) -> str:
         context, now = self._context, self._context.clock.now()
-        context.replicating.region_logs.check_able()
+        context.replicating.check_able()
         own = new_key(), context.region, context.endpoints.get(context.region, "")
         agreement = membership.founded(table, *own, now, State.FILLING)
         for region, there in looks.items():

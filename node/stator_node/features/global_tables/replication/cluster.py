@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from functools import partial
 from typing import Any
 
 import orjson
@@ -27,11 +26,9 @@ from stator_node.features.global_tables.replication.receiver import BatchReceive
 from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
 
 REPLICATION = "replication"  # in the report of every node that can reach other Regions
-COPIES = "copies"  # in the report of every node that can send and take a new replica's copy
-REGION_LOGS = "journals"  # in the report of every node that can hold strong tables
 ANSWER_SECONDS = 1.0
 BATCH_SECONDS = 4.0
-NOT_ALL_ABLE = "Some storage nodes are of an older version, or have no Region yet: try again."
+NOT_ALL_ABLE = "Some storage nodes have no Region yet: try again once all have --own-region."
 
 
 class ClusterReplication:
@@ -41,7 +38,7 @@ class ClusterReplication:
         self, partition_calls: PartitionCalls, served: Callable[[], float] = float
     ) -> None:
         """`served` counts the requests of a gateway's clients. Copies arrive only at gateways."""
-        self.region_logs = RegionLogClient(self._send, partial(self.check_able, REGION_LOGS))
+        self.region_logs = RegionLogClient(self._send)
         runs = RunReceiver(ClusterFileSink(partition_calls), served)
         self.arrivals = BatchReceiver(
             partition_calls.view.all_tables, self._deliver, self.region_logs.receive, runs
@@ -49,13 +46,13 @@ class ClusterReplication:
         self._partition_calls = partition_calls
         self._view = partition_calls.view
 
-    def check_able(self, ability: str = REPLICATION) -> None:
+    def check_able(self) -> None:
         self._view.check_informed()
-        if not self._view.all_know(ability):
+        if any(REPLICATION not in node.report for node in self._view.fresh()):
             raise ServiceUnavailable(NOT_ALL_ABLE)
 
-    def copying_nodes(self) -> int:
-        return max(1, len(self._view.nodes)) if self._view.all_know(COPIES) else 0
+    def node_count(self) -> int:
+        return max(1, len(self._view.nodes))
 
     async def is_empty(self, table: Table) -> bool:
         return await self.region_logs.is_empty(table)

@@ -15,7 +15,7 @@ import orjson
 
 from stator_core.engine.partitions.state import place_key
 from stator_core.engine.scheduling import Clients, WorkClass
-from stator_core.errors import InternalServerError, ServiceUnavailable, ValidationException
+from stator_core.errors import InternalServerError
 from stator_core.features.global_tables import copy_messages
 from stator_core.features.global_tables.batches import Head
 from stator_core.features.global_tables.copy_messages import Chunk, Message, Step
@@ -35,8 +35,6 @@ SIZES = Sizes(chunk_bytes=256 << 10, run_bytes=16 << 20, tombstones=4_096)
 # an answer, the next pace is used.
 PACES: Final = ((8, 1), (2, 1), (1, 4), (1, 16))
 PROMPT_SECONDS: Final = 1.0  # If no chunk of a run takes longer, the pace before will do again.
-# As a sender's trouble, this has the controller end the copy.
-NOT_UNDERSTOOD: Final = "A gateway of that Region is of a release that takes no table files"
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,10 +64,7 @@ class RunSender:
 
     async def open(self, ends: Head) -> str:
         """Have the other Region make room for a run. Returns the run's name."""
-        try:
-            name = await self._ask(Message(Step.OPEN, ends, "", self._source.partition_id), "run")
-        except ValidationException:
-            raise ServiceUnavailable(NOT_UNDERSTOOD) from None
+        name = await self._ask(Message(Step.OPEN, ends, "", self._source.partition_id), "run")
         if name is None:
             raise NotTaken
         return str(name)

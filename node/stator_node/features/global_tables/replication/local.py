@@ -51,7 +51,7 @@ class LocalReplication:
         runs = RunReceiver(
             LocalFileSink(executor, *files, room_bytes, catalog.tables.get), consumed
         )
-        self.region_logs = RegionLogClient(self._send, self.check_able)
+        self.region_logs = RegionLogClient(self._send)
         self.arrivals = BatchReceiver(
             lambda: catalog.tables, self._deliver, self.region_logs.receive, runs
         )
@@ -82,7 +82,7 @@ class LocalReplication:
     def check_able(self) -> None:
         """Do nothing, because there is no other process that could be unable."""
 
-    def copying_nodes(self) -> int:
+    def node_count(self) -> int:
         return 1
 
     async def is_empty(self, table: Table) -> bool:

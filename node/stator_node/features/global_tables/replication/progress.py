@@ -72,10 +72,10 @@ class ReplicationInterface(Protocol):
     def region_logs(self) -> RegionLogClient: ...
 
     def check_able(self) -> None:
-        """Raise ServiceUnavailable while a storage node is too old, or has no Region."""
+        """Raise ServiceUnavailable while a storage node has no Region."""
 
-    def copying_nodes(self) -> int:
-        """Return the number of storage nodes if all can take part in a copy, and else 0."""
+    def node_count(self) -> int:
+        """Return the number of storage nodes, or 1 in one process."""
 
     async def is_empty(self, table: Table) -> bool:
         """Read whether a plain table is empty. Raises DynamoDBError, StorageFailed."""

@@ -47,13 +47,11 @@ class RegionLogState(NamedTuple):
 class RegionLogClient:
     """Sends questions about a strong table to its partitions. Each method raises DynamoDBError.
 
-    `send` gets a hash, a body, and whether it must not come twice. `check_able` raises
-    ServiceUnavailable while a storage node is too old. `state`, `seal` and `is_empty` may be
-    asked again.
+    `send` gets a hash, a body, and whether it must not come twice. `state`, `seal` and `is_empty`
+    may be asked again.
     """
 
     send: Callable[[Table, int, bytes, bool], Awaitable[bytes]]
-    check_able: Callable[[], None]
 
     async def ask(self, table: Table, ask: LogRequest) -> Outcome:
         once = ask.kind is Kind.WRITE

@@ -239,21 +239,14 @@ class Sender(BatchConsumer):
         try:
             answer = orjson.loads(body)
             winners = [writes[number] for number in answer["winners"][: len(writes)]]
-            self._note_setting(head.ttl_version, answer.get("ttl_version"), sent_at)
+            self._note_setting(head.ttl_version, answer["ttl_version"], sent_at)
         except (ValueError, TypeError, LookupError):
             raise InternalServerError("Its answer cannot be read") from None
         return winners
 
-    def _note_setting(self, here: int, there: int | None, sent_at: float) -> None:
-        """Note whether the peer's answer confirms the setting of time to live.
-
-        0.4.0 and earlier name no setting. They undo a wrong expiry once they have its item.
-        """
-        if there is None and self.position.fill_at is not None:
-            self._confirmation.note_obstacle("It runs an earlier release, and is being compared")
-        elif there is None and self.problem:
-            self._confirmation.note_obstacle(self.problem)
-        elif there is not None and there > here:
+    def _note_setting(self, here: int, there: int, sent_at: float) -> None:
+        """Note whether the peer's answer confirms the setting of time to live."""
+        if there > here:
             self._confirmation.note_obstacle("It knows a later setting than this Region")
         else:
             self._confirmation.note_confirmed(here, sent_at)

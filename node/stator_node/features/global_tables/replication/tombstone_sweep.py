@@ -54,7 +54,7 @@ def _swept_tombstone(source: Source, key: bytes, stored: bytes) -> StoredWrite |
     version, expired_at = read_tombstone(key, stored), read_expired_at(key, stored)
     if max(version[0], expired_at) >= replication.forgets_before:
         return None
-    if is_expiry(version) and not expired_at:  # An older version wrote it, perhaps only today.
+    if is_expiry(version) and not expired_at:  # It does not say when, so it counts from now.
         return tombstone_write(key.removeprefix(TOMBSTONE), version, source.stamps.last)
     return removal(key)
 

@@ -5,6 +5,7 @@ import pytest
 from stator_core.features.global_tables.membership import incomplete
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.replicas.marks import INCOMPLETE
+from stator_core.model.tables.replication import Mark
 from stator_core.model.tables.table import from_json, to_json
 from support.global_tables.agreements import agreement_at, replica
 from support.table_bodies import NOW
@@ -32,7 +33,7 @@ def test_a_replica_that_leaves_before_it_is_filled_is_marked_and_fills_no_other(
     agreement.move("east", State.LEAVING)
     after = from_json(to_json(replica(agreement, before)))
 
-    assert (before.marks.get(INCOMPLETE), after.marks.get(INCOMPLETE)) == (None, ("west", NOW))
+    assert (before.marks.get(INCOMPLETE), after.marks.get(INCOMPLETE)) == (None, Mark("west", NOW))
     assert incomplete.loses_items(Agreement("north", Agreement.of(after).facts), ["west"])
 
 

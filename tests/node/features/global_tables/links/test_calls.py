@@ -1,6 +1,7 @@
 """Calls to another Region: answers, errors, and answers that are slow or rubbish."""
 
 import asyncio
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -12,6 +13,7 @@ from stator_core.errors import (
     ServiceUnavailable,
     ValidationException,
 )
+from stator_core.format_level import NEWEST, OLDEST
 from stator_core.model.tables.replication import Peer
 from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import Status
@@ -93,21 +95,27 @@ def test_rubbish_is_a_bad_answer(status, body):
     run(story())
 
 
-def test_a_region_whose_release_takes_no_large_item_is_named_with_the_remedy():
-    async def refuse(sender, body):
-        raise ValidationException(f"A batch must be zstd of at most {16 << 20} bytes")
-
+@pytest.mark.parametrize("difference", [-1, 1])
+def test_a_region_of_another_level_gets_no_call_and_both_name_the_remedy(difference, caplog):
     async def story():
         async with open_link() as link:
-            link.handle = refuse
-            with pytest.raises(ServiceUnavailable, match=r"Region us runs .* Upgrade that Region"):
-                await link.calls.carry(Peer("us", link.endpoint, "id"), b"")
+            link.calls._hello = replace(hello_of("eu"), format_level=NEWEST + difference)
+            error = await link.failure()
+            assert (error.reason, error.was_sent, link.taken) == ("OtherLevel", False, [])
+            return error.message
 
-    run(story())
+    said = f"us is at level {NEWEST}, eu is at level {NEWEST + difference}. Upgrade all Regions"
+    assert said in run(story())
+    assert caplog.text.count(said) == 2
+
+
+def test_the_greeting_names_the_level_of_the_data():
+    """A release with two levels must greet with that of its deployment, and not its newest."""
+    assert hello_of("eu").format_level == OLDEST == NEWEST
 
 
 @pytest.mark.parametrize("accepts", [True, False])
-def test_batches_use_their_tables_stream_or_else_go_as_releases_take_them(accepts):
+def test_batches_use_their_tables_stream_or_else_are_compressed_singly(accepts):
     async def take(sender, body):
         return b"{}"
 

@@ -1,4 +1,4 @@
-"""What Regions of two releases must agree on, and the endpoints that people give them."""
+"""What Regions of one format level must agree on, and the endpoints that people give them."""
 
 import pytest
 

@@ -38,7 +38,7 @@ def test_a_lasting_obstacle_is_named_before_one_that_passes(changes, reason):
 
 
 @pytest.mark.parametrize("likeness", [{"keys": ["pk"]}, LIKENESS | {"colours": "red"}])
-def test_what_only_one_of_two_releases_knows_is_no_obstacle(likeness):
+def test_what_only_one_of_two_regions_compares_is_no_obstacle(likeness):
     summary = fetched({"Music": FIT._asdict() | {"likeness": likeness, "later": 1}})
 
     assert obstacle(LIKENESS, summary, "east") is None

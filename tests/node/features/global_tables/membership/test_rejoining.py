@@ -135,7 +135,7 @@ async def test_a_table_that_only_has_a_replica_s_name_says_so(west, east):
 
 
 @in_regions
-async def test_a_peer_of_an_earlier_release_that_has_forgotten_is_reported(west, east):
+async def test_a_peer_that_has_forgotten_and_does_not_rejoin_is_reported(west, east):
     async def as_a_plain_table(*message):
         answer = await west.tables.receive(*message)
         return answer | {"tables": {"Music": {"end": "parted", "why": None}}}

@@ -129,9 +129,6 @@ async def test_a_table_is_not_taken_for_empty_while_that_is_unknown(west, east):
     await linked(west)
     assert "has no table" in await refusal(merge(west, east))
     await east.create()
-    reporting(east, has_items=None, mark=None)
-    assert "Upgrade that Region" in await refusal(join(west, east))
-    east.answers = None
     for east.plane.is_empty in (unavailable, lambda _: asyncio.sleep(60)):
         assert "do not answer" in await refusal(join(west, east))
     await wanting(west, east)

@@ -1,4 +1,4 @@
-"""What a supervisor concludes from storage nodes of mixed releases, of which some are silent."""
+"""What a supervisor concludes from storage nodes, of which some are silent or have no Region."""
 
 from types import SimpleNamespace
 
@@ -7,14 +7,12 @@ import pytest
 from stator_core.errors import ServiceUnavailable
 from stator_node.features.global_tables.replication.applying import CONFLICTS_MAX
 from stator_node.features.global_tables.replication.cluster import (
-    COPIES,
-    REGION_LOGS,
     REPLICATION,
     ClusterReplication,
 )
 from support.virtual_time import run
 
-NEWEST = {REPLICATION, REGION_LOGS, COPIES}
+ABLE = {REPLICATION}
 
 
 def cluster_of(*reports, answers=()):
@@ -25,7 +23,6 @@ def cluster_of(*reports, answers=()):
     view = SimpleNamespace(
         nodes=nodes,
         fresh=lambda: nodes,
-        all_know=lambda ability: all(ability in each for each in reports),
         all_tables=dict,
         check_informed=lambda: None,
         ask=ask,
@@ -34,20 +31,16 @@ def cluster_of(*reports, answers=()):
     return ClusterReplication(SimpleNamespace(view=view))
 
 
-def test_one_older_node_holds_back_only_what_it_lacks():
-    mixed = cluster_of(NEWEST, {REPLICATION})
-
-    mixed.check_able()
-    assert (mixed.copying_nodes(), cluster_of(NEWEST, NEWEST).copying_nodes()) == (0, 2)
-    for refusing in (mixed.region_logs, cluster_of(NEWEST, set())):
-        with pytest.raises(ServiceUnavailable, match="older version"):
-            refusing.check_able()
+def test_a_node_without_a_region_holds_new_replicas_back():
+    cluster_of(ABLE, ABLE).check_able()
+    with pytest.raises(ServiceUnavailable, match="no Region yet"):
+        cluster_of(ABLE, set()).check_able()
 
 
 def test_the_newest_conflicts_of_the_nodes_that_answer_are_listed():
     conflicts = [[time, {}, 0, 0, "east"] for time in range(CONFLICTS_MAX + 1)]
     answers = conflicts[::2], None, conflicts[1::2]  # The fourth node must not be asked.
-    cluster = cluster_of(NEWEST, NEWEST, NEWEST, set(), answers=answers)
+    cluster = cluster_of(ABLE, ABLE, ABLE, set(), answers=answers)
 
     found = run(cluster.conflicts(SimpleNamespace(identifier=1)))
 

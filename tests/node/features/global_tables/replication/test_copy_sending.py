@@ -8,7 +8,7 @@ import pytest
 from stator_core.engine.ingestion import copied_items
 from stator_core.engine.placement import first_partitions
 from stator_core.engine.quorum_recovery.rewind import Rewind
-from stator_core.errors import ServiceUnavailable, ValidationException
+from stator_core.errors import ServiceUnavailable
 from stator_core.features.global_tables import copy_messages
 from stator_core.features.global_tables.copy_messages import Step
 from stator_core.features.global_tables.membership import copying
@@ -18,7 +18,6 @@ from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.storage.staged_files.staging import MemoryStaging
 from stator_node.features.global_tables.links.link import RegionUnreachable
-from stator_node.features.global_tables.membership.exchange import Exchange
 from stator_node.features.global_tables.replication import copy_sending
 from stator_node.features.global_tables.replication.cluster import ClusterReplication
 from stator_node.features.global_tables.replication.copy_reading import Sizes
@@ -225,7 +224,8 @@ async def test_a_late_file_replaces_no_newer_item(wire, monkeypatch, west, east)
     await large(west)
     await west.change("Create", "east")
     await until(lambda: wire.calls[Step.INGEST])
-    wire.errors[Step.INGEST] = wire.errors[Step.OPEN] = ValidationException("It is older now")
+    wire.errors[Step.INGEST] = wire.errors[Step.OPEN] = ServiceUnavailable("It is away")
+    monkeypatch.setattr(copying, "HELD_SECONDS_MAX", 5)
     for name in NAMES:
         await west.delete(name)
     await together(west, east)
@@ -263,15 +263,13 @@ async def test_a_run_that_cannot_become_a_file_goes_by_items(wire, west, east):
     assert not list(east.node.store.cursor("changes", b"", b"\xff"))
 
 
-@pytest.mark.parametrize("why", ["small", "local index", "old source", "old target"])
+@pytest.mark.parametrize("why", ["small", "local index"])
 @in_regions
 async def test_some_replicas_are_filled_by_items(wire, monkeypatch, why, west, east):
     local = table_body(LocalSecondaryIndexes=[index("by-v", "pk", "v")])
     await large(west, **local if why == "local index" else {})
     if why == "small":
         monkeypatch.setattr(file_sinks, "TABLE_BYTES_MIN", 10_000)
-    elif why.startswith("old"):
-        (west if why == "old source" else east).plane.copying_nodes = int
 
     await west.change("Create", "east")
 
@@ -279,22 +277,14 @@ async def test_some_replicas_are_filled_by_items(wire, monkeypatch, why, west, e
     assert set(wire.calls) == {"batch"}
 
 
-@pytest.mark.parametrize("why", ["old gateway", "old node", "old supervisor", "too long", "paused"])
+@pytest.mark.parametrize("why", ["too long", "paused"])
 @in_regions
 async def test_a_copy_that_cannot_go_on_is_completed_by_items(wire, monkeypatch, why, west, east):
     await large(west, **BY_V)
     await half_copied(wire, west, east)
     await west.delete("a")
 
-    if why == "old gateway":
-        wire.errors[Step.OPEN] = ValidationException("A batch must be zstd")
-    elif why == "old node":
-        west.plane.copying_nodes = int
-    elif why == "old supervisor":
-        message = Exchange._message
-        without = lambda *asked: {k: it for k, it in message(*asked).items() if k != "copies"}
-        monkeypatch.setattr(Exchange, "_message", without)
-    elif why == "too long":
+    if why == "too long":
         monkeypatch.setattr(copying, "HELD_SECONDS_MAX", 5)
     else:
         await east.steer("PAUSE", "west")

@@ -2,9 +2,7 @@
 
 import asyncio
 import math
-from types import SimpleNamespace
 
-import orjson
 import pytest
 
 from stator_core.engine.full_disk import Space
@@ -37,7 +35,7 @@ async def expire(region):
 
 
 async def expire_unasked(region):
-    """Sweep as releases up to 0.4 do, which wait for no other Region."""
+    """Sweep as a Region does whose peers confirmed the setting just before it changed."""
     region.node.expiries.confirmed_at = lambda *_: math.inf
     return await expire(region)
 
@@ -367,39 +365,18 @@ async def test_a_cluster_expires_items_only_while_it_reaches_the_other_region(we
         assert await west.held() == await east.held() == "a"
 
 
-def answer_as_an_earlier_release(region):
-    async def take(*batch):
-        return orjson.dumps({"winners": orjson.loads(await arrivals.take(*batch))["winners"]})
-
-    arrivals = region.plane.arrivals
-    region.plane.arrivals = SimpleNamespace(take=take, runs=arrivals.runs)
-
-
 @in_regions
-async def test_a_peer_of_an_earlier_release_confirms_by_answering(west, east):
-    answer_as_an_earlier_release(east)
-    await expiring(west, east)
-
-    assert await expire(west) == 1
-
-
-@pytest.mark.parametrize("is_earlier, expired", [(False, 2), (True, 0)])
-@in_regions
-async def test_a_peer_with_a_full_disk_confirms_if_it_names_its_setting(
-    is_earlier, expired, west, east
-):
-    if is_earlier:
-        answer_as_an_earlier_release(east)
+async def test_a_peer_with_a_full_disk_confirms_the_setting(west, east):
     await expiring(west, east)
     await west.put("b", ends=int(west.now()) + 3)
     await asyncio.sleep(1)
     east.node.executor.commit.space = Space.EXHAUSTED
     await west.put("c", ends=int(west.now()))
     await asyncio.sleep(3)
-    assert (await expire(west), await east.held()) == (expired, "ab")
+    assert (await expire(west), await east.held()) == (2, "ab")
     await asyncio.sleep(7)
     status = str(await west.call("StatorDescribeReplication"))
-    assert ("disk is so full" in status, "Time to live waits" in status) == (True, is_earlier)
+    assert ("disk is so full" in status, "Time to live waits" in status) == (True, False)
 
     east.node.executor.commit.space = Space.AMPLE
     await asyncio.sleep(3)

@@ -30,7 +30,7 @@ def test_a_table_is_empty_only_if_the_partitions_of_all_hashes_say_so(empty_unti
         sent.append(body.hex())
         return orjson.dumps(empty_until[place])
 
-    assert run(RegionLogClient(send, None).is_empty(TABLE)) == is_empty
+    assert run(RegionLogClient(send).is_empty(TABLE)) == is_empty
     assert sent == [f"03abababababababab{place:016x}" for place in empty_until]
 
 
@@ -40,4 +40,4 @@ def test_only_a_write_must_not_come_twice(kind):
         raise ConnectionError("unknown" if once else "repeatable")
 
     with pytest.raises(ConnectionError, match="unknown" if kind is Kind.WRITE else "repeatable"):
-        run(RegionLogClient(send, None).ask(TABLE, LogRequest(kind)))
+        run(RegionLogClient(send).ask(TABLE, LogRequest(kind)))

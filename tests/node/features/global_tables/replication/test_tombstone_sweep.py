@@ -21,7 +21,7 @@ async def test_a_forgotten_tombstone_does_not_come_back(west, east):
 
 
 @between_two
-async def test_an_expiry_that_a_release_has_stored_counts_from_when_it_is_found(west, east):
+async def test_an_expiry_without_a_time_counts_from_when_it_is_found(west, east):
     source = west.node.streams.source(west.table.identifier)
     west.node.store.write([tombstone_write(item_key(west.table, key("a")), (1, 0))], sync=True)
     await west.write("b", "moves the clock")
