@@ -4,8 +4,8 @@ An upgraded deployment stays at the level of its data, so the release before can
 is written, and a rollback works. The level rises only when its owner finalizes the upgrade, and
 never falls. A new deployment begins at `NEWEST`.
 
-A format that the latest release cannot read belongs to the level after that release's. Code either
-keeps writing the old format below that level, or refuses the request by `require`.
+A format that the release before cannot read belongs to the level after that release's. Below that
+level, code keeps writing the format before, or refuses the request and names `FINALIZE`.
 """
 
 from __future__ import annotations
@@ -13,21 +13,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from stator_core.errors import ValidationException
-
 FIRST: Final = 1  # that of 0.3.0 and of all releases before it, which name no level
 OLDEST: Final = 4  # Data of a lower level is migrated to this one before it is opened.
 NEWEST: Final = 4
 FINALIZE: Final = "`stator upgrade finalize` (on Kubernetes, the pool's `spec.formatLevel`)"
-
-
-def require(needed: int, level: int, subject: str) -> None:
-    """Raise ValidationException if `subject` needs a higher level than the deployment has."""
-    if level < needed:
-        raise ValidationException(
-            f"{subject} needs format level {needed}, and the data is at level {level} so that the "
-            f"upgrade can be rolled back. Finalize the upgrade with {FINALIZE}."
-        )
 
 
 def obstacles(wanted: int, processes: Mapping[str, int], silent_nodes: Iterable[str]) -> list[str]:

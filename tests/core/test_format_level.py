@@ -1,17 +1,6 @@
-"""What needs a newer format level names the command, and only old or silent processes block it."""
-
-import pytest
+"""Only older or silent processes keep the format level from rising."""
 
 from stator_core import format_level
-from stator_core.errors import ValidationException
-
-
-def test_what_needs_a_higher_level_says_so_and_names_the_command():
-    format_level.require(2, 2, "Splitting an index")
-    with pytest.raises(ValidationException) as refused:
-        format_level.require(2, 1, "Splitting an index")
-    assert refused.value.message.startswith("Splitting an index needs format level 2")
-    assert "`stator upgrade finalize`" in refused.value.message
 
 
 def test_older_and_silent_processes_are_obstacles():

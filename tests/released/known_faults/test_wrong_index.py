@@ -44,7 +44,7 @@ def test_the_indexes_become_right_unasked_and_the_upgrade_rolls_back(tmp_path):
             assert found["Missing"] + found["Stale"] == len(wrong["missing"])
             assert found["Ghost"] + found["Stale"] == len(wrong["ghosts"])
         assert_right()
-        assert deployment.steering.status()["format_level"] == 1
+        assert deployment.steering.status()["format_level"] == 4
         deployment.stop()
 
         deployment.start(RECORDING[0])

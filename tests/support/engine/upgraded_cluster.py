@@ -1,18 +1,27 @@
-"""A small cluster whose data came from 0.3.0, and a gateway that still runs an older release."""
+"""A small cluster of a later release, with levels up to 6, whose data is still at level 4."""
 
 import contextlib
+import sys
 
+from stator_core.format_level import NEWEST, OLDEST
 from stator_node.engine.storage.stored_level import StoredLevel
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Links
 from support.small_cluster import CLUSTER, QuietCluster
 
+LATER = 6
 
-def at_first_level(kind=QuietCluster, *, is_new=False):
-    cluster = kind()
+
+def upgraded(monkeypatch, *, is_new=False):
+    for name, module in list(sys.modules.items()):
+        if name.startswith("stator_") and vars(module).get("NEWEST") is NEWEST:
+            monkeypatch.setattr(module, "NEWEST", LATER)
+    defaults = tuple(LATER if each is NEWEST else each for each in Hello.__init__.__defaults__)
+    monkeypatch.setattr(Hello.__init__, "__defaults__", defaults)
+    cluster = QuietCluster()
     for pod in cluster.pods:
-        pod.level = StoredLevel(1)
+        pod.level, pod.format_level = StoredLevel(OLDEST), LATER
     if not is_new:
         SupervisorRecord().write(cluster.store)
     return cluster
@@ -22,7 +31,7 @@ def stored_levels(cluster):
     return [pod.level.number for pod in cluster.pods]
 
 
-def old_gateway(pod, level=1):
+def old_gateway(pod, level=OLDEST):
     """The links of a gateway that connects to this pod, as a context manager."""
     hello = Hello(CLUSTER, "old-gateway", "gateway", "z0", format_level=level)
     links = Links(hello, pod.clock, lambda: 0.5)

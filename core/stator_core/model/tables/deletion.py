@@ -7,7 +7,6 @@ from typing import Final, Literal
 
 from stator_core.records import Record
 
-KEPT_TABLES_FORMAT_LEVEL: Final = 3  # Below it, no descriptor has either record.
 FORMER_TABLES_MAX: Final = 16  # Every replica reports them with its table.
 
 Cause = Literal["REQUESTED", "JOB_ENDED", "REPLICA_LEFT", "SCRATCH"]

@@ -2,7 +2,7 @@
 
 The supervisor's record decides. Each node stores the level in its directory too, so that an older
 release refuses to open it, and gateways learn it from the nodes' reports. A new directory begins at
-the first level, so a disk that is replaced before the upgrade is finalized can be rolled back too.
+the oldest level, so a disk that is replaced before the upgrade is finalized can be rolled back too.
 
 Invariant: the level is committed before any node hears of it, because commands wait for the control
 store (`system_partition/epochs.py`). So finalizing is one write, and a successor finishes the rest.
@@ -46,7 +46,7 @@ class ClusterLevel:
 
     @property
     def number(self) -> int:
-        """The nodes know a higher level than the record only if the record was lost."""
+        """The record is behind the nodes only after a migration or a quorum recovery."""
         return max(self._record.format_level, self._view.links.format_level)
 
     async def obstacles(self, wanted: int) -> list[str]:
@@ -71,7 +71,7 @@ class ClusterLevel:
     def due(self) -> list[str]:
         """Return the nodes that are behind the level, and have not been notified of it lately."""
         now, level = self._view.links.clock.monotonic(), self.number
-        behind = (it for it in self._view.fresh() if it.report.get(STORED_LEVEL, level) < level)
+        behind = (it for it in self._view.fresh() if it.report[STORED_LEVEL] < level)
         self._retry_at = {it.node_id: self._retry_at.get(it.node_id, now) for it in behind}
         due = [node_id for node_id, retry_at in self._retry_at.items() if retry_at <= now]
         self._retry_at |= dict.fromkeys(due, now + RETRY_SECONDS)
@@ -91,9 +91,9 @@ class ClusterLevel:
 
 def _supported(nodes: list[NodeView]) -> dict[str, int]:
     """Return by name the newest level of these nodes, and of the older processes that they see."""
-    found = {_name(node): node.report.get(SUPPORTED_LEVEL, format_level.FIRST) for node in nodes}
+    found = {_name(node): node.report[SUPPORTED_LEVEL] for node in nodes}
     for node in nodes:
-        found |= node.report.get(OLDER, {})
+        found |= node.report[OLDER]
     return found
 
 

@@ -12,7 +12,7 @@ import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
-from stator_core.format_level import FIRST
+from stator_core.format_level import OLDEST
 from stator_core.model.formats import log_format
 from stator_node.interfaces import ItemStore, Operation
 
@@ -32,7 +32,7 @@ class SupervisorRecord:
     - `deleted`: the TableId by identifier of tables and indexes that were deleted, of which an
       absent or slow node may still have replicas.
     - `lacking_since`: see `lacking_copies.py`.
-    - `format_level`: see `cluster_level.py`. It is stored only above the first.
+    - `format_level`: see `cluster_level.py`.
     """
 
     next_partition_id: int = FIRST_PARTITION_ID
@@ -43,7 +43,7 @@ class SupervisorRecord:
     leaving: set[int] = field(default_factory=set)
     lacking_since: float | None = None
     deleted: dict[int, str] = field(default_factory=dict)
-    format_level: int = FIRST
+    format_level: int = OLDEST
 
     def operation(self) -> Operation:
         """Return the write that stores the record."""
@@ -57,7 +57,7 @@ class SupervisorRecord:
                 **({"leaving": sorted(self.leaving)} if self.leaving else {}),
                 **({} if self.lacking_since is None else {"lacking_since": self.lacking_since}),
                 **({"deleted": sorted(self.deleted.items())} if self.deleted else {}),
-                **({"format_level": self.format_level} if self.format_level > FIRST else {}),
+                "format_level": self.format_level,
             }
         )
         return "meta", RECORD_KEY, log_format.with_checksum(RECORD_KEY, content)
@@ -82,5 +82,5 @@ def read(store: ItemStore) -> SupervisorRecord | None:
         set(members.get("leaving", ())),
         members.get("lacking_since"),
         dict(members.get("deleted", ())),
-        members.get("format_level", FIRST),
+        members.get("format_level", OLDEST),
     )

@@ -42,7 +42,7 @@ from stator_core.engine.placement.types import (
     Unplaced,
 )
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
-from stator_core.format_level import FIRST
+from stator_core.format_level import OLDEST
 from stator_core.model.evidence.replicas import deletion_recorded
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.deletion_order import Stage, stage_of
@@ -144,7 +144,7 @@ class Supervisor:
         self.ready = made_before(catalog)  # identifiers of tables whose partitions all exist
         self.gone: set[int] = set()  # identifiers of recorded tables of which nothing is left
         self._record = supervisor_record.read(store) or SupervisorRecord(
-            format_level=FIRST if Catalog.is_begun(store) else machine.part(first_level)(view)
+            format_level=OLDEST if Catalog.is_begun(store) else machine.part(first_level)(view)
         )
         self.level = ClusterLevel(self._record, store, view)
         self.membership = Membership(self._record, store, view, self.actions, clock)

@@ -17,7 +17,7 @@ from functools import partial
 from typing import Final
 
 from stator_core.engine import starvation
-from stator_core.format_level import FIRST
+from stator_core.format_level import OLDEST
 from stator_node import periodic
 from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.detours import Detours
@@ -76,7 +76,7 @@ class Links:
         self.is_idle: Callable[[], bool] = bool  # whether every second PING may be skipped
         self.grace_seconds = 0.0  # added to timeouts while most peers are slow: `starvation.py`
         self.hello = hello
-        self.format_level = FIRST  # the cluster's, as far as this process has learned it
+        self.format_level = OLDEST  # the cluster's, as far as this process has learned it
         self.clock = clock
         self.chance = chance
         self.tls = tls

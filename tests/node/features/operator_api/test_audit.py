@@ -8,18 +8,18 @@ import pytest
 from stator_node.features.operator_api.audit import OperatorAudit
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
 from stator_node.features.operator_api.requests import OperatorRequests
-from support.engine.upgraded_cluster import at_first_level, old_gateway
+from support.engine.upgraded_cluster import old_gateway, upgraded
 from support.one_node import CALLER
 from support.small_cluster import CLUSTER
 from support.virtual_hosts import in_virtual_time
 
 QUERY = {"audit": "table:trail", "object": "StoragePool/default"}
-FINALIZE = OperatorRequest("PUT", ("format-level",), QUERY, {"level": 2})
+FINALIZE = OperatorRequest("PUT", ("format-level",), QUERY, {"level": 5})
 
 
 @in_virtual_time
-async def test_finalizing_leaves_one_intent_and_one_outcome():
-    async with at_first_level() as cluster:
+async def test_finalizing_leaves_one_intent_and_one_outcome(monkeypatch):
+    async with upgraded(monkeypatch) as cluster:
         audit = OperatorAudit(lambda: cluster.router, cluster.catalog, CALLER, cluster.clock)
         parts = CLUSTER, cluster.view, cluster.supervisor, cluster.clock, None
         requests = OperatorRequests(*parts, audit=audit)
@@ -30,7 +30,7 @@ async def test_finalizing_leaves_one_intent_and_one_outcome():
                 await requests.answer(FINALIZE)
         await asyncio.sleep(1)
         for _ in range(2):
-            assert await requests.answer(FINALIZE) == {"format_level": 2}
+            assert await requests.answer(FINALIZE) == {"format_level": 5}
         await audit.stop()
         found = await cluster.execute("Scan", TableName="trail", ConsistentRead=True)
 
@@ -38,4 +38,4 @@ async def test_finalizing_leaves_one_intent_and_one_outcome():
     assert sorted(each["eventType"] for each in events) == ["AwsApiCall", "StatorIntent"]
     for each in events:
         assert (each["eventName"], each["userAgent"]) == ("StatorFinalizeUpgrade", QUERY["object"])
-        assert each["requestParameters"] == {"formatLevel": 2}
+        assert each["requestParameters"] == {"formatLevel": 5}

@@ -13,7 +13,7 @@ from stator_node.features.operator_api.audit import OperatorAudit
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
 from stator_node.features.operator_api.requests import OperatorRequests
 from support import virtual_hosts
-from support.engine.upgraded_cluster import at_first_level, old_gateway, stored_levels
+from support.engine.upgraded_cluster import old_gateway, stored_levels, upgraded
 from support.one_node import CALLER
 from support.small_cluster import CLUSTER, SmallCluster
 
@@ -163,21 +163,21 @@ def test_a_new_supervisor_calls_silent_nodes_needed_if_nobody_reports_a_partitio
     with_cluster(story, nodes=6)
 
 
-def test_the_format_level_is_raised_once_no_old_process_runs():
+def test_the_format_level_is_raised_once_no_old_process_runs(monkeypatch):
     async def run():
-        async with at_first_level() as cluster:
+        async with upgraded(monkeypatch) as cluster:
             ask = Asked(cluster)
             await cluster.until(lambda: len(cluster.view.fresh()) == 3)
             with old_gateway(cluster.pods[0]) as links:
                 await cluster.until(lambda: links.is_up(cluster.pods[0].node_id))
-                assert "old-gateway" in (await ask.refusal("PUT", "format-level", level=2))[2]
-            assert (await ask.refusal("PUT", "format-level", level=5))[1] == "PoolTooOld"
+                assert "old-gateway" in (await ask.refusal("PUT", "format-level", level=5))[2]
+            assert (await ask.refusal("PUT", "format-level", level=7))[1] == "PoolTooOld"
             facts = await ask("GET", "pool")
-            assert (facts["format_level"], facts["newest_format_level"]) == (1, 4)
+            assert (facts["format_level"], facts["newest_format_level"]) == (4, 6)
             await asyncio.sleep(1)
-            for level in (2, 1):
-                assert await ask("PUT", "format-level", level=level) == {"format_level": 2}
-            assert stored_levels(cluster) == [2, 2, 2]
-            assert await ask("PUT", "format-level", level=3) == {"format_level": 3}
+            for level in (5, 4):
+                assert await ask("PUT", "format-level", level=level) == {"format_level": 5}
+            assert stored_levels(cluster) == [5, 5, 5]
+            assert await ask("PUT", "format-level", level=6) == {"format_level": 6}
 
     virtual_hosts.run(run())
