@@ -37,7 +37,8 @@ def test_the_stored_form_is_json_with_a_checksum() -> None:
     assert content.startswith(b'{"next_partition_id":9,"recorded":[{')
     assert content.endswith(
         b'"draining":["n2"],"replaced":["n8","n9"],'
-        b'"members":{"n1":{"host":"10.0.0.1","port":8002,"zone":"z1","pod":"a-0"}},"format_level":4}'
+        b'"members":{"n1":{"host":"10.0.0.1","port":8002,"zone":"z1","pod":"a-0"}},'
+        b'"format_level":4}'
     )
 
 
