@@ -15,8 +15,10 @@ def install_converters() -> None:
 @functools.cache
 def _load() -> converters.Converters:
     """Import each converter in here, because most processes never meet an old record."""
-    from stator_node.migrations import table_descriptor
+    from stator_node.migrations import migration_progress, table_descriptor, trigger
 
     return {
         ("table descriptor", 1): table_descriptor.from_version_1,
+        ("trigger", 1): trigger.from_version_1,
+        ("migration progress", 1): migration_progress.from_version_1,
     }

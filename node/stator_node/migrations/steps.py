@@ -24,4 +24,11 @@ CONTROL_STEPS: Final[dict[str, str]] = {
     "deleted feeds": "stator_node.migrations.deleted_feeds:changes",
     "unmet encryption": "stator_node.migrations.unmet_encryption:changes",
     "table descriptors": "stator_node.migrations.catalog:changes",
+    "functions": "stator_node.migrations.feature_records:functions",
+    "alarm actions": "stator_node.migrations.feature_records:alarm_actions",
+    "attribute lists": "stator_node.migrations.feature_records:attribute_lists",
+    "unsure times": "stator_node.migrations.feature_records:unsure_times",
+    "archive interval": "stator_node.migrations.feature_records:archive_interval",
+    "first checks": "stator_node.migrations.feature_records:first_checks",
+    "jobs": "stator_node.migrations.feature_records:jobs",
 }

@@ -6,11 +6,11 @@ The other side is the core's `clusters/objects.py`.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict
 from typing import Final
 
 from stator_core.features.cache.clusters.objects import Change, Report
 from stator_core.features.cache.clusters.records import Node
+from stator_core.records import to_json
 from stator_core.times import epoch_seconds
 from stator_operator import naming
 from stator_operator.caches.object import cache_of
@@ -35,7 +35,7 @@ def report(pool: str, caches: Iterable[Object], refusals: Mapping[str, str]) -> 
     }
     own = {name: it for name, it in by_name.items() if name not in others and not is_ending(it)}
     return {
-        "caches": {name: asdict(_report(it)) for name, it in own.items()},
+        "caches": {name: to_json(_report(it)) for name, it in own.items()},
         "problems": {name: _problem(it) for name, it in own.items()} | dict(refusals),
         "taken": others,
     }

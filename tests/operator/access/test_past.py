@@ -66,7 +66,7 @@ async def test_a_forgotten_account_policy_holds_until_it_is_deleted(scene):
 
     scene.lose_store()  # A pool's archive has the records, but no declaration.
     await asyncio.sleep(11)
-    assert "Deny" in scene.book.declaration["account_policies"]["bound"]["document"]
+    assert scene.book.declaration["account_policies"]["bound"]["document"]["Effect"] == "Deny"
     assert scene.ready("AccessUser", "report") == "DependencyUnknown"
 
     await bound_the_account(scene)

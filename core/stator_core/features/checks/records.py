@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, replace
 from typing import Final
 
+from stator_core import records
 from stator_core.features.checks import entries
 from stator_core.features.checks.entries import FAULTS, Observation
 from stator_core.features.checks.spans import Span, passes_in, spans_of
@@ -49,7 +50,7 @@ def is_joining(table: Table, region: str) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
-class Check:
+class Check(records.Record):
     """One check. It is complete once it has neither `spans` to read nor `repairs` to make."""
 
     due_at: float
@@ -133,7 +134,7 @@ class Check:
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class Record(records.Record):
     current: Check | None = None
     last: Check | None = None
 
@@ -142,11 +143,8 @@ class Record:
         compared = max((each.compared for each in (self.current, self.last) if each), default=0)
         return min(max(DAY_SECONDS, compared / COMPARISONS_A_SECOND), INTERVAL_SECONDS_MAX)
 
-    def due_at(self, table: Table, now: float, *, is_upgraded: bool) -> float:
-        """Return when the next check should begin, which may be never.
-
-        `is_upgraded` says that an older version without checks may have written the table.
-        """
+    def due_at(self, table: Table, now: float) -> float:
+        """Return when the next check should begin, which may be never."""
         current, last = self.current, self.last
         if current is not None:
             # A Region that cannot be compared must not keep the indexes from their next check.
@@ -155,7 +153,7 @@ class Record:
         if not (table.indexes and table.is_served and checked_indexes(table)):
             return math.inf
         if last is None:
-            is_new = not is_upgraded and abs(now - table.created) < FIRST_CHECK_SECONDS
+            is_new = abs(now - table.created) < FIRST_CHECK_SECONDS
             return table.created + FIRST_CHECK_SECONDS if is_new else now
         is_in_future = last.ended_at > now + DAY_SECONDS  # The clock has been corrected since.
         if is_in_future or not last.covers(table):
@@ -169,7 +167,7 @@ class Record:
         self, table: Table, now: float, lanes: int, regions: Sequence[str], *, is_requested: bool
     ) -> Record:
         """Begin a check. It takes over the faults and repairs of an unfinished one."""
-        indexes, due_at = checked_indexes(table), self.due_at(table, now, is_upgraded=False)
+        indexes, due_at = checked_indexes(table), self.due_at(table, now)
         spans = spans_of(table, indexes, regions, lanes)
         subjects = {each.name: each.identifier for each in indexes}, dict.fromkeys(regions, 0)
         check = Check(min(now, due_at), now, is_requested, *subjects, spans, passes_in(spans))
@@ -178,32 +176,30 @@ class Record:
             check = replace(check, repairs=before.repairs, faults=before.faults)
             if is_requested:  # Asking again and again must not hide that no check ends.
                 check = replace(check, due_at=before.due_at)
-        return Record(check, self.last)
+        return replace(self, current=check)
 
     def advanced(self, check: Check, now: float) -> Record:
         """Return the record after the current check has made progress."""
         if not check.is_complete:
-            return Record(replace(check, undecided=""), self.last)
-        return Record(None, replace(check, undecided="", ended_at=now))
+            return replace(self, current=replace(check, undecided=""))
+        return replace(self, current=None, last=replace(check, undecided="", ended_at=now))
 
 
 def to_json(record: Record) -> Members:
-    def members(check: Check) -> Members:
-        plain = {each.name: getattr(check, each.name) for each in fields(Check)}
-        spans = [each.to_row() for each in check.spans]
-        return plain | {"spans": spans, "repairs": entries.to_rows(check.repairs)}
-
-    checks = {"current": record.current, "last": record.last}
-    return {name: members(each) for name, each in checks.items() if each}
+    stored = records.to_json(record)
+    for name, check in (("current", record.current), ("last", record.last)):
+        if check is None:
+            del stored[name]
+        else:
+            stored[name]["spans"] = [span.to_row() for span in check.spans]
+            stored[name]["repairs"] = entries.to_rows(check.repairs)
+    return stored
 
 
 def from_json(stored: Members) -> Record:
-    """Parse a stored record. Members that a later version has added are ignored."""
-
-    def check(members: Members) -> Check:
-        known = {each.name: members[each.name] for each in fields(Check)}
-        known["spans"] = tuple(map(Span.from_row, members["spans"]))
-        known["repairs"] = tuple(entries.from_rows(members["repairs"]))
-        return Check(**known)
-
-    return Record(*(check(stored[it]) if it in stored else None for it in ("current", "last")))
+    members = dict(stored)
+    for name in stored.keys() & {"current", "last"}:
+        spans = map(Span.from_row, stored[name]["spans"])
+        repairs = entries.from_rows(stored[name]["repairs"])
+        members[name] = stored[name] | {"spans": spans, "repairs": repairs}
+    return records.from_json(Record, members)

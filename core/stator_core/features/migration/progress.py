@@ -6,16 +6,16 @@ Invariant: what is stored is never ahead of the target, and any earlier save is 
 from __future__ import annotations
 
 import zlib
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, fields
 from enum import StrEnum
 from typing import Any, Final
 
 import orjson
 
+from stator_core.converters import converted
 from stator_core.features.migration import shards
 from stator_core.features.migration.comparison import Tally
 from stator_core.features.migration.failure import BEGIN_AGAIN, NeedsDecision
-from stator_core.features.migration.lineage import ENDED_MAX
 from stator_core.features.migration.shards import Shard
 
 VERSION: Final = 2
@@ -130,7 +130,7 @@ def encode(progress: Progress) -> bytes:
 
 
 def decode(stored: bytes) -> Progress:
-    """Decode a stored progress of this version or an earlier one. Raises NeedsDecision."""
+    """Decode a stored progress. Raises NeedsDecision."""
     if stored and stored[0] > VERSION:
         raise NeedsDecision(
             f"the progress has version {stored[0]}, and this Stator reads {VERSION}: "
@@ -140,12 +140,10 @@ def decode(stored: bytes) -> Progress:
         if not stored or not stored[0]:
             raise ValueError("it has no version")
         members = orjson.loads(zlib.decompress(stored[1:]))
+        members = converted("migration progress", members, stored[0], VERSION)
         members["parts"] = [Part(**each) for each in members["parts"]]
-        if stored[0] == 1:
-            members["shards"], members["ended"] = _shards_of_version_1(members["shards"])
-        else:
-            members["shards"] = {name: Shard(*row) for name, row in members["shards"].items()}
-            members["last_comparison"] = _tally(members["last_comparison"])
+        members["shards"] = {name: Shard(*row) for name, row in members["shards"].items()}
+        members["last_comparison"] = _tally(members["last_comparison"])
         members["comparison"] = _tally(members["comparison"])
         return Progress(**members)
     except (zlib.error, ValueError, TypeError, KeyError, AttributeError) as error:
@@ -164,26 +162,3 @@ def _row(shard: Shard) -> tuple[Any, ...]:
 
 def _tally(members: dict[str, Any] | None) -> Tally | None:
     return None if members is None else Tally(**members)
-
-
-def _shards_of_version_1(stored: dict[str, dict[str, Any]]) -> tuple[dict[str, Shard], list[str]]:
-    """Convert the shards of version 1 into the current shards and the ended ones.
-
-    Version 1 has every shard that was listed, with its parent, in the order in which they were
-    found.
-    """
-    parents = {name: each.pop("parent") for name, each in stored.items()}
-    known = {name: Shard(**each) for name, each in stored.items()}
-    with_children = set(parents.values())
-    current, ended = {}, []
-    for name, shard in known.items():
-        parent = known.get(parents[name])
-        if shard.has_ended and name in with_children:
-            ended.append(name)
-        elif parent is None:
-            current[name] = shard
-        elif parent.has_ended:
-            until = max(shard.read_until, parent.read_until)
-            is_skipping = shard.is_skipping and parent.is_skipping
-            current[name] = replace(shard, read_until=until, is_skipping=is_skipping)
-    return current, ended[-ENDED_MAX:]

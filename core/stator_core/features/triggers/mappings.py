@@ -1,8 +1,7 @@
 """Lambda's event source mappings: from the members of a request to a `Trigger`, and back.
 
 What refuses raises Lambda's error, as a DynamoDBError. `Trigger.shown` gets the members of
-`_SHOWN`, under Lambda's names, the Qualifier of the function, and for a `Trigger` object its
-MaximumConcurrency and the Place that gets its existing items.
+`_SHOWN`, under Lambda's names.
 """
 
 from __future__ import annotations
@@ -105,16 +104,12 @@ def at_start_of_stream(old: Trigger, table: Table, label: str, uuid: str, now: f
 
 
 def tagged(trigger: Trigger, added: Mapping[str, str], removed: Container[str] = ()) -> Trigger:
-    tags = {key: it for key, it in {**tags_in(trigger), **added}.items() if key not in removed}
+    tags = {key: it for key, it in {**trigger.tags, **added}.items() if key not in removed}
     try:
         tags_of([{"Key": key, "Value": value} for key, value in tags.items()])
     except ValidationException as error:
         raise invalid(str(error.message)) from None
-    return _showing(trigger, {"Tags": tags})
-
-
-def tags_in(trigger: Trigger) -> dict[str, str]:
-    return dict(trigger.shown.get("Tags", {}))
+    return replace(trigger, tags=tags)
 
 
 def source_of(asked: Json) -> ResourceArn:
@@ -167,12 +162,12 @@ def check_unique(trigger: Trigger, others: Iterable[Trigger]) -> None:
 
 def qualified_name(trigger: Trigger) -> str:
     """Return the function's name, with the version or alias if the mapping names one."""
-    return ":".join(filter(None, (trigger.function, trigger.shown.get("Qualifier"))))
+    return ":".join(filter(None, (trigger.function, trigger.qualifier)))
 
 
 def version_called(trigger: Trigger) -> tuple[str, str]:
     """Return the function's name and qualifier. Each version and alias has mappings of its own."""
-    return trigger.function, trigger.shown.get("Qualifier", members.LATEST)
+    return trigger.function, trigger.qualifier or members.LATEST
 
 
 def function_arn(trigger: Trigger) -> str:
@@ -188,24 +183,12 @@ def is_listed_for(trigger: Trigger, function_name: str) -> bool:
     return version_called(trigger) == (name, qualifier) if qualifier else trigger.function == name
 
 
-def limited(trigger: Trigger, limit: int | None) -> Trigger:
-    return _showing(trigger, {"MaximumConcurrency": limit})
-
-
-def placed(trigger: Trigger, place: str) -> Trigger:
-    return _showing(trigger, {"Place": place})
-
-
-def place_of(trigger: Trigger) -> str:
-    return str(trigger.shown.get("Place", ""))
-
-
 def with_limit(trigger: Trigger, target: Target) -> Target:
     """Return the target with the mapping's MaximumConcurrency, if any.
 
     One process may make all of these calls, so that is its bound too.
     """
-    limit = trigger.shown.get("MaximumConcurrency")
+    limit = trigger.limit
     return target if limit is None else replace(target, concurrency=limit, limit=limit)
 
 
@@ -299,13 +282,14 @@ def _changed(trigger: Trigger, body: Json, asked: Json, *, is_strict: bool) -> T
     settings = _settings(trigger.settings, asked, is_strict=is_strict)
     if settings.tumbling_window_seconds and trigger.feed.has_items:
         raise invalid(f"A mapping that starts with {EXISTING_ITEMS} has no tumbling window.")
-    shown, function = _only_shown(asked), trigger.function
+    shown, function, qualifier = _only_shown(asked), trigger.function, trigger.qualifier
     if "FunctionName" in asked:
-        function, shown["Qualifier"] = members.function_of(asked["FunctionName"])
+        function, qualifier = members.function_of(asked["FunctionName"])
     return replace(
         _showing(trigger, shown),
         feed=replace(trigger.feed, groups=asked.get("ParallelizationFactor", trigger.feed.groups)),
         function=function,
+        qualifier=qualifier or None,
         settings=settings,
         is_enabled=asked.get("Enabled", trigger.is_enabled),
     )

@@ -1,19 +1,21 @@
 """A trigger as the control role keeps it, and its `Definition` as partitions' leaders get it.
 
-Their JSON is stored and on the wire, as version 1. Golden bytes in
-tests/core/features/triggers/test_trigger.py pin it. Version 0.2.0 refuses members that it does not
-know, so later ones are stored in `Trigger.shown`, and are on the wire as `additions_of` gives them.
-It would use up retries on a protocol that it does not know, so such a target is only an addition.
+They are stored and sent as records. A trigger has version 2, which golden bytes in
+tests/core/features/triggers/test_trigger.py pin.
 """
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Final, Literal
 
+from stator_core import records
+from stator_core.converters import converted
 from stator_core.json_types import Json
 from stator_core.model.tables.table import TableTrigger
+from stator_core.records import Record
 
+VERSION: Final = 2
 ENDLESS: Final = -1
 TRIGGERS_OF_A_TABLE_MAX: Final = 100
 TIMEOUT_SECONDS: Final = 30.0
@@ -40,7 +42,7 @@ Protocol = Literal["invoke", "cloudevents", "kinesis", "opensearch", "s3", "sns"
 
 
 @dataclass(frozen=True, slots=True)
-class Settings:
+class Settings(Record):
     """A mapping's settings for how records are sent. The defaults are Lambda's."""
 
     batch_size: int = 100
@@ -55,12 +57,12 @@ class Settings:
 
 
 @dataclass(frozen=True, slots=True)
-class Trigger:
+class Trigger(Record):
     """An event source mapping or Kinesis destination, as the control role stores it.
 
-    `function` is a name, or for Kinesis a stream's ARN. `shown` has members that the API only shows
-    again. `owner` names the `Trigger` object that made it, if any. `ended` is when its stream was
-    found disabled, or its table gone.
+    `function` is a name, or for Kinesis a stream's ARN. `shown` has members of the request that the
+    API shows again. `owner` names the `Trigger` object that made it, if any. `ended` is when its
+    stream was found disabled, or its table gone.
     """
 
     feed: TableTrigger
@@ -73,6 +75,10 @@ class Trigger:
     shown: Json = field(default_factory=dict)
     owner: str = ""
     ended: float | None = None
+    qualifier: str | None = None  # the function's version or alias
+    tags: dict[str, str] = field(default_factory=dict)
+    limit: int | None = None  # its object's MaximumConcurrency
+    place: str = ""  # the `Target.place` that gets its object's existing items
 
     @property
     def uuid(self) -> str:
@@ -80,7 +86,7 @@ class Trigger:
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class Target(Record):
     """Where the requests for a function go. `headers` may be secret.
 
     `concurrency` bounds the requests at once to the URL from each process, and `limit` the calls at
@@ -95,11 +101,6 @@ class Target:
     limit: int | None = None
 
     @property
-    def has_own_scheme(self) -> bool:
-        """Whether it is bound by a URL such as sqs+https://."""
-        return self.protocol not in ("invoke", "cloudevents", "kinesis")
-
-    @property
     def is_index(self) -> bool:
         """Whether it is a search index, which must never get an item's state after a newer one."""
         return self.protocol == "opensearch"
@@ -107,13 +108,13 @@ class Target:
     @property
     def place(self) -> str:
         """Which index, prefix, queue or topic it is, whatever its options. Empty for the others."""
-        if not self.has_own_scheme:
+        if self.protocol in ("invoke", "cloudevents", "kinesis"):
             return ""
         return f"{self.protocol}:{self.url.partition('://')[2].partition('?')[0].rstrip('/')}"
 
 
 @dataclass(frozen=True, slots=True)
-class Definition:
+class Definition(Record):
     """What a partition's leader needs to know to deliver for a trigger.
 
     `target` is None if nothing is bound to the function. `dead_letters` is the state of their
@@ -138,24 +139,12 @@ class Definition:
         return self.target is not None and self.target.is_index
 
 
+def trigger_json(trigger: Trigger) -> Json:
+    return {"version": VERSION} | records.to_json(trigger)
+
+
 def trigger_of(stored: Json) -> Trigger:
-    feed, settings = TableTrigger(**stored["feed"]), _settings_of(stored["settings"])
-    return replace(Trigger(**stored), feed=feed, settings=settings)
-
-
-def target_json(target: Target) -> Json:
-    """Return a target as JSON, without its limit."""
-    return {name: each for name, each in asdict(target).items() if name != "limit"}
-
-
-def definition_of(told: Json) -> Definition:
-    return replace(
-        Definition(**told),
-        settings=_settings_of(told["settings"]),
-        target=told["target"] and Target(**told["target"]),
-        on_failure=told["on_failure"] and Target(**told["on_failure"]),
-    )
-
-
-def _settings_of(stored: Json) -> Settings:
-    return replace(Settings(**stored), patterns=tuple(stored["patterns"]))
+    """Read what `trigger_json` wrote. Raises ValueError."""
+    members = dict(converted("trigger", stored, stored.get("version", 1), VERSION))
+    del members["version"]
+    return records.from_json(Trigger, members)

@@ -8,14 +8,11 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
-from typing import Final
 
-from stator_core.model.policies.documents import parse
+from stator_core.model.policies.documents import DENY_EVERYBODY, parse
 from stator_core.model.policies.normal_form import normalized
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
 from stator_core.text_cache import text_cache
-
-_NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*"}}'
 
 
 @text_cache(1 << 20)
@@ -32,7 +29,7 @@ def stored_policy(text: str) -> Policy:
     try:
         policy = parse(text, Kind.RESOURCE, stored=True)
     except PolicyRefused:
-        return parse(_NOBODY, Kind.RESOURCE)
+        return parse(DENY_EVERYBODY, Kind.RESOURCE)
     return replace(policy, binding=json.loads(text, parse_int=str).get("Id", ""))
 
 

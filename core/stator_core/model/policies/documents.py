@@ -35,6 +35,14 @@ from stator_core.model.policies.wildcards import Matcher, Template
 
 _SEARCH: Final = "dynamodb:searchvectors"
 ALLOW_ALL: Final = '{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}'
+# A statement may stand for a whole document. The last one denies nobody whom another allows.
+DENY_ALL: Final[dict[str, Any]] = {"Effect": "Deny", "Action": "*", "Resource": "*"}
+DENY_EVERYBODY: Final[dict[str, Any]] = {**DENY_ALL, "Principal": "*"}
+TRUST_NOBODY: Final[dict[str, Any]] = {
+    "Effect": "Deny",
+    "Principal": {"Federated": "none"},
+    "Action": "sts:*",
+}
 TEXT_MAX: Final = 131_072  # characters of any document, white space counted
 MANAGED_MAX: Final = 6_144
 SIZE_MAX: Final = {
@@ -110,6 +118,11 @@ def parse(
     reader = _Reader(kind, version == VERSIONS[0], stored)
     members = listed if isinstance(listed, list) else [listed]
     return Policy(kind, text, tuple(reader.statement(*one) for one in enumerate(members, 1)))
+
+
+def in_place_of_unreadable(kind: Kind) -> dict[str, Any]:
+    """Return the statement that stands for a stored policy of this kind which cannot be read."""
+    return {Kind.RESOURCE: DENY_EVERYBODY, Kind.TRUST: TRUST_NOBODY}.get(kind, DENY_ALL)
 
 
 def _text_of(document: Mapping[str, Any]) -> str:

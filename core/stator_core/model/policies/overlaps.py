@@ -9,17 +9,13 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final
+from typing import Any
 
 from stator_core.model.policies import documents, wildcards
 from stator_core.model.policies.normal_form import normalized
 from stator_core.model.policies.policy import Kind, PolicyRefused
 
 Statement = dict[str, Any]  # JSON, in the normal form and without a Sid
-
-DENY_ALL: Final[Statement] = {"Effect": "Deny", "Action": "*", "Resource": "*"}
-DENY_EVERYBODY: Final[Statement] = {**DENY_ALL, "Principal": "*"}
-TRUST_NOBODY: Final[Statement] = {"Effect": "Deny", "Action": "*", "Principal": "*"}
 
 
 def statements_of(text: str | None, kind: Kind = Kind.IDENTITY) -> list[Statement]:
@@ -29,7 +25,7 @@ def statements_of(text: str | None, kind: Kind = Kind.IDENTITY) -> list[Statemen
     try:
         documents.parse(text, kind, stored=True)
     except PolicyRefused:
-        return [{Kind.RESOURCE: DENY_EVERYBODY, Kind.TRUST: TRUST_NOBODY}.get(kind, DENY_ALL)]
+        return [documents.in_place_of_unreadable(kind)]
     listed = json.loads(normalized(text))["Statement"]
     return [{name: it for name, it in each.items() if name != "Sid"} for each in listed]
 

@@ -15,6 +15,7 @@ from stator_core.errors import ValidationException
 from stator_core.json_types import Members
 from stator_core.model.tables.status import check_settable
 from stator_core.model.tables.table import Table
+from stator_core.records import Record
 from stator_core.requests.members.constraints import Violations, path_name
 from stator_core.requests.members.shapes import STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
@@ -47,7 +48,7 @@ DESCRIBE_SHAPE = Structure(f"{DESCRIBE}Input", {"TableName": STRING})
 
 
 @dataclass(frozen=True, slots=True)
-class Destination:
+class Destination(Record):
     """A stored Kinesis destination. `uuid` is its trigger's, and new each time it is enabled."""
 
     stream_arn: str

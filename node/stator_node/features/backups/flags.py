@@ -61,7 +61,7 @@ def _add_for_control(parser: argparse.ArgumentParser, default: str = "nowhere") 
         default=os.environ.get(INTERVAL_VARIABLE) or None,
         metavar="SECONDS",
         help="how often changes go to the archive, and so the RPO if all data directories are lost "
-        f"(${INTERVAL_VARIABLE}, or 5; 2 for one process and for a cluster from before 0.5.0)",
+        f"(${INTERVAL_VARIABLE}, or 5; 2 for one process, and where a cluster has that on record)",
     )
 
 

@@ -3,8 +3,7 @@
     attribute-list/RANDOM   a record of `records.py`, version 1:
                             {"id": ID, "names": [NAME, ...], "owner": OWNER, "used_day": DAY}
 
-DAY counts from 1970. A record that version 0.2.0 wrote has none, and gets the day on which
-this code first reads it. Gateways report hourly which lists they have used, and forget a list well
+DAY counts from 1970. Gateways report hourly which lists they have used, and forget a list well
 before the control role may delete it, so that they give no client the id of a deleted one.
 
 An id follows from the names, and encryption leaves keys readable: so the id is not in the key.
@@ -96,7 +95,6 @@ class StoredLists:
         self._day = -1  # of which `_unused` is
         self._warned: set[str] = set()  # the owners of which the log has told on that day
         self._count(records)
-        self._undated = [each["id"] for each in records.values() if "used_day" not in each]
         self._archived: ByName = {}
         self._has_changed = True  # since `_archived` was taken
         self._archive_at = clock.monotonic()
@@ -147,13 +145,12 @@ class StoredLists:
         self._has_changed |= bool(new)
 
     def _count(self, records: Mapping[str, Record]) -> None:
-        today = self._today()
         for name, record in records.items():
             list_id, names, owner = record["id"], tuple(record["names"]), record["owner"]
             self._lists.add([(list_id, names)])
             self._owned[owner] = self._owned[owner].plus([names])
             self._record_names[list_id] = name
-            self._used_days[list_id] = record.get("used_day", today)
+            self._used_days[list_id] = record["used_day"]
 
     def _record_of(self, list_id: int) -> Record:
         return self._records[self._record_names[list_id]]
@@ -175,15 +172,14 @@ class StoredLists:
                 self._unused.pop(list_id, None)
 
     def _renew(self, used: Sequence[int]) -> None:
-        """Store the day of these lists' use. Some records that lack a day get theirs too."""
+        """Store the day of these lists' use."""
         self._note_use(used)
         changes = {
             self._record_names[each]: self._record_of(each) | {"used_day": day}
-            for each in (*used, *self._undated[-IDS_AT_ONCE:])
-            if (day := self._used_days.get(each)) and day != self._record_of(each).get("used_day")
+            for each in used
+            if (day := self._used_days.get(each)) and day != self._record_of(each)["used_day"]
         }
         self._records.save(changes)
-        del self._undated[-IDS_AT_ONCE:]
 
     def _make_room(self, owner: str, new: Collection[Names]) -> None:
         """Delete as few unused lists as will do, or else none. Raises ValidationException."""

@@ -11,7 +11,8 @@ from dataclasses import asdict
 from http import HTTPStatus
 from typing import Final
 
-from stator_core.features.cache.clusters.objects import report_of
+from stator_core import records
+from stator_core.features.cache.clusters.objects import Report
 from stator_core.json_types import Members
 from stator_node.features.cache.clusters import Clusters
 from stator_node.features.operator_api.http_messages import (
@@ -38,8 +39,10 @@ async def put_caches(clusters: Clusters, request: OperatorRequest) -> Members:
         return {"changes": []}
     members = check_members(request.members, _REPORT, frozenset(_REPORT))
     try:
-        reports = {name: report_of(each) for name, each in members["caches"].items()}
-    except (KeyError, TypeError) as error:
+        reports = {
+            name: records.from_json(Report, each) for name, each in members["caches"].items()
+        }
+    except ValueError as error:
         raise malformed(f"a cache cannot be read: {error}") from None
     kept = request.query.get("kept", "").split(",")
     try:

@@ -22,7 +22,6 @@ from stator_core.exposition import Family, by
 from stator_core.features.checks import records
 from stator_core.features.checks.entries import FAULTS
 from stator_core.features.checks.records import Check, Record
-from stator_core.format_level import FIRST
 from stator_core.json_types import Members
 from stator_core.model.tables.table import Table
 from stator_core.problems import Cause
@@ -69,7 +68,6 @@ class CheckService:
         self._role = role
         self._calls = calls
         self._clock = role.clock
-        self._is_upgraded = role.format_level.number == FIRST
         # Progress needs no sync: after a crash, a round is repeated.
         self._stored = Records(role.store, "check", role.life.storage_failed, sync=False)
         # These two are by the table's identifier.
@@ -180,7 +178,7 @@ class CheckService:
         for table in [it for it in tables if it.indexes or it.identifier in self._records]:
             await running_scheduler().give_way(WorkClass.HOUSEKEEPING)
             record, now = self._record(table), self._clock.now()
-            if (due_at := record.due_at(table, now, is_upgraded=self._is_upgraded)) <= now:
+            if (due_at := record.due_at(table, now)) <= now:
                 self._save(table, record.begun(table, now, self._lanes(), (), is_requested=False))
                 self._start(table)
             elif record.current and table.identifier not in self._running:
@@ -304,7 +302,7 @@ class CheckService:
             shown["CurrentCheck"] = record.current.described()
             if reason := (running and running.reason) or record.current.undecided:
                 shown["Reason"] = reason
-        due_at = record.due_at(table, self._clock.now(), is_upgraded=self._is_upgraded)
+        due_at = record.due_at(table, self._clock.now())
         return shown if due_at == math.inf else shown | {"NextCheckDateTime": due_at}
 
     def _record(self, table: Table) -> Record:

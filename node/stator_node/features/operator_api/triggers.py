@@ -135,9 +135,9 @@ class OperatorTriggers:
                 self._bind(owner, target if is_same else None, on_failure)
                 raise
             self._bind(owner, target, on_failure)
-            uuid_of = partial(_uuid_of, members["uid"], place=mappings.place_of(old))
+            uuid_of = partial(_uuid_of, members["uid"], place=old.place)
             new = self._service.successor(new, uuid_of) or new
-        new = mappings.limited(new, members.get("limit"))
+        new = replace(new, limit=members.get("limit") or None)
         if old is None or replace(new, modified=old.modified) != old:
             replaced = old.uuid if old and old.uuid != new.uuid else None
             await self._service.save(new, replacing=replaced)
@@ -155,7 +155,7 @@ class OperatorTriggers:
         place = target.place if target and _has_items(members) else ""
         its_uuid, now = _uuid_of(members["uid"], table.table_id, label, place), self._clock.now()
         new = mappings.created(members["mapping"] | named, {table.name: table}, its_uuid, now)
-        return replace(mappings.placed(new, place), function=owner, owner=owner)
+        return replace(new, place=place, function=owner, owner=owner)
 
     def _streamed(self, members: Members) -> Table:
         name = members["table"]
@@ -178,7 +178,7 @@ class OperatorTriggers:
         """Return whether this object's existing items must be sent to another place."""
         if (old := self._mapping_of(owner)) is None or target is None or not old.feed.has_items:
             return False
-        return mappings.place_of(old) != target.place and _is_own(old, members)
+        return old.place != target.place and _is_own(old, members)
 
     def _is_over(self, trigger: Trigger, members: Members, target: Target | None) -> bool:
         """Return whether a mapping should be deleted, so that a new one can take its place."""
@@ -198,7 +198,7 @@ def _is_own(trigger: Trigger, members: Members) -> bool:
     if (trigger.table_name, trigger.feed.has_items) != (members["table"], _has_items(members)):
         return False
     stream = trigger.table_id, trigger.feed.stream_label or ""
-    its_uuid = _uuid_of(members["uid"], *stream, mappings.place_of(trigger))
+    its_uuid = _uuid_of(members["uid"], *stream, trigger.place)
     return bool(members.get("continues")) or trigger.uuid == its_uuid
 
 

@@ -14,7 +14,7 @@ import itertools
 import logging
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Final
 
@@ -22,6 +22,7 @@ from stator_core.exposition import Family
 from stator_core.features.triggers import alarm_events
 from stator_core.features.triggers.trigger import MESSAGE_PROTOCOLS, Definition, Settings, Target
 from stator_core.json_types import Json
+from stator_core.records import Record, from_json, to_json
 from stator_node.engine.storage.records import Records
 from stator_node.features.monitoring.cloudwatch.alarms import Alarms
 from stator_node.features.triggers.wiring import Control
@@ -37,19 +38,18 @@ AGE_SECONDS_MAX: Final = 3_600.0
 PAUSE_SECONDS_MIN: Final = 1.0
 PAUSE_SECONDS_MAX: Final = 60.0
 SAVED_AT_ONCE: Final = 100
-# Version 0.2.0 refuses a further member of an `Action`, so this is stored in its event.
-CALLED_AS: Final = "statorFunctionArn"
 SENT, FAILED, EXPIRED, DROPPED = OUTCOMES = "sent", "failed", "expired", "dropped"
 
 
 @dataclass(frozen=True, slots=True)
-class Action:
+class Action(Record):
     """An event to send for an alarm. `since` is when the alarm changed its state."""
 
     alarm: str
     function: str
     since: float
     event: Json
+    function_arn: str = ""  # by which the function is called
 
 
 @dataclass(slots=True)
@@ -75,11 +75,6 @@ class Queue:
         return min(oldest.values(), key=lambda name: (self.waiting[name].due, name))
 
 
-def _stored_event(action: str, before: Json, after: Json) -> Json:
-    called_as = {CALLED_AS: alarm_events.function_arn(action)}
-    return alarm_events.event_of(action, before, after) | called_as
-
-
 class AlarmActions:
     """Stores and sends alarms' actions.
 
@@ -94,7 +89,7 @@ class AlarmActions:
         self._queues: dict[str, Queue] = {}  # by function
         self._numbers = itertools.count(max(map(int, self._records), default=0) + 1)
         for name in sorted(self._records):
-            self._enqueue(name, Action(**self._records[name]))
+            self._enqueue(name, from_json(Action, self._records[name]))
         alarms.on_transitions = self.take
         role.add_metrics(self.families)
 
@@ -102,14 +97,20 @@ class AlarmActions:
         """Queue the actions of alarms, given before and after a change. Raises StorageFailed."""
         now = self._role.clock.now()
         actions = (
-            Action(after["AlarmName"], function, now, _stored_event(arn, before, after))
+            Action(
+                after["AlarmName"],
+                function,
+                now,
+                alarm_events.event_of(arn, before, after),
+                alarm_events.function_arn(arn),
+            )
             for before, after in changes
             for arn, function in alarm_events.actions_of(after, self._functions.bound_to).items()
             if self._target_of(function) is not None
         )
         while some := list(itertools.islice(actions, SAVED_AT_ONCE)):
             named = {f"{next(self._numbers):016d}": each for each in some}
-            self._records.save({name: asdict(each) for name, each in named.items()})
+            self._records.save({name: to_json(each) for name, each in named.items()})
             for name, each in named.items():
                 self._enqueue(name, each)
             for function in {each.function for each in some}:
@@ -172,10 +173,10 @@ class AlarmActions:
         if (target := self._target_of(action.function)) is None:
             return "Nothing is bound to it any more"
         await self._role.leadership.confirm()
-        event = dict(action.event)
-        arn = event.pop(CALLED_AS, "")
-        sent = alarm_events.for_target(event, action.alarm, target.protocol)
-        definition = Definition(KIND, action.function, Settings(), target, function_arn=arn)
+        sent = alarm_events.for_target(action.event, action.alarm, target.protocol)
+        definition = Definition(
+            KIND, action.function, Settings(), target, function_arn=action.function_arn
+        )
         return (await self._call(definition, sent)).for_log
 
     def _target_of(self, function: str) -> Target | None:

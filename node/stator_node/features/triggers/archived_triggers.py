@@ -12,14 +12,13 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import defaultdict
-from dataclasses import asdict, replace
+from dataclasses import replace
 from typing import Final
 
-import orjson
-
+from stator_core import records
 from stator_core.errors import DynamoDBError
 from stator_core.features.triggers import mappings
-from stator_core.features.triggers.trigger import trigger_of
+from stator_core.features.triggers.trigger import trigger_json, trigger_of
 from stator_core.json_types import Json
 from stator_core.model.tables.table import Table
 from stator_core.requests.tables.kinesis_destinations import Destination
@@ -60,10 +59,10 @@ class ArchivedTriggers:
         )
         for _, each in sorted(self._service.triggers.items()):
             if mappings.is_mapping(each) and not each.owner and each.ended is None:
-                offered[each.table_name]["mappings"].append(orjson.loads(orjson.dumps(each)))
+                offered[each.table_name]["mappings"].append(trigger_json(each))
         for name, destination in self._destinations.enabled():
             ended = replace(destination, status="DISABLED", description=RESTORED)
-            offered[name]["destinations"].append(asdict(ended))
+            offered[name]["destinations"].append(records.to_json(ended))
         return dict(offered)
 
     def restore(self, archived: ByName) -> None:
@@ -97,7 +96,7 @@ class ArchivedTriggers:
         It is safe to do twice, and what the table has got meanwhile stays.
         """
         for each in record["destinations"]:
-            self._destinations.restore(table, Destination(**each))
+            self._destinations.restore(table, records.from_json(Destination, each))
         for old in map(trigger_of, record["mappings"] if table.stream_view else ()):
             own = (it for it in self._service.triggers.values() if it.table_id == table.table_id)
             called = mappings.version_called(old)

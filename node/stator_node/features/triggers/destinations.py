@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterator
-from dataclasses import asdict, replace
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -24,6 +24,7 @@ from stator_core.features.triggers.trigger import Definition, Settings, Target, 
 from stator_core.json_types import Json
 from stator_core.model.feeds.stream import STAMPS
 from stator_core.model.tables.table import Table, TableTrigger
+from stator_core.records import from_json, to_json
 from stator_core.requests.tables import kinesis_destinations as requests
 from stator_core.requests.tables.kinesis_destinations import Destination
 from stator_node import machine, periodic
@@ -116,10 +117,10 @@ class Destinations:
 
     def _known(self, table_id: str) -> list[Destination]:
         stored = self._records.get(table_id, {}).get("destinations", ())
-        return [Destination(**each) for each in stored]
+        return [from_json(Destination, each) for each in stored]
 
     def _store(self, table: Table, changed: Destination) -> None:
-        listed = [*map(asdict, requests.with_changed(self._known(table.table_id), changed))]
+        listed = [*map(to_json, requests.with_changed(self._known(table.table_id), changed))]
         self._records.save({table.table_id: {"table_name": table.name, "destinations": listed}})
 
     def _table(self, table_id: str) -> Table | None:

@@ -1,8 +1,6 @@
 """The functions: names that are bound to targets, by flags or by `Trigger` objects.
 
     function/NAME   a record of the control store, version 1: the target, its headers sealed
-    target/NAME     the same for a target with a scheme of its own, which version 0.2.0 would hand
-                    to nodes that cannot call it. Where a name has both, the former is the newer
 
 No request of a client binds one, so nobody else chooses where requests go.
 """
@@ -17,7 +15,8 @@ from typing import Final
 import orjson
 
 from stator_core.features.triggers.s3 import destination_of
-from stator_core.features.triggers.trigger import MESSAGE_PROTOCOLS, Target, target_json
+from stator_core.features.triggers.trigger import MESSAGE_PROTOCOLS, Target
+from stator_core.records import from_json, to_json
 from stator_node.engine.storage.pool_key import PoolKeyRefused
 from stator_node.engine.storage.records import Record, Records
 from stator_node.features.triggers.targets.queues import address_of
@@ -26,7 +25,6 @@ from stator_node.roles.control import ControlRole
 logger = logging.getLogger(__name__)
 
 KIND: Final = "function"
-KIND_WITH_SCHEME: Final = "target"
 
 
 class Functions(Mapping[str, Target]):
@@ -40,10 +38,9 @@ class Functions(Mapping[str, Target]):
         self.of_flags: dict[str, Target] = {}
         self.on_changed: Callable[[], None] = lambda: None
         self._records = Records(role.store, KIND, role.life.storage_failed)
-        self._with_scheme = Records(role.store, KIND_WITH_SCHEME, role.life.storage_failed)
         self._pool_key = role.pool_key
         self._stored: dict[str, Target] = {}
-        for name, record in {**self._with_scheme, **self._records}.items():
+        for name, record in self._records.items():
             if (target := self._opened(name, record)) is not None:
                 self._stored[name] = target
 
@@ -66,22 +63,17 @@ class Functions(Mapping[str, Target]):
     def bind(self, name: str, target: Target | None) -> None:
         """Bind a name to a target durably, or unbind it with None. Raises StorageFailed."""
         if target is None:
-            for records in (self._with_scheme, self._records):
-                _remove(records, name)
+            self._records.save({name: None} if name in self._records else {})
             self._stored.pop(name, None)
         elif target != self._stored.get(name) or not self._is_newest(name):
-            own, other = self._records, self._with_scheme
-            if target.has_own_scheme:
-                own, other = other, own
             sealed = self._pool_key.seal(_purpose(name), orjson.dumps(target.headers))
-            own.save({name: target_json(target) | {"headers": base64.b64encode(sealed).decode()}})
-            _remove(other, name)
+            record = to_json(target) | {"headers": base64.b64encode(sealed).decode()}
+            self._records.save({name: record})
             self._stored[name] = target
         self.on_changed()
 
     def _is_newest(self, name: str) -> bool:
-        record = self._records.get(name) or self._with_scheme[name]
-        return self._pool_key.is_newest(base64.b64decode(record["headers"]))
+        return self._pool_key.is_newest(base64.b64decode(self._records[name]["headers"]))
 
     def _opened(self, name: str, record: Record) -> Target | None:
         try:
@@ -89,7 +81,9 @@ class Functions(Mapping[str, Target]):
         except PoolKeyRefused as error:
             logger.error("the function %s waits to be bound again: %s", name, error)
             return None
-        return None if headers is None else Target(**record | {"headers": orjson.loads(headers)})
+        if headers is None:
+            return None
+        return from_json(Target, record | {"headers": orjson.loads(headers)})
 
 
 def arn_of(target: Target) -> str | None:
@@ -108,10 +102,6 @@ def arn_of(target: Target) -> str | None:
 def on_failure_name(owner: str) -> str:
     """Return the name under which a `Trigger` object's OnFailure destination is bound."""
     return f"{owner}/on-failure"
-
-
-def _remove(records: Records, name: str) -> None:
-    records.save({name: None} if name in records else {})
 
 
 def _purpose(name: str) -> bytes:

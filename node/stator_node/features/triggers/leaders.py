@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 import orjson
 from xxhash import xxh3_128_hexdigest
 
+from stator_core import records
 from stator_core.features.triggers.progress import Progress
 from stator_core.features.triggers.trigger import Definition
 from stator_core.model.feeds.stream_shards import Shard
@@ -104,7 +105,8 @@ class ClusterLeaders:
         return [shard for each in self._view.feeds_of(table.identifier) for shard in each.shards]
 
     async def tell(self, definitions: Sequence[Definition]) -> Reports:
-        version = xxh3_128_hexdigest(orjson.dumps(definitions))
+        told = [records.to_json(definition) for definition in definitions]
+        version = xxh3_128_hexdigest(orjson.dumps(told))
         reports: list[dict[str, Progress]] = []
         reported: dict[str, set[int]] = {}
 
@@ -116,7 +118,7 @@ class ClusterLeaders:
                 return False
             said = orjson.loads(answer.body)
             if said["version"] != version:
-                return not members and await ask(node_id, definitions=definitions)
+                return not members and await ask(node_id, definitions=told)
             reported[node_id] = set(said["led"])
             reports.append({uuid: Progress(**it) for uuid, it in said["progress"].items()})
             return True

@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING, Any
 
 import orjson
 
-from stator_core.features.triggers.trigger import definition_of
+from stator_core import records
+from stator_core.features.triggers.trigger import Definition
 from stator_core.json_types import Json
 from stator_core.model.feeds.stream import STAMPS
 from stator_core.model.tables.table import Table
@@ -55,7 +56,9 @@ class TriggerRequests:
     def _answer(self, request: Request) -> None:
         told = orjson.loads(request.body)
         if "definitions" in told:
-            self._deliverers.define(map(definition_of, told["definitions"]))
+            self._deliverers.define(
+                records.from_json(Definition, stored) for stored in told["definitions"]
+            )
             self._version = told["version"]
         is_current = told["version"] == self._version
         answer = {"version": self._version, "progress": is_current and self._deliverers.report()}

@@ -126,7 +126,7 @@ class TriggerOperations:
         if is_function:
             self._configuration(name, caller)
             return {"Tags": {}}
-        return {"Tags": mappings.tags_in(self._mapping(name, caller))}
+        return {"Tags": self._mapping(name, caller).tags}
 
     async def _tag(self, body: Json, caller: Caller) -> Json:
         await self._service.save(mappings.tagged(self._taggable(body, caller), body["Tags"]))
@@ -187,7 +187,7 @@ class TriggerOperations:
             "UUID": trigger.uuid,
             "TableName": trigger.table_name,
             "Function" if mappings.is_mapping(trigger) else "KinesisStreamArn": trigger.function,
-            "Qualifier": trigger.shown.get("Qualifier"),
+            "Qualifier": trigger.qualifier,
             "MaximumConcurrency": target and target.limit,
             "Owner": trigger.owner or None,
             "State": self._state(trigger),

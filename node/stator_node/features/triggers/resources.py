@@ -34,7 +34,7 @@ class TriggerResources:
         """Yield a mapping with its function, and again with one that follows `UUID/` in `name`."""
         uuid, _, other = name.partition("/")
         for it in filter(mappings.is_mapping, self._named(uuid)):
-            arn, tags = mappings.arn_of(it), tuple(mappings.tags_in(it).items())
+            arn, tags = mappings.arn_of(it), tuple(it.tags.items())
             for function in dict.fromkeys((it.function, other or it.function)):
                 yield Resource(
                     arn, tags, keys=((FUNCTION_ARN, members.function_arn(arn, function)),)

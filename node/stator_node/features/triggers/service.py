@@ -18,8 +18,6 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
 
-import orjson
-
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import DynamoDBError, LimitExceededException
 from stator_core.features.triggers import handover, mappings, members, progress
@@ -29,6 +27,7 @@ from stator_core.features.triggers.trigger import (
     Definition,
     Target,
     Trigger,
+    trigger_json,
     trigger_of,
 )
 from stator_core.limits import STREAM_RETENTION_SECONDS
@@ -265,7 +264,7 @@ class TriggerService:
 
     def _store(self, trigger: Trigger, deleted: Sequence[str] = ()) -> None:
         record = self._records.get(trigger.uuid, {"counts": {}})
-        stored = orjson.loads(orjson.dumps(trigger))
+        stored = trigger_json(trigger)
         self._records.save({**dict.fromkeys(deleted), trigger.uuid: record | {"trigger": stored}})
         for uuid in deleted:
             del self.triggers[uuid], self.statuses[uuid]

@@ -27,8 +27,8 @@ def ended(**changes):
     return BEGUN.advanced(replace(BEGUN.current, spans=(), **changes), NOW)
 
 
-def due_in(record, table=TABLE, now=NOW, *, is_upgraded=False):
-    return record.due_at(table, now, is_upgraded=is_upgraded) - now
+def due_in(record, table=TABLE, now=NOW):
+    return record.due_at(table, now) - now
 
 
 def test_golden_bytes():
@@ -37,7 +37,9 @@ def test_golden_bytes():
     record = Record(Check(1.0, 2.0, True, {"all": 2}, {"east": 3}, spans, 3.0, *found))
 
     assert orjson.dumps(to_json(record)) == GOLDEN
-    assert from_json(orjson.loads(GOLDEN.replace(b'"passes"', b'"later":1,"passes"'))) == record
+    later = orjson.loads(GOLDEN.replace(b'"passes"', b'"later":1,"passes"'))
+    assert from_json(later) == record
+    assert to_json(from_json(later))["current"]["later"] == 1
 
 
 @pytest.mark.parametrize("compared, days", [(0, 1), (600 * DAY, 3), (10**12, 30)])
@@ -45,12 +47,12 @@ def test_a_larger_table_is_checked_less_often(compared, days):
     assert due_in(ended(compared=compared)) == days * DAY
 
 
-def test_upgraded_data_a_new_index_and_a_corrected_clock_make_a_check_due():
+def test_an_unchecked_table_a_new_index_and_a_corrected_clock_make_a_check_due():
     assert due_in(Record()) == 3_600
-    assert due_in(Record(), is_upgraded=True) == 0
+    assert due_in(Record(), now=NOW + 3_600) == 0
     assert due_in(ended(indexes={"all": 99})) == 0
     assert due_in(ended(), now=NOW - 2 * DAY) == 0
-    assert due_in(Record(), active(table_body()), is_upgraded=True) == math.inf
+    assert due_in(Record(), active(table_body())) == math.inf
 
 
 def test_a_check_that_is_stuck_on_a_region_yields_to_the_next():

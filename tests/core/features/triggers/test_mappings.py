@@ -10,7 +10,7 @@ from stator_core.clock import stamp_at
 from stator_core.errors import DynamoDBError
 from stator_core.features.triggers import mappings
 from stator_core.features.triggers.progress import Progress
-from stator_core.features.triggers.trigger import Settings, trigger_of
+from stator_core.features.triggers.trigger import Settings, trigger_json, trigger_of
 from stator_core.model.tables.replication import Replication
 from stator_core.model.tables.table import Fill
 from support.table_bodies import active, create_body
@@ -87,10 +87,10 @@ def test_a_key_for_the_filters_is_refused_and_a_stored_one_not_shown():
 
 def test_every_member_is_kept_and_shown_again():
     made = created(**ALL, Enabled=False, Tags={"team": "a"})
-    stored = trigger_of(orjson.loads(orjson.dumps(made)))
+    stored = trigger_of(orjson.loads(orjson.dumps(trigger_json(made))))
 
     assert made.settings == Settings(7, 3, 0, 60, True, 30, True, (PATTERN["Pattern"],))
-    assert (made.feed.groups, made.is_enabled, mappings.tags_in(made)) == (4, False, {"team": "a"})
+    assert (made.feed.groups, made.is_enabled, made.tags) == (4, False, {"team": "a"})
     assert shown(stored) == shown(created()) | ALL
 
 

@@ -4,8 +4,8 @@ import itertools
 
 import pytest
 
-from stator_core.model.policies.documents import parse
-from stator_core.model.policies.overlaps import DENY_ALL, narrowed, statements_of, text_of
+from stator_core.model.policies.documents import DENY_ALL, parse
+from stator_core.model.policies.overlaps import narrowed, statements_of, text_of
 from support.access.access_policies import allow, deny, document
 
 TABLE = "arn:aws:dynamodb:us-east-1:123456789012:table/"

@@ -192,13 +192,19 @@ def test_lists_unused_for_a_week_make_room_and_those_in_use_stay_also_after_a_re
     assert Pool(pool.store).names(busy) == LARGE[0]
 
 
-def test_a_full_pool_takes_the_unused_lists_of_other_owners_also_those_of_a_release():
+def test_a_full_pool_takes_the_unused_lists_of_other_owners():
     store = MemoryItemStore()
-    undated = {
-        f"{at:024x}": {"id": free_id(names, ()), "names": names, "owner": f"{at // 3}"}
+    today = int(Pool().clock.now() // DAY)
+    others = {
+        f"{at:024x}": {
+            "id": free_id(names, ()),
+            "names": names,
+            "owner": f"{at // 3}",
+            "used_day": today,
+        }
         for at, names in enumerate(LARGE[:12])
     }
-    Records(store, KIND, lambda _: None).save(undated)
+    Records(store, KIND, lambda _: None).save(others)
     with pytest.raises(ValidationException, match="for all clients together"):
         (pool := Pool(store)).ids(LARGE[12])
     pool.clock.advance(8 * DAY)

@@ -188,7 +188,8 @@ async def test_a_record_of_version_1_is_written_and_read(it):
     it.function.refused = {"a"}
     it.set("a", "ALARM")
     ((name, record),) = it.stored.items()
-    assert (name, [*record]) == ("0000000000000001", ["alarm", "function", "since", "event"])
+    assert name == "0000000000000001"
+    assert [*record] == ["alarm", "function", "since", "event", "function_arn"]
 
     golden = (
         rb'{"alarm":"b","function":"f","since":%f,"event":{"Records":[{"Sns":{"Message":'

@@ -18,7 +18,6 @@ from stator_core.features.access.accounts.built_in import built_in
 from stator_core.features.access.accounts.by_name import ByName
 from stator_core.features.access.accounts.entities import (
     BUILT_IN,
-    DENY_ALL,
     KINDS,
     AccountPolicy,
     Entity,
@@ -34,14 +33,13 @@ from stator_core.features.access.accounts.entities import (
 )
 from stator_core.json_types import Members
 from stator_core.model.policies.bindings import holder_of
-from stator_core.model.policies.documents import ALLOW_ALL, parse
+from stator_core.model.policies.documents import ALLOW_ALL, DENY_ALL, in_place_of_unreadable, parse
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
 from stator_core.text_cache import text_cache
 
 BYTES_MAX: Final = 4 * 1024 * 1024  # of the JSON of what the API made, and of what is declared
 POLICY_CHARACTERS_KEPT: Final = 4 << 20
-_NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*"}}'
 
 E = TypeVar("E", bound=Entity)
 Change = tuple[str, str, Entity | None]  # a kind, a name, and what has that name now
@@ -218,7 +216,7 @@ def _policies(account: Account, holder: Holder) -> Iterator[Named]:
 
 
 def _missing(what: str) -> Named:
-    return Named(f"the missing {what}", _read(DENY_ALL, Kind.IDENTITY))
+    return Named(f"the missing {what}", parse(DENY_ALL, Kind.IDENTITY, stored=True))
 
 
 @text_cache(POLICY_CHARACTERS_KEPT)
@@ -226,4 +224,4 @@ def _read(text: str, kind: Kind) -> Policy:
     try:
         return parse(text, kind, stored=True)
     except PolicyRefused:
-        return parse(_NOBODY if kind is Kind.TRUST else DENY_ALL, kind, stored=True)
+        return parse(in_place_of_unreadable(kind), kind, stored=True)

@@ -32,7 +32,6 @@ from stator_core.features.access.accounts import rules
 from stator_core.features.access.accounts.account import BYTES_MAX, Account
 from stator_core.features.access.accounts.entities import (
     BUILT_IN,
-    DENY_ALL,
     KINDS,
     AccountPolicy,
     Entity,
@@ -46,7 +45,7 @@ from stator_core.features.access.accounts.entities import (
 )
 from stator_core.json_types import Members
 from stator_core.model.policies import managed
-from stator_core.model.policies.documents import MANAGED_MAX, parse
+from stator_core.model.policies.documents import DENY_ALL, MANAGED_MAX, parse
 from stator_core.model.policies.policy import Kind, PolicyRefused
 
 SECONDS_MAX: Final = 253_402_300_799  # the end of the year 9999
@@ -83,7 +82,8 @@ def read(declaration: Members, number: str) -> tuple[list[Entity], list[Problem]
             except _Wrong as error:
                 problems.append(Problem(kind, name, "Invalid", str(error)))
                 if kind == AccountPolicy.KIND:
-                    entities.append(AccountPolicy(name=name, document=DENY_ALL, is_declared=True))
+                    denial = orjson.dumps(DENY_ALL).decode()
+                    entities.append(AccountPolicy(name=name, document=denial, is_declared=True))
     ids = {each.name.lower(): each.id for each in reversed(entities) if isinstance(each, User)}
     return [
         replace(each, user_id=ids.get(each.user.lower(), "")) if isinstance(each, Key) else each

@@ -144,7 +144,6 @@ class FormerName(Entity):
     bindings: tuple[str, ...]
 
 
-DENY_ALL: Final = '{"Statement":{"Effect":"Deny","Action":"*","Resource":"*"}}'
 # Begins the id of each key that IAM's API makes. A server that takes any other key for an
 # administrator's knows by it that an unknown key was deleted.
 ISSUED_KEY_PREFIX: Final = "AKIA5T4T2R"

@@ -22,10 +22,8 @@ from stator_core.features.access.accounts.entities import (
     Role,
     User,
 )
-from stator_core.model.policies.documents import ALLOW_ALL
+from stator_core.model.policies.documents import ALLOW_ALL, DENY_ALL, TRUST_NOBODY
 from stator_core.model.policies.overlaps import (
-    DENY_ALL,
-    TRUST_NOBODY,
     Statement,
     denials,
     narrowed,

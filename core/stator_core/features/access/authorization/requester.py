@@ -1,11 +1,11 @@
 """Records who requested an export, import or bulk put, so that its job can authorize each object.
 
-    {"version": 1, "principal": […], "context": {…}, "policies": […], "boundary": …, "session": …}
+    {"version": 2, "principal": […], "context": {…}, "policies": […], "boundary": …, "session": …,
+     "account": […]}
 
 That is the principal, its policies that speak of S3, and the request's keys, as they were when it
 asked. The gateway that a user or session asks puts it into `MEMBER`, in place of any that was sent,
-and the job stores it. Version 2 also has the account policies, as "account"; an older version
-refuses it. Invariant: it can only take rights away.
+and the job stores it. Invariant: it can only take rights away.
 """
 
 from __future__ import annotations
@@ -21,8 +21,7 @@ from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import Kind
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
 
-VERSION: Final = 1
-VERSION_WITH_ACCOUNT_POLICIES: Final = 2
+VERSION: Final = 2
 MEMBER: Final = "StatorRequester"
 OPERATIONS: Final = frozenset(("ExportTableToPointInTime", "ImportTable", "StartBulkPutItems"))
 _ACTIONS: Final = ("s3:getobject", "s3:putobject", "s3:listbucket")
@@ -43,10 +42,8 @@ def with_requester(body: Body, who: Principal, setting: Context) -> Body:
         "policies": _texts(who.policies),
         "boundary": None if who.boundary is None else who.boundary.policy.text,
         "session": None if who.session_policies is None else _texts(who.session_policies),
+        "account": [each.policy.text for each in who.account_policies],
     }
-    if who.account_policies:
-        texts = [each.policy.text for each in who.account_policies]
-        record |= {"version": VERSION_WITH_ACCOUNT_POLICIES, "account": texts}
     return {**body, MEMBER: record}
 
 
@@ -103,7 +100,7 @@ def _texts(policies: Iterable[Named]) -> list[str]:
 
 
 def _principal(record: Body) -> Principal:
-    if record["version"] not in (VERSION, VERSION_WITH_ACCOUNT_POLICIES):
+    if record["version"] != VERSION:
         raise ValueError(record["version"])
     kind, arn, account, user_id, role_arn = record["principal"]
     context: dict[str, Value] = {
@@ -120,7 +117,7 @@ def _principal(record: Body) -> Principal:
         policies=tuple(map(_named, record["policies"])),
         boundary=None if boundary is None else _named(boundary),
         session_policies=None if session is None else tuple(map(_named, session)),
-        account_policies=tuple(map(_named, record.get("account", ()))),
+        account_policies=tuple(map(_named, record["account"])),
     )
 
 

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from stator_core.features.access.accounts import declared, rules
-from stator_core.features.access.accounts.entities import DENY_ALL, AccountPolicy
+from stator_core.features.access.accounts.entities import AccountPolicy
 from stator_core.features.access.manifests.manifest import (
     GROUP,
     KEY,
@@ -27,6 +27,7 @@ from stator_core.features.access.manifests.manifest import (
 from stator_core.features.access.manifests.specs import Cluster, bounds_account, flaw_of, members_of
 from stator_core.json_types import Members
 from stator_core.model.policies import managed
+from stator_core.model.policies.documents import DENY_ALL
 from stator_core.model.policies.mistakes import hint
 
 BYTES_MAX: Final = 2 << 20  # of the entities' JSON. The newest objects are left out

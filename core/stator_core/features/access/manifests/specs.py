@@ -27,7 +27,7 @@ from stator_core.features.access.manifests.manifest import (
 )
 from stator_core.json_types import Members
 from stator_core.model.policies import ineffective
-from stator_core.model.policies.documents import MANAGED_MAX, parse
+from stator_core.model.policies.documents import MANAGED_MAX, TRUST_NOBODY, parse
 from stator_core.model.policies.mistakes import hint, quoted
 from stator_core.model.policies.policy import Kind, PolicyRefused
 
@@ -36,7 +36,6 @@ _TRUTHS: Final = {"true": True, "yes": True, "on": True, "false": False, "no": F
 _LIMITS: Final = ("disabled", "expiresAt", "permissionsBoundary", "boundsAccount")
 _LABEL: Final = "[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?"
 _SERVICE_ACCOUNT: Final = re.compile(f"(?:({_LABEL})/)?({_LABEL})")
-NOBODY: Final = {"Effect": "Deny", "Principal": {"Federated": "none"}, "Action": "sts:*"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,7 +126,7 @@ def _path_to(place: str) -> Path:
 def _trusting(accounts: list[str], number: str, cluster: Cluster | None) -> Members:
     """Return the statement that trusts service accounts. Outside a cluster it trusts nobody."""
     if cluster is None:
-        return NOBODY
+        return TRUST_NOBODY
     if not cluster.issuer:
         text = (
             "the cluster does not show the operator who issues its tokens: bind the operator's"

@@ -11,8 +11,8 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from stator_core.features.backups.archive.pool_plan import TablePlan, seconds_of
+from stator_core.model.policies.documents import DENY_EVERYBODY
 from stator_core.model.policies.overlaps import (
-    DENY_EVERYBODY,
     narrowed,
     reads_changed_tag,
     statements_of,

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from stator_core.clock import milliseconds_of, stamp_at
 from stator_core.features.backups.archive.unsure_times import Spans
 from stator_core.model.tables.table import Table
+from stator_core.records import Record
 
 
 class Moment(NamedTuple):
@@ -82,7 +83,7 @@ class Timeline:
 
 
 @dataclass(frozen=True, slots=True)
-class RetainedPoint:
+class RetainedPoint(Record):
     """Keeps every moment from `since` to `moment` restorable. `note` is JSON for its creator.
 
     `whole_at` is 0 until the store has all that the point needs, and then the last timestamp

@@ -50,7 +50,9 @@ def _create(draft: Draft, site: Site, asked: Json) -> Json:
     parameters = groups.parameter_group(draft, asked.get("ParameterGroupName", DEFAULT_PARAMETERS))
     subnets = groups.subnet_group(draft, asked.get("SubnetGroupName", DEFAULT_SUBNETS))
     memory, times = memory_of(asked["NodeType"]), groups.times_to_live(parameters)
-    spec = Spec(nodes, memory, **times, is_tls=_is_tls(site, asked))
+    spec = Spec(
+        nodes, memory, times["item_ttl_millis"], times["query_ttl_millis"], _is_tls(site, asked)
+    )
     _check_quotas(draft, site, name, spec)
     is_encrypted = bool(asked.get("SSESpecification", {}).get("Enabled"))
     cluster = Cluster(

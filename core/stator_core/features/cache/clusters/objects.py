@@ -8,7 +8,7 @@ lost, and none is written again over a later edit.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import dataclass, field, replace
 
 from stator_core.features.cache.clusters.members import TEXT_CHARACTERS_MAX
 from stator_core.features.cache.clusters.records import (
@@ -17,11 +17,11 @@ from stator_core.features.cache.clusters.records import (
     Draft,
     Node,
     Spec,
-    with_types,
 )
 from stator_core.features.cache.clusters.site import Site
 from stator_core.features.cache.rules import cache_arn
 from stator_core.json_types import Json
+from stator_core.records import Record, to_json
 
 MISSING = (
     "Its Cache object is missing since Kubernetes was restored: apply it, or delete the cluster"
@@ -29,7 +29,7 @@ MISSING = (
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
+class Report(Record):
     """The operator's report of one Cache object. `is_ready` means that all its nodes serve."""
 
     uid: str
@@ -54,11 +54,6 @@ class Change:
     removing: list[str] = field(default_factory=list)
     rebooting: list[str] = field(default_factory=list)
     is_deleting: bool = False
-
-
-def report_of(told: Json) -> Report:
-    """Read a report from its JSON. Raises KeyError or TypeError."""
-    return Report(**with_types(told))
 
 
 def follow(
@@ -154,7 +149,7 @@ def _change(cluster: Cluster) -> Change:
         return Change(cluster.name, cluster.uid, is_deleting=True)
     spec = {
         name: value
-        for name, value in asdict(cluster.spec).items()
+        for name, value in to_json(cluster.spec).items()
         if not cluster.uid or name in cluster.unwritten
     }
     mark = f"{cluster.cluster_id}/{cluster.revision}"

@@ -8,11 +8,12 @@ The members of these classes are a stored format.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field
-from typing import Any, Final
+from dataclasses import dataclass, field
+from typing import Final
 
 from stator_core.features.cache.rules import TTL_SECONDS
 from stator_core.json_types import Json
+from stator_core.records import Record, from_json, to_json
 
 CLUSTER, PARAMETER_GROUP, SUBNET_GROUP = "CLUSTER", "PARAMETER_GROUP", "SUBNET_GROUP"
 DEFAULT_PARAMETERS: Final = "default.dax1.0"
@@ -23,7 +24,7 @@ EVENT_SECONDS_MAX: Final = 14 * 86_400
 
 
 @dataclass(frozen=True, slots=True)
-class Spec:
+class Spec(Record):
     """The settings that a cluster shares with its `Cache` object."""
 
     nodes: int
@@ -34,7 +35,7 @@ class Spec:
 
 
 @dataclass(frozen=True, slots=True)
-class Node:
+class Node(Record):
     """A node of a cluster. `host` is empty while its pod has no address, and in one process."""
 
     node_id: str
@@ -45,7 +46,7 @@ class Node:
 
 
 @dataclass(frozen=True, slots=True)
-class Cluster:
+class Cluster(Record):
     """A stored DAX cluster. `settings` are request members that are only kept and shown.
 
     Each change that the operator must write has the next `revision`. Until the object says that it
@@ -86,14 +87,14 @@ class Cluster:
 
 
 @dataclass(frozen=True, slots=True)
-class ParameterGroup:
+class ParameterGroup(Record):
     name: str
     description: str = ""
     values: dict[str, int] = field(default_factory=dict)  # those that were set, by AWS's name
 
 
 @dataclass(frozen=True, slots=True)
-class SubnetGroup:
+class SubnetGroup(Record):
     name: str
     description: str = ""
     subnets: list[str] = field(default_factory=list)
@@ -109,12 +110,16 @@ class Draft:
     def __init__(self, stored: Mapping[str, Json], now: float) -> None:
         self.now = now
         self._stored = stored
-        self.clusters = {name: _cluster(it) for name, it in self._of(_PREFIXES[Cluster]).items()}
+        self.clusters = {
+            name: from_json(Cluster, it) for name, it in self._of(_PREFIXES[Cluster]).items()
+        }
         self.parameter_groups = {
-            name: ParameterGroup(**it) for name, it in self._of(_PREFIXES[ParameterGroup]).items()
+            name: from_json(ParameterGroup, it)
+            for name, it in self._of(_PREFIXES[ParameterGroup]).items()
         }
         self.subnet_groups = {
-            name: SubnetGroup(**it) for name, it in self._of(_PREFIXES[SubnetGroup]).items()
+            name: from_json(SubnetGroup, it)
+            for name, it in self._of(_PREFIXES[SubnetGroup]).items()
         }
         self.events = {
             number: it
@@ -132,12 +137,12 @@ class Draft:
 
     def changes(self) -> dict[str, Json | None]:
         """Return the records that have changed, by key. None removes a record."""
-        things: tuple[Any, ...] = (
+        things: tuple[Cluster | ParameterGroup | SubnetGroup, ...] = (
             *self.clusters.values(),
             *self.parameter_groups.values(),
             *self.subnet_groups.values(),
         )
-        wanted = {f"{_PREFIXES[type(it)]}/{it.name}": asdict(it) for it in things}
+        wanted = {f"{_PREFIXES[type(it)]}/{it.name}": to_json(it) for it in things}
         wanted |= {f"{_EVENT}/{number}": it for number, it in self.events.items()}
         keys = sorted(wanted.keys() | self._stored.keys())
         return {key: wanted.get(key) for key in keys if wanted.get(key) != self._stored.get(key)}
@@ -145,12 +150,3 @@ class Draft:
     def _of(self, prefix: str) -> dict[str, Json]:
         own = (key for key in self._stored if key.startswith(f"{prefix}/"))
         return {key.partition("/")[2]: self._stored[key] for key in own}
-
-
-def _cluster(record: Json) -> Cluster:
-    return Cluster(**with_types(record))
-
-
-def with_types(told: Json) -> Json:
-    """Return the JSON with `spec` and `nodes` as objects. Raises KeyError or TypeError."""
-    return told | {"spec": Spec(**told["spec"]), "nodes": [Node(**it) for it in told["nodes"]]}

@@ -11,8 +11,9 @@ Region raises the write units, and they are lowered only to what every Region wo
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import asdict, replace
+from dataclasses import replace
 
+from stator_core import records
 from stator_core.errors import ValidationException
 from stator_core.features.capacity.scaling.settings import Setting
 from stator_core.features.capacity.scaling.targets import DIRECTIONS, Change, Key, Tracking
@@ -57,18 +58,20 @@ def said(agreement: Agreement, key: Key, member: str) -> Setting | None:
     """Return a member's setting in the agreement, or None if it is missing or invalid."""
     try:
         fact = agreement.get(_name(key, member))
-        tracking = fact["tracking"] and Tracking(**fact["tracking"])
+        tracking = fact["tracking"] and records.from_json(Tracking, fact["tracking"])
         setting = Setting(fact["minimum"], fact["maximum"], tracking or None)
-        if tracking and not all(map(isinstance, asdict(tracking).values(), _TRACKING_TYPES)):
+        if tracking and not all(
+            map(isinstance, records.to_json(tracking).values(), _TRACKING_TYPES)
+        ):
             return None
         setting.check(key)
-    except (TypeError, LookupError, ValidationException):
+    except (TypeError, ValueError, LookupError, ValidationException):
         return None
     return setting if type(setting.minimum) is type(setting.maximum) is int else None
 
 
 def say(agreement: Agreement, key: Key, member: str, setting: Setting | None, now: float) -> None:
-    agreement.put(_name(key, member), setting and asdict(setting), now)
+    agreement.put(_name(key, member), setting and records.to_json(setting), now)
 
 
 def inherited(agreement: Agreement, key: Key) -> Setting | None:

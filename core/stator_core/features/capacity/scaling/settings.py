@@ -18,6 +18,7 @@ from stator_core.limits import (
     SCALING_UNITS_MAX,
 )
 from stator_core.model.tables.table import Table
+from stator_core.records import Record
 
 NOT_SCALABLE = (
     "Validation failed for scalable target. Reason: PAY_PER_REQUEST table mode is not scalable."
@@ -25,7 +26,7 @@ NOT_SCALABLE = (
 
 
 @dataclass(frozen=True, slots=True)
-class Setting:
+class Setting(Record):
     minimum: int
     maximum: int
     tracking: Tracking | None = None

@@ -7,13 +7,15 @@ and its new bounds are one write. It names its table, and outlives it, as at AWS
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import asdict, astuple, dataclass
+from dataclasses import dataclass
 
 from xxhash import xxh3_128_hexdigest
 
+from stator_core import records
 from stator_core.features.capacity.scaling.schedules import Zones
 from stator_core.json_types import Members
 from stator_core.model.tables.table import Table, Throughput
+from stator_core.records import Record
 
 DIRECTIONS = ("read", "write")
 
@@ -28,7 +30,7 @@ class Given:
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Key:
+class Key(Record):
     """Identifies a scalable target. `index` is empty for the table itself."""
 
     table: str
@@ -86,7 +88,7 @@ class Key:
 
 
 @dataclass(frozen=True, slots=True)
-class Tracking:
+class Tracking(Record):
     """A target tracking policy. `percent` is of the units. None marks a member not given."""
 
     name: str
@@ -97,14 +99,14 @@ class Tracking:
 
 
 @dataclass(frozen=True, slots=True)
-class Policy:
+class Policy(Record):
     tracking: Tracking
     identifier: str
     created: float
 
 
 @dataclass(frozen=True, slots=True)
-class Plan:
+class Plan(Record):
     """What a scheduled action is to do, and when."""
 
     name: str
@@ -117,7 +119,7 @@ class Plan:
 
 
 @dataclass(frozen=True, slots=True)
-class Action:
+class Action(Record):
     """A scheduled action.
 
     A rate counts from `first`. `due` is the next firing, or None, as computed at the time
@@ -132,7 +134,7 @@ class Action:
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class Change(Record):
     """The units to set, and why. Unless `by_policy`, the old units lie outside the bounds."""
 
     before: int
@@ -143,7 +145,7 @@ class Change:
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class Target(Record):
     """A scalable target, with its bounds, policy and scheduled actions.
 
     `is_owed` says that its bounds were set, and the units have not been seen within them since.
@@ -211,7 +213,7 @@ class Target:
 
 
 @dataclass(frozen=True, slots=True)
-class Activity:
+class Activity(Record):
     """A scaling activity that has succeeded or failed."""
 
     key: Key
@@ -232,20 +234,16 @@ def role_arn(account: str) -> str:
 
 
 def to_json(kept: Target | Activity) -> Members:
-    return {**asdict(kept), "key": list(astuple(kept.key))}
+    return records.to_json(kept) | {"key": [kept.key.table, kept.key.index, kept.key.direction]}
 
 
 def target_of(stored: Members) -> Target:
-    members: Members = stored | {"key": Key(*stored["key"])}
-    if policy := members["policy"]:
-        members["policy"] = Policy(**{**policy, "tracking": Tracking(**policy["tracking"])})
-    if change := members["under_way"]:
-        members["under_way"] = Change(**change)
-    actions = (Action(**{**each, "plan": Plan(**each["plan"])}) for each in members["actions"])
-    tags = ((key, value) for key, value in members["tags"])
-    return Target(**{**members, "actions": tuple(actions), "tags": tuple(tags)})
+    return records.from_json(Target, _with_named_key(stored))
 
 
 def activity_of(stored: Members) -> Activity:
-    members: Members = stored | {"key": Key(*stored["key"])}
-    return Activity(**members)
+    return records.from_json(Activity, _with_named_key(stored))
+
+
+def _with_named_key(stored: Members) -> Members:
+    return stored | {"key": records.to_json(Key(*stored["key"]))}

@@ -12,9 +12,10 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
-from stator_core.features.access.accounts.entities import DENY_ALL, AccountPolicy, Key, Provider
+from stator_core.features.access.accounts.entities import AccountPolicy, Key, Provider
 from stator_core.json_types import Members
 from stator_core.located import FileRefused
+from stator_core.model.policies.documents import DENY_ALL
 from stator_node.features.access.accounts.account_store import AccountStore
 from stator_node.features.access.manifests.files import files_of, read, read_past_mistakes
 

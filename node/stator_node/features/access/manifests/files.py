@@ -19,7 +19,6 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from stator_core.features.access.accounts.declared import read as read_declaration
-from stator_core.features.access.accounts.entities import DENY_ALL
 from stator_core.features.access.manifests.declaring import declare
 from stator_core.features.access.manifests.manifest import (
     GROUP,
@@ -35,8 +34,8 @@ from stator_core.features.access.manifests.manifest import (
     entries_of,
     secret_name,
 )
-from stator_core.features.access.manifests.specs import NOBODY
 from stator_core.located import FileRefused, Items, Members, Place, place_of
+from stator_core.model.policies.documents import DENY_ALL, TRUST_NOBODY
 from stator_node.documents import documents
 from stator_node.features.access.sessions import web_tokens
 
@@ -69,7 +68,7 @@ _OTHER_KINDS: Final = [
 ]
 # A user or role with a mistake stays without any right, so that it keeps its id.
 _REFUSED: Final = {"inline": {"ItsDeclarationHasAMistake": DENY_ALL}}
-_STAND_INS: Final = {USER: _REFUSED, ROLE: _REFUSED | {"trust": NOBODY}}
+_STAND_INS: Final = {USER: _REFUSED, ROLE: _REFUSED | {"trust": TRUST_NOBODY}}
 _OBJECT_MEMBERS: Final = ("apiVersion", "kind", "metadata", "spec", "status")
 _FILE_NAME: Final = re.compile(r"file://(.+)|([^{\n]+\.(?:json|ya?ml))", re.IGNORECASE)
 

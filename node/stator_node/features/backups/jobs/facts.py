@@ -1,9 +1,8 @@
 """The facts of each kind of job, and of each kind of task.
 
-They are plain JSON: a job's are stored, and a task's are sent to storage nodes. Older versions read
-and write them too, so a member keeps its name, and a new one is `NotRequired`. A `table` is written
-by `to_json`, a `moment` is a `Moment` as a list, and a `share` is its number and the count of
-shares.
+They are plain JSON: a job's are stored, and a task's are sent to storage nodes. A `table` is
+written by `to_json`, a `moment` is a `Moment` as a list, and a `share` is its number and the count
+of shares.
 """
 
 from __future__ import annotations
@@ -39,7 +38,6 @@ class CopyFacts(FillFacts, total=False):
     pin: str | None  # the name of the retained point
     remote_arn: str | None  # of a source in another Region
     shares: list[Any]  # of each: items, bytes, whether it is done, its position
-    items_at_most: int  # Only a supervisor of an older version reads it.
     is_at_full_speed: bool
 
 
@@ -85,17 +83,12 @@ class TransferFacts(TypedDict):
 class ExportFacts(TransferFacts):
     asked: Json  # the request
     shares: NotRequired[list[Json]]  # the progress of each
-    items: NotRequired[int]  # Only older versions write it.
 
 
 class ImportFacts(TransferFacts, FillFacts, total=False):
     owner: str | None  # the S3BucketOwner, if the request named one
-    objects: int  # how many the input has, once it is listed. Older versions list it again.
+    objects: int  # how many the input has, once it is listed
     shares: list[Json]  # a `Progress` each
-    # The ETags of the shares' current objects. They are kept apart, so that older versions ignore
-    # them.
-    etags: dict[str, str]
-    progress: Json  # the only share, as older versions store it
 
 
 class BulkPutFacts(TransferFacts, total=False):

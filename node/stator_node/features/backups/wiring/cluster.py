@@ -12,7 +12,6 @@ from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.settings import STORE
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.storage.records import Records
-from stator_node.engine.supervisor import old_record
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.features.backups.archive.cluster import ClusterPartitions
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
@@ -26,8 +25,6 @@ from stator_node.features.backups.jobs.task_requests import SCRATCH
 from stator_node.features.backups.jobs.workers import NodeWorkers
 from stator_node.features.backups.wiring.control import home_of
 from stator_node.roles.control import ClusterData, ControlRole
-
-NEW_POOL_LEVEL = 3  # A pool that begins below this format level has processes of older versions.
 
 
 def archive_and_service(
@@ -63,12 +60,5 @@ def _stores(own: str, view: ClusterView) -> set[str]:
 
 
 def _interval(role: ControlRole) -> Interval:
-    """Return the pool's interval between bundles, and record the default of a new pool.
-
-    Only a new pool has no supervisor's record yet, because a lost one is rebuilt by now.
-    """
     chosen = role.settings.store.interval_seconds if role.settings.store else None
-    interval = Interval(chosen, Records(role.store, KIND, role.life.storage_failed))
-    if not old_record.is_there(role.store) and role.format_level.number >= NEW_POOL_LEVEL:
-        interval.begin_new_pool()
-    return interval
+    return Interval(chosen, Records(role.store, KIND, role.life.storage_failed))

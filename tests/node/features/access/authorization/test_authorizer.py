@@ -227,13 +227,6 @@ def test_what_is_kept_is_bounded_and_goes_with_the_account() -> None:
     assert not kept._full_evaluation()._evaluator.plans
 
 
-def test_a_policy_that_is_only_stored_refuses_nobody() -> None:
-    front = Front(resource_policy=document(deny(Principal="*")))
-
-    assert not front.refuses(None)
-    assert not front.refuses(user(ACCOUNT, allow()))
-
-
 @pytest.mark.parametrize("text", [document(deny(Principal="*")), '{"of": "a later release"}'])
 def test_a_tables_deny_binds_an_administrator_who_can_still_delete_it(text: str) -> None:
     front, asked = Front(policies=(ResourcePolicy(text, "1"),)), {"ResourceArn": MUSIC.arn}

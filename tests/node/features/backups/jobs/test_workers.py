@@ -16,11 +16,11 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.engine.replicas import applying
 from stator_node.features.backups.jobs import tasks, workers
-from stator_node.features.backups.jobs.facts import EXPORT
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
 from stator_node.features.backups.jobs.tasks import TASKS
 from stator_node.features.backups.jobs.transfer import export_task
 from stator_node.features.backups.jobs.transfer.import_run import LOGS
+from stator_node.migrations import feature_records
 from support import small_cluster, virtual_hosts
 from support.backups.memory_store import MemoryBucket, MemoryStore
 from support.backups.restoring import ITEMS, LATEST, Restoring, in_small_steps
@@ -289,17 +289,16 @@ async def test_the_nodes_pass_an_exports_kms_key_on(pool):
 
 
 @in_a_pool
-async def test_jobs_that_a_release_has_worked_on_are_begun_anew(pool):
-    async def as_a_release(job, facts):
-        pool.cluster.backups.jobs.stop()
-        pool.cluster.backups.jobs.save(replace(job, facts=job.facts | facts))
-        await pool.cluster.begin_supervisor_anew()
-
-    await export(pool, lambda job: as_a_release(job, {"items": 3}))
-    assert len(pool.cluster.backups.jobs.of(EXPORT)[0].facts["shares"]) == 1
-
+async def test_a_restore_whose_shares_have_no_positions_is_migrated_and_begins_again(pool):
     await pool.begin()
-    await as_a_release(pool.job, {"shares": [[3, 99, False]] * 8})
+    jobs, job = pool.cluster.backups.jobs, pool.job
+    jobs.stop()
+    jobs.save(replace(job, facts=job.facts | {"shares": [[3, 99, False]] * 8}))
+    for operations in list(feature_records.jobs(jobs._store)):
+        jobs._store.write(operations, sync=True)
+
+    await pool.cluster.begin_supervisor_anew()
+
     await pool.check_copy()
 
 

@@ -128,7 +128,7 @@ class ArchiveManager:
         if work and kept.whole_from:
             latest = max(latest, work.stored)
         # The clock may have been set back since the last round.
-        unsure = unsure_times.with_future(self._record.unsure.get(timeline, ()), latest, now)
+        unsure = unsure_times.with_future(kept.unsure, latest, now)
         if work and any(each.is_open for each in unsure):
             latest = max(latest, work.newest)  # The least would leave out writes of others.
         earliest = min(max(kept.earliest, horizon_of(now, days)), latest)
@@ -399,7 +399,7 @@ class ArchiveManager:
         """Go on with a new timeline, because the table may lack writes that its present one has."""
         if (timeline := table.archive_timeline) is None:
             return
-        ahead = (each.until for each in self._record.unsure.get(timeline, ()))
+        ahead = (each.until for each in self._record.unsure_of(timeline))
         self._record.save_left(timeline, max([self.shared.now(), *ahead]) + unsure_times.TOLERANCE)
         if timeline in self._record.timelines:
             self._give_up(table, timeline)

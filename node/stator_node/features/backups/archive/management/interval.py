@@ -1,7 +1,7 @@
 """Decides the interval between a pool's bundles, which is what the loss of the whole pool may cost.
 
-A pool keeps the default with which it was created, so that no upgrade lengthens it. Only a new pool
-records one. Whatever loses that record therefore leaves the shorter default of older versions.
+The default is five seconds in a cluster, and two in one process. A pool may have a shorter one on
+record, which a pool that replaces it inherits.
 
     archive-interval/default   {"seconds"}, as one of the control store's `Records`
 """
@@ -16,7 +16,7 @@ NAME = "default"
 
 
 class Interval:
-    """The interval between bundles. `chosen` is the user's setting. Changes raise StorageFailed."""
+    """The interval between bundles. `chosen` is the user's setting. One process has no records."""
 
     def __init__(self, chosen: float | None = None, records: Records | None = None) -> None:
         self._chosen = chosen
@@ -28,16 +28,11 @@ class Interval:
 
     @property
     def default_seconds(self) -> int:
-        return int(self._records[NAME]["seconds"]) if self._records else INTERVAL_SECONDS
-
-    def begin_new_pool(self) -> None:
-        self._save(INTERVAL_SECONDS_MAX)
+        if self._records is None:
+            return INTERVAL_SECONDS
+        return int(self._records[NAME]["seconds"]) if self._records else INTERVAL_SECONDS_MAX
 
     def inherit(self, default_seconds: int) -> None:
-        """Take over the default of a lost pool that this one replaces, if that is shorter."""
-        if default_seconds < self.default_seconds:
-            self._save(default_seconds)
-
-    def _save(self, seconds: int) -> None:
-        assert self._records is not None
-        self._records.save({NAME: {"seconds": seconds}})
+        """Take over the default of a lost pool, if that is shorter. Raises StorageFailed."""
+        if self._records is not None and default_seconds < self.default_seconds:
+            self._records.save({NAME: {"seconds": default_seconds}})

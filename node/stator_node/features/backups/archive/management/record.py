@@ -5,9 +5,8 @@
                          and optionally `is_shared` and `home`
     archive/lines/TIMELINE   a `TimelineRecord`
     archive/pins/NAME    a `RetainedPoint`, or the name of a released one's copy to delete
-    archive-unsure/TIMELINE  a timeline's unsure spans, apart so that older versions ignore them
-    archive-left/TIMELINE    where a quorum recovery has ended its window, apart likewise
-    archive-stores/used  the fingerprints of the object stores last in use, apart likewise
+    archive-left/TIMELINE    where a quorum recovery has ended its window. It may precede the line
+    archive-stores/used  the fingerprints of the object stores last in use
 
 Each is JSON in the item format. Invariant: what is in memory is on disk. Every change raises
 StorageFailed where the disk refuses.
@@ -15,11 +14,12 @@ StorageFailed where the disk refuses.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
 import orjson
 
+from stator_core import records
 from stator_core.features.backups.archive.objects import RETAINED_POINTS, retained_point_name
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
 from stator_core.features.backups.archive.unsure_times import Spans, Unsure
@@ -31,8 +31,6 @@ from stator_node.interfaces import ItemStore
 VERSION = 1
 PREFIX = b"archive/"
 END = b"archive0"
-UNSURE_PREFIX = b"archive-unsure/"
-UNSURE_END = b"archive-unsure0"
 LEFT_PREFIX = b"archive-left/"
 LEFT_END = b"archive-left0"
 STORES_PREFIX = b"archive-stores/"
@@ -46,7 +44,7 @@ class Home(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class TimelineRecord:
+class TimelineRecord(records.Record):
     """The archive manager's state of one timeline. Times are timestamps, and 0 means "not yet"."""
 
     name: str
@@ -62,6 +60,7 @@ class TimelineRecord:
     weight: int = 0  # bytes of the changes in segments since that base
     has_changed: bool = False
     is_broken: bool = False  # the store is not as this record left it
+    unsure: Spans = ()
 
 
 class ArchiveRecord:
@@ -77,14 +76,10 @@ class ArchiveRecord:
         self.timelines: dict[str, TimelineRecord] = {}
         self.retained_points: dict[str, RetainedPoint] = {}
         self.unpinned: dict[str, str] = {}  # released points, by the name of their copy to delete
-        self.unsure: dict[str, Spans] = {}  # by timeline
         self.left: dict[str, int] = {}  # by timeline: see `Timeline.left`
         self.stores: list[str] = []
         if (used := store.get_from("meta", STORES_PREFIX + b"used")) is not None:
             self.stores = _read(STORES_PREFIX + b"used", used)["stores"]
-        for key, stored in store.cursor("meta", UNSURE_PREFIX, UNSURE_END):
-            members = _read(key, stored)
-            self.unsure[members["name"]] = tuple(Unsure(*each) for each in members["spans"])
         for key, stored in store.cursor("meta", LEFT_PREFIX, LEFT_END):
             members = _read(key, stored)
             self.left[members["name"]] = members["left"]
@@ -102,12 +97,10 @@ class ArchiveRecord:
             if "copy" in members:
                 self.unpinned[members["copy"]] = members["name"]
                 continue
-            members["table"] = table.from_json(members["table"])
             if "moment" in members:
-                members["moment"] = Moment(*members["moment"])
-                self.retained_points[members["name"]] = RetainedPoint(**members)
+                self.retained_points[members["name"]] = _retained_point_of(members)
             else:
-                self.timelines[members["name"]] = TimelineRecord(**members)
+                self.timelines[members["name"]] = _timeline_of(members)
 
     def save_owner(self, owner: str, *, is_lost: bool = False) -> None:
         self._write("owner", {"owner": owner, "is_lost": is_lost})
@@ -131,10 +124,8 @@ class ArchiveRecord:
     def change_timeline(self, name: str, **changes: Any) -> None:
         self.save_timeline(replace(self.timelines[name], **changes))
 
-    def save_unsure(self, name: str, spans: Spans) -> None:
-        if self.unsure.get(name, ()) != spans:
-            self._write(name, {"name": name, "spans": spans} if spans else None, UNSURE_PREFIX)
-            self.unsure[name] = spans
+    def unsure_of(self, name: str) -> Spans:
+        return self.timelines[name].unsure if name in self.timelines else ()
 
     def save_left(self, name: str, left: int) -> None:
         if self.left.get(name, 0) != left:
@@ -144,8 +135,6 @@ class ArchiveRecord:
     def remove_timeline(self, name: str) -> None:
         self.save_left(name, 0)
         self.left.pop(name, None)
-        self.save_unsure(name, ())
-        self.unsure.pop(name, None)
         self._write(f"lines/{name}", None)
         del self.timelines[name]
 
@@ -195,5 +184,15 @@ def _read(key: bytes, stored: bytes) -> dict[str, Any]:
 
 
 def _members(kept: TimelineRecord | RetainedPoint) -> dict[str, Any]:
-    members = {each.name: getattr(kept, each.name) for each in fields(kept)}
-    return {**members, "table": table.to_json(kept.table)}
+    return records.to_json(kept) | {"table": table.to_json(kept.table)}
+
+
+def _timeline_of(members: dict[str, Any]) -> TimelineRecord:
+    timeline = records.from_json(TimelineRecord, members | {"table": None})
+    unsure = tuple(Unsure(*span) for span in timeline.unsure)
+    return replace(timeline, table=table.from_json(members["table"]), unsure=unsure)
+
+
+def _retained_point_of(members: dict[str, Any]) -> RetainedPoint:
+    point = records.from_json(RetainedPoint, members | {"table": None})
+    return replace(point, table=table.from_json(members["table"]), moment=Moment(*point.moment))

@@ -96,7 +96,7 @@ async def _find_timeline(record: ArchiveRecord, archive: Objects, name: str, now
         whole_from=min(ends, default=0),
         based=max(ends, default=0),
         has_changed=True,
+        unsure=timeline.unsure,
     )
-    record.save_unsure(timeline.name, timeline.unsure)
     record.save_left(timeline.name, timeline.left or record.left.get(timeline.name, 0))
     record.save_timeline(found)

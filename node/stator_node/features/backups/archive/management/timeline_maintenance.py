@@ -232,7 +232,7 @@ class TimelineMaintenance:
 
     @property
     def unsure(self) -> unsure_times.Spans:
-        return self._record.unsure.get(self.name, ())
+        return self._record.unsure_of(self.name)
 
     def _watch_clock(self, reports: list[Progress]) -> None:
         """Record the times that timestamps from the future make unsure. Raises StorageFailed."""
@@ -249,7 +249,9 @@ class TimelineMaintenance:
         is_held_up = any(each.trouble for each in reports)
         if is_held_up or sum(not s.since for s in spans) > sum(not s.since for s in self.unsure):
             self._unsure_at = now
-        self._record.save_unsure(self.name, unsure_times.joined(spans, self.kept.earliest))
+        self._record.change_timeline(
+            self.name, unsure=unsure_times.joined(spans, self.kept.earliest)
+        )
 
     async def _find_beginnings(self) -> None:
         """Find where new unsure spans begin. Until then, restores to all earlier times fail too."""
@@ -259,7 +261,9 @@ class TimelineMaintenance:
             found = await Reader(self._shared.archive).with_beginnings(self.name, lacking)
             since = {each.noticed: each.since for each in found}
             spans = (s._replace(since=s.since or since.get(s.noticed, 0)) for s in self.unsure)
-            self._record.save_unsure(self.name, unsure_times.joined(spans, self.kept.earliest))
+            self._record.change_timeline(
+                self.name, unsure=unsure_times.joined(spans, self.kept.earliest)
+            )
 
     async def begin(self, table: Table) -> None:
         """Record from which timestamp all partitions feed it.

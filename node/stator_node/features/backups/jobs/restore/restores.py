@@ -123,7 +123,6 @@ class Restores:
             "pin": self._retain(source, f"{RESTORE.name}-{table_id}"),
             "remote_arn": source.remote_arn,
             "shown_seconds": 0.0,
-            "items_at_most": 0,
             "shares": [],
             "is_filled": False,
         }
@@ -278,9 +277,8 @@ class Restores:
         async with in_turn(job, self._turns):
             items, size = await reader.base_size(Moment(*facts["moment"]))
             count = self._loader.divide(job, size=size, items=items)
-            facts["items_at_most"] = items
-            if not facts["shares"] or any(len(each) == 3 for each in facts["shares"]):
-                facts["shares"] = [(0, 0, False, "")] * count  # Older versions keep no positions.
+            if not facts["shares"]:
+                facts["shares"] = [(0, 0, False, "")] * count
             shares = range(len(facts["shares"]))
             by_files = self._context.workers.suit_files(self._loader.table_of(job) or table, size)
             await side_by_side(self._copy(job, table, reader, each, by_files) for each in shares)
@@ -359,9 +357,9 @@ def copied(shares: list[Any]) -> Members:
     """Add up the shares. Hashes are spread evenly, so a position says how much of one is done."""
     items, size = (sum(share[column] for share in shares) for column in (0, 1))
     done = 0.0
-    for number, (_, _, is_done, *position) in enumerate(shares):
+    for number, (_, _, is_done, position) in enumerate(shares):
         if is_done:
             done += 1
-        elif any(position):
-            done += hash_of(bytes.fromhex(position[0])) * len(shares) / HASH_SPACE - number
+        elif position:
+            done += hash_of(bytes.fromhex(position)) * len(shares) / HASH_SPACE - number
     return {"Items": items, "Bytes": size, "Percent": min(99, int(100 * done / (len(shares) or 1)))}

@@ -148,12 +148,9 @@ class Exports:
         return {"EndTime": ended, "ExportManifest": files.summary, **counts}
 
     async def _shares(self, job: ExportJob, point: RetainedPoint) -> list[Members]:
-        """Return each share's progress.
-
-        A job that an older version began, which has `items`, keeps one share.
-        """
+        """Return each share's progress. An incremental export has one share."""
         facts, context = job.facts, self._context
-        if facts.pop("items", None) or (PERIOD in facts["shown"] and "shares" not in facts):
+        if PERIOD in facts["shown"] and "shares" not in facts:
             facts["shares"] = [export_task.BEGINNING]
         elif "shares" not in facts:
             count = shares_for(*await context.reader.base_size(point.moment), context.workers.count)

@@ -68,20 +68,20 @@ class Progress:
     bytes_before: int = 0
     imported: int = 0
     errors: int = 0
+    etag: str = ""  # of the current object, if it is known
 
-    def turn_to(self, listed: Listed) -> None:
+    def turn_to(self, listed: Listed, etag: str) -> None:
         """Make this the current object, unless it is already."""
         if listed.name != self.name:
             self.bytes_before += self.bytes_read
             self.name, self.size = listed
             self.rows, self.bytes_read, self.is_read = 0, 0, False
+        self.etag = etag
 
     @classmethod
     def of(cls, job: ImportJob) -> list[Progress]:
-        """Return the progress of each share. Older versions store one share, as `progress`."""
-        facts = job.facts
-        shares = [facts["progress"]] if "progress" in facts else facts.get("shares", ())
-        return [cls(**each) for each in shares]
+        """Return the progress of each share."""
+        return [cls(**each) for each in job.facts.get("shares", ())]
 
 
 def processed_bytes(job: ImportJob) -> int:
@@ -187,9 +187,7 @@ class ImportRun:
 
     def _remaining(self, found: list[Listed], share: int) -> list[Listed]:
         done, *later = self._shares[share:]
-        # An older version may have saved this progress, and have listed other objects for it.
-        etag = self._job.facts.get("etags", {}).get(done.name)
-        is_replaced = etag not in (None, self._etags.get(done.name))
+        is_replaced = done.etag not in ("", self._etags.get(done.name))
         if is_replaced or (done.name and Listed(done.name, done.size) not in found):
             raise TransferFailed("S3ObjectChanged", f"{done.name} changed during the import")
         first = done.name or done.first
@@ -204,7 +202,7 @@ class ImportRun:
             self._save()
 
         for each in objects:
-            done.turn_to(each)
+            done.turn_to(each, self._etags[each.name])
             facts = self._facts("import", [each]) | {"object": each.name}
             task = Task(share, facts, self._table.identifier)
             progress = {"rows": done.rows, "bytes_read": done.bytes_read, "is_done": done.is_read}
@@ -215,7 +213,7 @@ class ImportRun:
 
         async def note(some: list[Listed], step: Step) -> None:
             for number, *reached in step.found:
-                done.turn_to(some[number])
+                done.turn_to(some[number], self._etags[some[number].name])
                 await self._note(share, *reached)
             self._save()
 
@@ -224,7 +222,7 @@ class ImportRun:
             facts = self._facts(large_import_task.WORK, some)
             facts["objects"] = [each.name for each in some]
             task = Task(share, facts, self._table.identifier)
-            done.turn_to(some[0])
+            done.turn_to(some[0], self._etags[some[0].name])
             progress = large_import_task.progress_of(rows=done.rows)
             await self._context.workers.run(self._job, task, progress, partial(note, some))
 
@@ -244,9 +242,7 @@ class ImportRun:
         done.rows, done.bytes_read, done.is_read = rows, bytes_read, is_read
 
     def _save(self) -> None:
-        self._job.facts.pop("progress", None)
         self._job.facts["shares"] = [*map(asdict, self._shares)]
-        self._job.facts["etags"] = {it.name: self._etags[it.name] for it in self._shares if it.name}
         self._context.jobs.save(self._job)
 
     async def _log(self, share: int, wrong: list[Any]) -> None:

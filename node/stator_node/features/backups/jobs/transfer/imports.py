@@ -96,7 +96,6 @@ class Imports:
     def _begin(self, job: ImportJob) -> Table:
         _, _, _, region, account, _ = job.name.split(":")
         caller = Caller("", account, region)
-        job.facts.pop("progress", None)
         job.facts.pop("shares", None)
         try:
             return self._context.loader.begin(job, job.facts["shown"][TABLE], caller)
@@ -114,7 +113,6 @@ class Imports:
                 )
             case Filling.BEGINS_AGAIN:
                 facts.pop("outcome", None)
-                facts.pop("progress", None)
                 facts["shares"] = []
 
     async def _work(self, job: ImportJob) -> None:

@@ -1,4 +1,4 @@
-"""Only a pool that is known to be new gets the longer interval, and only bundles wait for it."""
+"""A pool keeps its default interval, and only bundles wait for it."""
 
 import asyncio
 import random
@@ -23,14 +23,13 @@ def interval_in(store, chosen=None):
     return Interval(chosen, Records(store, KIND, print))
 
 
-def test_a_setting_comes_before_the_record_and_a_damaged_record_means_two_seconds():
-    store, key = MemoryItemStore(), b"archive-interval/default"
+def test_a_setting_comes_before_the_record_and_that_before_the_default():
+    store = MemoryItemStore()
+    assert (Interval().seconds, interval_in(store).seconds) == (2, 5)
+    interval_in(store, 3).inherit(2)
     assert (interval_in(store).seconds, interval_in(store, 4).seconds) == (2, 4)
-    interval_in(store, 3).begin_new_pool()
-    assert (interval_in(store).seconds, interval_in(store, 1).seconds) == (5, 1)
-    assert b'{"version":1,"record":{"seconds":5}}' in store.get_from("meta", key)
-    store.write([("meta", key, b"damaged")], sync=True)
-    assert interval_in(store).seconds == 2
+    stored = store.get_from("meta", b"archive-interval/default")
+    assert b'{"version":1,"record":{"seconds":2}}' in stored
 
 
 @pytest.mark.parametrize(
@@ -40,8 +39,8 @@ def test_a_setting_comes_before_the_record_and_a_damaged_record_means_two_second
 async def test_a_restored_pool_has_the_shorter_default(was_new, is_new, seconds):
     def created(pool, as_new):
         interval = pool.process.archive_manager.shared.interval = interval_in(pool.process.store)
-        if as_new:
-            interval.begin_new_pool()
+        if not as_new:
+            interval.inherit(2)
         return pool
 
     lost = await created(ArchivedPool(), was_new).make("Music")
@@ -65,13 +64,12 @@ async def test_neither_a_backup_nor_the_latest_restorable_time_waits_for_the_int
         assert now() - began < 0.5 and it.archive_manager.stored_window(it.table).latest >= stamp
 
 
-class Finalized(Run):
-    """Finalizes a pool, restarts its supervisors on empty disks, and writes for ten seconds."""
+class Restarted(Run):
+    """Restarts a pool's supervisors on empty disks, and writes for ten seconds."""
 
     async def _main(self):
         self.has_clients, scene, (region,) = False, Scene(self, random.Random(1)), self.regions
         await tables.create_table(scene)
-        await self.client.call(region, "StatorFinalizeUpgrade")
         for each in region.processes("supervisor"):
             with each.down():
                 each.lose_disk()
@@ -88,10 +86,10 @@ class Finalized(Run):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("given, seconds", [({}, 5), ({"format_level": 2}, 2)])
-def test_a_pool_keeps_the_interval_that_it_was_created_with(tmp_path, given, seconds):
+def test_a_new_pool_writes_a_bundle_every_five_seconds(tmp_path):
+    given, seconds = {}, 5
     with undisturbed(), limits.in_force(given):
-        outcome = outcome_of(Finalized(Plan(1, (3,), (), given), tmp_path, is_verbose=False))
+        outcome = outcome_of(Restarted(Plan(1, (3,), (), given), tmp_path, is_verbose=False))
 
     assert not outcome.failure, "\n".join([*outcome.journal, outcome.failure])
     assert outcome.counts["interval"] == seconds

@@ -33,21 +33,21 @@ def test_every_part_of_the_record_is_durable(disk):
     record.save_claims([(7, 8)], 9.0)
     record.save_timeline(TimelineRecord(LINE, POINT.table))
     record.change_timeline(LINE, days=3)
-    record.save_unsure(LINE, spans)
+    record.change_timeline(LINE, unsure=spans)
     record.save_retained_point(POINT)
     record.save_retained_point(replace(POINT, name="a"))
     record.remove_retained_point("a")
 
     for it in (record, after_a_crash(disk)):
         assert (it.owner, it.is_lost, it.claims, it.wary_seconds) == ("owner", True, [(7, 8)], 9)
-        assert (it.timelines[LINE].days, it.unsure) == (3, {LINE: spans})
+        assert (it.timelines[LINE].days, it.unsure_of(LINE)[0].until) == (3, spans[0].until)
         assert (it.retained_points, it.unpinned) == ({"backup": POINT}, {"pins/owner/a": "a"})
         assert it.retained_points["backup"].moment.stamp == 50
 
     record.remove_timeline(LINE)
     record.forget_copy("pins/owner/a")
     for it in (record, after_a_crash(disk)):
-        assert it.timelines == it.unsure == it.unpinned == {}
+        assert it.timelines == it.unpinned == {}
 
 
 @pytest.mark.parametrize("timeline, to_delete", [(LINE, []), ("other/line", [COPY])])

@@ -38,7 +38,7 @@ async def test_a_timeline_is_found_with_its_window_bases_and_unsure_times(ends, 
     await find_all(it.record, it.archive, 99, it.shared.retained_points.verify)
 
     expected = TimelineRecord(LINE, TABLE, 7, 10, 10, aged, 99, first, last, has_changed=True)
-    assert (it.record.timelines, it.record.unsure) == ({LINE: expected}, {LINE: SPANS})
+    assert it.record.timelines == {LINE: replace(expected, unsure=SPANS)}
 
 
 @in_virtual_time

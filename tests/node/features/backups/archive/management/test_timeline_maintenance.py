@@ -205,7 +205,7 @@ async def test_a_silent_tables_window_and_unsure_times_are_read_from_its_segment
         )
 
     monkeypatch.setattr(timeline_maintenance, "Reader", reader)
-    it.record.save_unsure(LINE, (Unsure(0, BEGAN + 5, BEGAN + 3),))
+    it.record.change_timeline(LINE, unsure=(Unsure(0, BEGAN + 5, BEGAN + 3),))
     it.days = 0.001
 
     await it.work._step()
@@ -456,7 +456,7 @@ async def test_silent_partitions_get_their_segments_written_and_keep_their_windo
 
 @in_virtual_time
 async def test_a_span_keeps_its_beginning_while_that_of_another_is_found(it):
-    it.record.save_unsure(LINE, (Unsure(0, 5, 3), Unsure(7, 9, 8)))
+    it.record.change_timeline(LINE, unsure=(Unsure(0, 5, 3), Unsure(7, 9, 8)))
     it.days = 0.001
     await it.work._step()
     assert [each.since for each in it.work.unsure] == [1, 7]

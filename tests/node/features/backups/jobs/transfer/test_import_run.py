@@ -23,16 +23,13 @@ def test_objects_are_shared_by_their_sizes(sizes, firsts):
 
 def test_a_share_keeps_its_place_in_an_object_and_its_totals_in_the_next():
     share = Progress(name="a", size=10, rows=4, bytes_read=10, is_read=True, imported=3, errors=1)
-    share.turn_to(Listed("a", 10))
+    share.turn_to(Listed("a", 10), "one")
     assert (share.rows, share.is_read, share.bytes_before) == (4, True, 0)
 
-    share.turn_to(Listed("b", 7))
-    assert share == Progress(name="b", size=7, bytes_before=10, imported=3, errors=1)
+    share.turn_to(Listed("b", 7), "two")
+    assert share == Progress(name="b", size=7, bytes_before=10, imported=3, errors=1, etag="two")
 
 
-def test_the_progress_that_a_release_has_saved_overrides_the_shares():
+def test_the_bytes_of_all_shares_count():
     job = Job("import", "arn", {"shares": [{"bytes_before": 10, "bytes_read": 1}] * 2}, 0.0)
     assert processed_bytes(job) == 22
-
-    job.facts["progress"] = {"bytes_read": 5}
-    assert processed_bytes(job) == 5
