@@ -5,6 +5,7 @@ release with one more format level by a roll, which can be rolled back until it 
 from __future__ import annotations
 
 import contextlib
+import shutil
 
 import pytest
 
@@ -83,6 +84,7 @@ def test_every_feature_of_a_pool_holds_through_the_stop_and_through_a_roll(tmp_p
         for each in pool.pods:
             each.environment = {**each.environment, **environment(LATEST)}
         assert site.other.stop() == 0
+        shutil.rmtree(site.other.folder / "data")
         start_as(LATEST, site.other)
         stack.enter_context(pool).start()
         pool.wait_until_whole()

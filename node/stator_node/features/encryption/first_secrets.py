@@ -5,9 +5,9 @@ snapshot. A node adopts it only if it has no secret for that table, and wraps it
 No secret is sent over a link that others can overhear, or of a table with a key of its own.
 
 Nothing depends on that but speed. Nodes compare the *seal names* of their secrets for each file,
-and where those differ, the entries are opened and sealed again. They do for a table of an older
-version, or one whose partitions two supervisors have created. What would break it: replacing a
-directory's secret, or taking a sealed file without comparing the names.
+and where those differ, the entries are opened and sealed again. They do for a table whose
+partitions two supervisors have created. What would break it: replacing a directory's secret, or
+taking a sealed file without comparing the names.
 """
 
 from __future__ import annotations
