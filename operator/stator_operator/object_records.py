@@ -22,6 +22,7 @@ from stator_core.features.operator_api.object_records import (
     State,
     fresh,
 )
+from stator_core.records import to_json
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import NotFound, Refused, RoleLacksRule, WebhookFails
 from stator_operator.kubernetes.kinds import Object, PoolName, is_ending
@@ -181,7 +182,7 @@ class ObjectRecords:
         """Note the identity on the object. Without a stored `record`, it gets a fresh one."""
         key = _key(body)
         if record is None:
-            record = _record(asdict(fresh(sighting)) | {"key": key})
+            record = _record(to_json(fresh(sighting)) | {"key": key})
         if record.state is not None or not record.is_copy:  # Otherwise nothing else says so.
             await self.annotate(body, IDENTITY_ANNOTATION, f"{key}/{record.identity}")
         return record

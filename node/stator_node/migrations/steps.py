@@ -31,4 +31,5 @@ CONTROL_STEPS: Final[dict[str, str]] = {
     "archive interval": "stator_node.migrations.feature_records:archive_interval",
     "first checks": "stator_node.migrations.feature_records:first_checks",
     "jobs": "stator_node.migrations.feature_records:jobs",
+    "table specs": "stator_node.migrations.table_specs:changes",
 }

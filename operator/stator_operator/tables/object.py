@@ -12,6 +12,7 @@ from typing import Final
 
 from stator_core.features.operator_api.specs.holder import Holder
 from stator_core.features.operator_api.specs.table_objects import desired_body, used_definitions
+from stator_core.records import from_json
 from stator_operator import naming
 from stator_operator.kubernetes.applied import digest
 from stator_operator.kubernetes.kinds import Object, PoolName
@@ -199,7 +200,7 @@ def supervisor_entry(members: Object) -> SupervisorEntry:
         scaling=None if scaling is None else (scaling["reason"], scaling["message"]),
         last_check=members.get("check"),
         is_deleting=known.get("deleting", False),
-        holder=Holder(**members["holder"]),
+        holder=from_json(Holder, members["holder"]),
     )
 
 

@@ -14,6 +14,7 @@ from enum import StrEnum
 from typing import Final
 
 from stator_core.json_types import Members
+from stator_core.records import Record
 
 UNNUMBERED: Final = 0
 ANY_IDENTITY: Final = "*"  # claimed by a copy that does not say of which object
@@ -37,7 +38,7 @@ class Sighting:
 
 
 @dataclass(frozen=True, slots=True)
-class StoredRecord:
+class StoredRecord(Record):
     """The record of an object.
 
     `identity` and `created` are the UID and the creation time that the object first had.
@@ -56,7 +57,7 @@ class StoredRecord:
 
 
 @dataclass(frozen=True, slots=True)
-class Numbering:
+class Numbering(Record):
     """The numbers that were given out.
 
     `forgotten` has the ranges that Kubernetes has lost, each without its first number.
@@ -74,7 +75,7 @@ class Numbering:
     def advanced(self, seen: int, in_use: Collection[int]) -> Numbering:
         """Take the next number. Kubernetes will have that, so note what it lacks now."""
         lost = [it for it in self._lost(seen) if any(it[0] < each <= it[1] for each in in_use)]
-        return Numbering(max(self.newest, seen) + 1, tuple(lost))
+        return replace(self, newest=max(self.newest, seen) + 1, forgotten=tuple(lost))
 
     def _lost(self, seen: int) -> Iterable[tuple[int, int]]:
         if seen > self.newest:  # The pool has gone back in time, and may lack some ranges.

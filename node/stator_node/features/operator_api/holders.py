@@ -1,48 +1,56 @@
-"""Stores which Table object holds each table.
+"""Stores which Table object holds each table, and that object's spec.
 
-    holder/TABLE   a record of the control store, version 1: a `Holder`
+    holder/TABLE   a record of the control store, version 1: a `Holder`, with its "spec"
 
-It is written together with the table's spec, but has its own key because 0.4.0 cannot read a spec
-with more members. The record of a table that was deleted with its object stays for a while, so that
-the object's renamed successor does not start empty.
+A holder may be without a spec. That of a table which was deleted with its object stays for a while,
+so that the object's renamed successor does not start empty. And the archive has holders alone.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from dataclasses import asdict
+from collections.abc import Callable
+from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
 from stator_core.features.operator_api.specs.holder import HOME, Holder
+from stator_core.json_types import Members
+from stator_core.records import Record, from_json, to_json
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.interfaces import Clock, Operation
+from stator_node.interfaces import Clock
 from stator_node.roles.archived_records import ArchivedRecords, ByName
 
 DELETED_SECONDS: Final = 3_600  # or for as long as the table can be undeleted
 DELETED_MAX: Final = 1_000
 
 
+@dataclass(frozen=True, slots=True)
+class TableSpec(Record):
+    """An object's spec. `body` is what `desired_table.parse` takes, or None if it is unknown.
+
+    With `deleting`, the table is to be deleted. Then `body` only says whether it is still
+    protected.
+    """
+
+    uid: str
+    generation: int
+    body: Members | None
+    deleting: bool = False
+
+
 class Holders:
     """The holders of all tables. Every change raises StorageFailed."""
 
-    def __init__(
-        self, records: Records, catalog: Catalog, clock: Clock, uids: Mapping[str, str]
-    ) -> None:
-        """`uids` are those of the stored specs, which an older version may have replaced."""
+    def __init__(self, records: Records, catalog: Catalog, clock: Clock) -> None:
         self._records, self._catalog, self._clock = records, catalog, clock
-        self._outdated = {
-            name
-            for name, each in records.items()
-            if each["uid"] not in ("", uids.get(name)) and (name in uids or not each["deleted_at"])
-        }
         self._offered: ByName | None = None
 
     def get(self, name: str) -> Holder:
-        if name not in self._records or name in self._outdated:
+        if name not in self._records:
             return Holder()
-        holder = Holder(**self._records[name])
+        members = {key: value for key, value in self._records[name].items() if key != "spec"}
+        holder = from_json(Holder, members)
         return Holder() if self._has_expired(name, holder) else holder
 
     def namespaces(self, table_name: str | None = None) -> dict[str, str]:
@@ -57,21 +65,46 @@ class Holders:
         found = {name: self.get(name).namespace for name in asked}
         return {name: each for name, each in found.items() if each is not None}
 
-    def save(self, name: str, holder: Holder | None, *along: Operation) -> None:
-        """Write the record and the other operations atomically."""
-        dropped = list(self._outdated)
-        if holder is not None and holder.deleted_at is not None:
-            gone = (each for each in self._records if each not in self._catalog.tables)
-            deleted = sorted((at, it) for it in gone if (at := self._records[it]["deleted_at"]))
-            dropped += [each for _, each in deleted[: 1 - DELETED_MAX]]
-        record = None if holder is None else asdict(holder)
-        self._records.save({**dict.fromkeys(dropped), name: record}, along)
-        self._outdated, self._offered = set(), None
+    def specs(self) -> dict[str, TableSpec]:
+        stored = {name: self._stored_spec(name) for name in self._records}
+        return {name: from_json(TableSpec, spec) for name, spec in stored.items() if spec}
+
+    def save(self, name: str, holder: Holder) -> None:
+        """Store a table's holder, and keep its spec."""
+        self._save(name, holder, self._stored_spec(name))
+
+    def save_with(self, name: str, holder: Holder, spec: TableSpec) -> None:
+        self._save(name, holder, to_json(spec))
+
+    def forget_spec(self, name: str) -> None:
+        """Remove a spec, and its holder unless that has deleted the table."""
+        if (holder := self.get(name)).deleted_at:
+            self._save(name, holder, None)
+        else:
+            self._records.save({name: None})
+            self._offered = None
 
     def archived(self, team_of: Callable[[str], str | None]) -> ArchivedRecords:
         """`team_of` gives the namespace whose prefix a table has in this pool."""
         obstacle = partial(_foreign_prefix, team_of)
         return ArchivedRecords(self._offer, self._restore, lambda _: {}, obstacle=obstacle)
+
+    def _stored_spec(self, name: str) -> Members | None:
+        return self._records.get(name, {}).get("spec")
+
+    def _save(self, name: str, holder: Holder, spec: Members | None) -> None:
+        dropped = [] if holder.deleted_at is None else self._oldest_deleted()
+        self._records.save({**dict.fromkeys(dropped), name: to_json(holder) | {"spec": spec}})
+        self._offered = None
+
+    def _oldest_deleted(self) -> list[str]:
+        """Return the names whose records must go to make room for one more deleted table."""
+        deleted = sorted(
+            (record["deleted_at"], name)
+            for name, record in self._records.items()
+            if record["deleted_at"] and name not in self._catalog.tables and not record.get("spec")
+        )
+        return [name for _, name in deleted[: 1 - DELETED_MAX]]
 
     def _has_expired(self, name: str, holder: Holder) -> bool:
         if holder.deleted_at is None:
@@ -91,9 +124,14 @@ class Holders:
         return self._offered
 
     def _restore(self, archived: ByName) -> None:
-        free = [name for name in archived if not self.get(name).name]
-        self._records.save({name: asdict(Holder(**archived[name])) for name in free})
-        self._outdated, self._offered = self._outdated - set(free), None
+        self._records.save(
+            {
+                name: to_json(from_json(Holder, members)) | {"spec": self._stored_spec(name)}
+                for name, members in archived.items()
+                if not self.get(name).name
+            }
+        )
+        self._offered = None
 
 
 def _foreign_prefix(team_of: Callable[[str], str | None], archived: ByName) -> str | None:

@@ -10,7 +10,7 @@ deleted objects make room. An object that finds no room works without a record.
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from http import HTTPStatus
 from typing import Final
 
@@ -28,6 +28,7 @@ from stator_core.features.operator_api.object_records import (
 )
 from stator_core.json_types import Members
 from stator_core.limits import RECOVERY_DAYS_MAX
+from stator_core.records import from_json, to_json
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.operator_api.http_messages import (
@@ -67,7 +68,7 @@ class OperatorObjects:
         self._clock, self._room = clock, room
         self._stored = Records(store, "object", life.storage_failed)
         self._numbers = Records(store, "object-numbers", life.storage_failed)
-        self._records = {key: StoredRecord(**each) for key, each in self._stored.items()}
+        self._records = {key: from_json(StoredRecord, each) for key, each in self._stored.items()}
         self._sizes = {key: _size(key, each) for key, each in self._records.items()}
         self._offered: ByName | None = None
 
@@ -86,7 +87,7 @@ class OperatorObjects:
 
     @property
     def _numbering(self) -> Numbering:
-        return Numbering(**self._numbers.get(ALL, {}))
+        return from_json(Numbering, self._numbers.get(ALL, {}))
 
     async def _list(self, request: OperatorRequest) -> Members:
         prefix = "".join(f"{each}/" for each in request.path[1:])
@@ -119,7 +120,7 @@ class OperatorObjects:
         numbering = self._numbering.advanced(seen, in_use)
         record = replace(record, number=numbering.newest)
         self._make_room(key, record)
-        self._numbers.save({ALL: asdict(numbering)})  # First, so that no number is used twice.
+        self._numbers.save({ALL: to_json(numbering)})  # First, so that no number is used twice.
         self._save({key: record})
         shown = self._shown(key, request) | {"state": State.KNOWN}
         return {"records": [shown], "seen": numbering.newest}
@@ -179,7 +180,7 @@ class OperatorObjects:
             self._save(dict.fromkeys(dropped))
 
     def _save(self, changes: dict[str, StoredRecord | None]) -> None:
-        self._stored.save({key: None if it is None else asdict(it) for key, it in changes.items()})
+        self._stored.save({key: None if it is None else to_json(it) for key, it in changes.items()})
         for key, record in changes.items():
             self._offered = None
             if record is None:
@@ -201,7 +202,7 @@ class OperatorObjects:
         return self._offered
 
     def _restore(self, archived: ByName) -> None:
-        records = ((key, StoredRecord(**each)) for key, each in archived.items())
+        records = ((key, from_json(StoredRecord, each)) for key, each in archived.items())
         self._save(
             {key: it for key, it in records if yields_to_archive(self._records.get(key), it)}
         )
@@ -223,7 +224,9 @@ def _size(key: str, record: StoredRecord) -> int:
 
     A full pool can therefore still rebind or delete a record, and save an access object's facts.
     """
-    size = len(key) + len(orjson.dumps(replace(record, number=UNNUMBERED, deleted_at=None)))
+    size = len(key) + len(
+        orjson.dumps(to_json(replace(record, number=UNNUMBERED, deleted_at=None)))
+    )
     return size + max(0, FACTS_BYTES_MIN - len(orjson.dumps(record.facts)))
 
 

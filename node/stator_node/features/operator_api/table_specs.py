@@ -17,10 +17,8 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from http import HTTPStatus
-
-import orjson
 
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import (
@@ -37,7 +35,6 @@ from stator_core.features.operator_api.specs.holder import Claim, Holder, Origin
 from stator_core.features.operator_api.specs.reserved_units import reserved_units
 from stator_core.features.operator_api.specs.table_steps import Step, Waiting
 from stator_core.json_types import Members
-from stator_core.model.formats import log_format
 from stator_core.model.replicas.marks import NOT_DELETED
 from stator_core.model.tables.encryption import named_key
 from stator_core.model.tables.table import Table
@@ -46,7 +43,7 @@ from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.capacity.scaling.objects import ObjectScaling
 from stator_node.features.operator_api.change_requests import ChangeRequests
-from stator_node.features.operator_api.holders import Holders
+from stator_node.features.operator_api.holders import Holders, TableSpec
 from stator_node.features.operator_api.http_messages import Refused, malformed
 from stator_node.interfaces import (
     ApiOperation,
@@ -61,8 +58,6 @@ from stator_node.pending import Pending, as_pending
 logger = logging.getLogger(__name__)
 
 
-SPEC_PREFIX = b"wanted/"
-SPEC_END = b"wanted0"  # the byte after "/"
 LOOK_SECONDS = 0.1
 REFUSED_SECONDS = 5.0  # how long a step that was refused rests: its reason may go away
 DELETION_SECONDS = 15.0  # how long a deletion is tried after the operator last asked for it
@@ -70,20 +65,6 @@ OBJECTS_APPLY = (
     "If it had a manifest, apply that again. A Table, Trigger or GlobalTable object of this table "
     "name switches on what its spec asks for."
 )
-
-
-@dataclass(frozen=True, slots=True)
-class TableSpec:
-    """An object's spec. `body` is what `desired_table.parse` takes, or None if it is unknown.
-
-    With `deleting`, the table is to be deleted. Then `body` only says whether it is still
-    protected.
-    """
-
-    uid: str
-    generation: int
-    body: Members | None
-    deleting: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +93,7 @@ class TableSpecs:
         asks: ChangeRequests,
         backups: Mapping[str, ApiOperation] | None = None,
     ) -> None:
-        """Load the stored specs. Raises log_format.LogDamaged.
+        """Load the stored specs.
 
         The steps are requested as `caller`. `backups` has the operations of `jobs/service.py`.
         """
@@ -129,12 +110,9 @@ class TableSpecs:
         self._progress: dict[str, Progress] = {}
         self._look_at: dict[str, float] = {}  # monotonic: when each that is not settled is due
         self._delete_until: dict[str, float] = {}  # monotonic
-        for key, stored in store.cursor("meta", SPEC_PREFIX, SPEC_END):
-            members = orjson.loads(log_format.without_checksum(key, stored))
-            self._remember(key.removeprefix(SPEC_PREFIX).decode(), TableSpec(**members))
-        records = Records(store, "holder", tables.storage_failed)
-        uids = {name: spec.uid for name, spec in self._wanted.items()}
-        self.holders = Holders(records, catalog, clock, uids)
+        self.holders = Holders(Records(store, "holder", tables.storage_failed), catalog, clock)
+        for name, spec in self.holders.specs().items():
+            self._remember(name, spec)
 
     def scale_by(self, scaling: ObjectScaling) -> None:
         """Give specs their auto scaling, and have them leave alone the units that it sets."""
@@ -462,16 +440,13 @@ class TableSpecs:
             raise Refused(HTTPStatus.CONFLICT, "Contradicts", message)
 
     def _write(self, name: str, wanted: TableSpec, holder: Holder) -> None:
-        key = SPEC_PREFIX + name.encode()
-        sealed = log_format.with_checksum(key, orjson.dumps(asdict(wanted)))
-        self.holders.save(name, holder, ("meta", key, sealed))
+        self.holders.save_with(name, holder, wanted)
         self._remember(name, wanted)
 
     def _forget(self, name: str) -> None:
         if self._scaling is not None:
             self._scaling.forget(name)
-        holder, key = self.holders.get(name), SPEC_PREFIX + name.encode()
-        self.holders.save(name, holder if holder.deleted_at else None, ("meta", key, None))
+        self.holders.forget_spec(name)
         self._delete_until.pop(name, None)
         for known in (self._wanted, self._desired, self._progress, self._look_at, self._unanswered):
             known.pop(name, None)

@@ -8,7 +8,7 @@ Invariant: a client's request is accepted only with the spec that it leads to, o
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.operator_api.specs import desired_table
@@ -17,19 +17,21 @@ from stator_core.json_types import Members
 from stator_core.model.tables.description import TableStatistics, description
 from stator_core.model.tables.status import table_in
 from stator_core.model.tables.table import Table
+from stator_core.records import to_json
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import status as cluster_status
 from stator_node.engine.supervisor.deleted_tables import keyless_tables, needed_parts
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.operator_api.change_requests import REFUSALS, ChangeRequests
+from stator_node.features.operator_api.holders import TableSpec
 from stator_node.features.operator_api.http_messages import (
     OperatorRequest,
     check_members,
     malformed,
 )
 from stator_node.features.operator_api.pool_facts import is_all_seen, is_lacking
-from stator_node.features.operator_api.table_specs import TableSpec, TableSpecs
+from stator_node.features.operator_api.table_specs import TableSpecs
 from stator_node.interfaces import Clock
 from stator_node.scheduler import running_scheduler
 
@@ -195,7 +197,7 @@ class OperatorTables:
             "description": None if table is None else self._description(table),
             "table": None if table is None else desired_table.body_of(table),
             "object": None if wanted is None else _object_members(wanted),
-            "holder": asdict(self.wanted.holders.get(name)),
+            "holder": to_json(self.wanted.holders.get(name)),
             "settled": progress.settled,
             "waiting": progress.waiting,
             "refused": None if refused is None else {"error": refused[0], "message": refused[1]},

@@ -1,4 +1,4 @@
-"""Holders outlive a crash and their pool, but not a spec that an earlier release has replaced."""
+"""Holders outlive a crash and their pool."""
 
 import asyncio
 from dataclasses import replace
@@ -7,7 +7,12 @@ import pytest
 
 from stator_core.features.operator_api.specs.holder import Holder
 from stator_node.engine.storage.records import Records
-from stator_node.features.operator_api.holders import DELETED_MAX, DELETED_SECONDS, Holders
+from stator_node.features.operator_api.holders import (
+    DELETED_MAX,
+    DELETED_SECONDS,
+    Holders,
+    TableSpec,
+)
 from support.engine.scripted_links import LoopClock
 from support.one_node import Node
 from support.table_bodies import create_body
@@ -20,16 +25,20 @@ def records(node):
     return Records(node.store, "holder", node.life.storage_failed)
 
 
-def opened(node, **uids):
-    return Holders(records(node), node.catalog, LoopClock(), uids)
+def opened(node):
+    return Holders(records(node), node.catalog, LoopClock())
 
 
-def test_a_record_counts_after_a_crash_if_the_spec_is_still_its_objects():
+def test_a_holder_and_its_spec_outlive_a_crash_and_each_others_changes():
     async def scene():
-        opened(node := Node()).save("Music", RED)
-        node = Node(await node.crash())
-        assert opened(node, Music="u1").get("Music") == RED
-        assert opened(node, Music="u2").get("Music") == opened(node).get("Music") == Holder()
+        spec = TableSpec("u1", 2, create_body())
+        (holders := opened(node := Node())).save_with("Music", Holder(uid="u1"), spec)
+        holders.archived({}.get).restore({"Music": {"name": "restored"}})
+        holders.save("Music", RED)
+        holders = opened(Node(await node.crash()))
+        assert (holders.get("Music"), holders.specs()) == (RED, {"Music": spec})
+        holders.forget_spec("Music")
+        assert (holders.get("Music"), holders.specs()) == (Holder(), {})
 
     run(scene())
 

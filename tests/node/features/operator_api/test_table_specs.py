@@ -6,20 +6,17 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-import orjson
 import pytest
 
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.features.operator_api.specs.desired_table import body_of
-from stator_core.features.operator_api.specs.holder import HOME, Claim, Origin
-from stator_core.model.formats import log_format
+from stator_core.features.operator_api.specs.holder import HOME, Claim, Holder, Origin
 from stator_core.model.replicas.marks import NOT_DELETED, marked
 from stator_core.model.tables.replication import Mark
 from stator_node.features.operator_api.change_requests import ChangeRequests
 from stator_node.features.operator_api.http_messages import Refused
 from stator_node.features.operator_api.table_specs import (
     DELETION_SECONDS,
-    SPEC_PREFIX,
     TableSpec,
     TableSpecs,
 )
@@ -132,11 +129,9 @@ def test_a_spec_on_record_that_is_not_taken_any_more_is_told_and_nothing_is_done
     async def telling() -> None:
         node = Node()
         await node.create(create_body())
-        record = {"uid": "u1", "generation": 1, "body": create_body(BillingMode="FREE")}
-        key = SPEC_PREFIX + b"Music"
-        node.store.write(
-            [("meta", key, log_format.with_checksum(key, orjson.dumps(record)))], sync=True
-        )
+        (first := Kept(node)).stop()
+        invalid = TableSpec("u1", 1, create_body(BillingMode="FREE"))
+        first.tables.holders.save_with("Music", Holder(uid="u1"), invalid)
 
         kept = Kept(node)
         await asyncio.sleep(10)

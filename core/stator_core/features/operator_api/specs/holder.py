@@ -7,11 +7,13 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
+from stator_core.records import Record
+
 HOME: Final = ""  # the pool's own namespace, which may get another name in another cluster
 
 
 @dataclass(frozen=True, slots=True)
-class Holder:
+class Holder(Record):
     """The stored record of the object that holds a table.
 
     The default stands for a table of which nothing is recorded.
