@@ -112,6 +112,16 @@ async def test_a_description_of_another_table_or_for_another_epoch_is_refused(po
     assert is_described(changed, epoch)
 
 
+@on_lone_pod
+async def test_a_description_that_differs_only_in_an_unknown_member_is_stored(pod):
+    later = table.to_json(pod.hosted.state.table) | {"of_a_later_release": 1}
+
+    pod.ask(OperationCode.DESCRIBE, {"table": later, "epoch": pod.hosted.state.description_epoch})
+    await settled()
+
+    assert table.to_json(pod.hosted.state.table) == later
+
+
 @pytest.mark.parametrize(
     "line, is_delivered, refused",
     [("o/a", False, True), ("o/a", True, False), (None, False, False)],
