@@ -9,6 +9,10 @@ image:
   # Names of Secrets, also for the pods of pools.
   pullSecrets: []
 
+# The release whose upgrade may stop each pool for about a minute: docs/production/upgrade.md.
+# It allows no other release's stop, so it can stay.
+allowStopFor: ""
+
 operator:
   # One works, by a Lease; others wait for it in other zones. Tables change only while one works.
   replicas: 2

@@ -10,7 +10,7 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Mapping
-from typing import Final
+from typing import Any, Final
 
 GROUP_LABEL: Final = "stator.dev"
 POOL_LABEL: Final = f"{GROUP_LABEL}/pool"
@@ -40,6 +40,10 @@ NAME_LABEL: Final = "app.kubernetes.io/name"
 INSTANCE_LABEL: Final = "app.kubernetes.io/instance"
 COMPONENT_LABEL: Final = "app.kubernetes.io/component"
 MANAGED_BY_US: Final = {"app.kubernetes.io/managed-by": "stator-operator"}
+# On a pool's objects and in its workloads' selectors, where it keeps out operators before this
+# release. A selector cannot change, so the value stays as it is in later releases.
+MIN_RELEASE: Final = {f"{GROUP_LABEL}/min-release": "0.6.0"}
+NOT_BACKED_UP: Final = {"velero.io/exclude-from-backup": "true"}
 STORAGE: Final = "storage"
 GATEWAY: Final = "gateway"
 SUPERVISOR: Final = "supervisor"
@@ -179,6 +183,12 @@ def selector(pool: str, component: str) -> dict[str, str]:
     return pool_selector(pool) | {COMPONENT_LABEL: component}
 
 
+def selects_min_release(workload: Mapping[str, Any]) -> bool:
+    """Return whether a StatefulSet or Deployment has `MIN_RELEASE` in its selector."""
+    selected: dict[str, str] = workload["spec"]["selector"]["matchLabels"]
+    return MIN_RELEASE.items() <= selected.items()
+
+
 def labels(pool: str, component: str) -> dict[str, str]:
     """Return the labels of an object of a pool."""
-    return selector(pool, component) | {INSTANCE_LABEL: pool} | MANAGED_BY_US
+    return selector(pool, component) | {INSTANCE_LABEL: pool} | MANAGED_BY_US | MIN_RELEASE

@@ -42,6 +42,7 @@ from stator_operator.kubernetes.watch_freshness import WatchFreshness
 from stator_operator.kubernetes.watches import OWN_OBJECTS, Watch, its_pool, itself, watch
 from stator_operator.kubernetes.work_queue import Key, Reconcile, WorkQueue
 from stator_operator.metrics import Metrics
+from stator_operator.migrations.reconcile import MigratingReconcile
 from stator_operator.migrations.secret_marks import mark_secrets
 from stator_operator.migrations.unrecorded_holders import UnrecordedHolders
 from stator_operator.operator_settings import OperatorSettings
@@ -50,7 +51,6 @@ from stator_operator.pools.apply import Writer
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import CHILD_KINDS, Observer
 from stator_operator.pools.planning.demand import SAMPLE_SECONDS
-from stator_operator.pools.reconcile import PoolReconcile
 from stator_operator.pools.supervisor_client import SupervisorClient
 from stator_operator.resources.custom_resources import FEATURES
 from stator_operator.resync import Resync
@@ -129,7 +129,7 @@ class Parts:
         status_writer = StatusWriter(self.api, poster, self.metrics)
         access = AccountSync(observer, status_writer, wall, tables.sharing, tables.records)
         triggers = TriggerReconcile(tables, status_writer, wall)
-        self.pools = PoolReconcile(
+        self.pools = MigratingReconcile(
             observer,
             writer,
             status_writer,
@@ -139,6 +139,7 @@ class Parts:
             settings.namespaces,
             tables.records.missing,
             tables.records.full,
+            allowed_stop=settings.allowed_stop,
         )
         self.features: list[Feature] = [
             import_module(f"stator_operator.{name}.feature").attach(self.pools, tables.records)

@@ -41,6 +41,7 @@ class OperatorSettings:
     workers: int
     pods: PodSettings
     log_level: str = "info"
+    allowed_stop: str = ""
 
 
 def parse(arguments: list[str], environment: Mapping[str, str]) -> OperatorSettings:
@@ -70,6 +71,7 @@ def parse(arguments: list[str], environment: Mapping[str, str]) -> OperatorSetti
             settled_seconds=read.settled_seconds,
         ),
         log_level=read.log_level,
+        allowed_stop=read.allow_stop_for,
     )
 
 
@@ -143,6 +145,12 @@ def _parser(environment: Mapping[str, str]) -> argparse.ArgumentParser:
 def _add_pod_options(parser: argparse.ArgumentParser) -> None:
     pods = parser.add_argument_group("pods", "settings of all pods that the operator creates")
     pods.add_argument("--image", required=True, help="the pods' image, unless a pool names another")
+    pods.add_argument(
+        "--allow-stop-for",
+        default="",
+        metavar="RELEASE",
+        help="stop all pods of a pool together, if its upgrade to this release needs that",
+    )
     pods.add_argument(
         "--image-pull-policy", default="IfNotPresent", choices=("Always", "IfNotPresent", "Never")
     )

@@ -142,17 +142,6 @@ def flood_a_small_table(client: Any, name: str) -> dict[str, Any] | None:
     return None
 
 
-def wait_for_supervisor(client: Any) -> None:
-    """For where Ready does not say it: in a pool of the first release, or after it has moved."""
-
-    def answers() -> bool | None:
-        with pytest.raises(client.exceptions.ClientError) as said:
-            client.describe_table(TableName="NoSuchTable")  # Only the supervisor can say so.
-        return said.value.response["Error"]["Code"] == "ResourceNotFoundException" or None
-
-    wait_for(answers, "a supervisor that the gateway has found", 60)
-
-
 def is_there(client: Any, key: str) -> bool:
     return "Item" in client.get_item(TableName=TABLE, Key={"pk": {"S": key}}, ConsistentRead=True)
 

@@ -11,13 +11,13 @@ import pytest
 from cluster_pages import namespace_of_the_pages, run_page_in
 from docs.pages import ROOT
 from gateways import MORE, PAUSE_SECONDS, TABLE, create_table
-from installation import SMALL, Installation
+from installation import SMALL, Installation, archive_in, put_secret
 from operators import OperatorProcess, define_resources
 from pools import LIFE_SECONDS, POOL, Pool
 from resource_changes import an_object
 from stator_node.cli.kubectl.__main__ import run
 from stator_node.cli.kubectl.command_line import parse
-from support.backups.s3_server import BUCKET, CREDENTIALS, REGION, S3Server
+from support.backups.s3_server import BUCKET, CREDENTIALS, S3Server
 from support.blackbox import surely, wait_for
 from support.history_load import Load, judged_with_copy
 from testbed.chart import CHART, RELEASE, Helm
@@ -53,21 +53,6 @@ def pools(own_cluster, stator_image, tmp_path):
             print(first.says()[-5_000:], second.says()[-5_000:])
             assert "the reconcile failed" not in first.says() + second.says()
             made[1].remove()
-
-
-def archive_in(store):
-    return {
-        "url": f"s3://{BUCKET}/stator",
-        "endpoint": store.url,
-        "region": REGION,
-        "credentialsSecretName": "store",
-        "keysSecretName": "keys",
-    }
-
-
-def put_secret(pool, name, entries):
-    body = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": entries}
-    pool.kubectl.apply(body, namespace=pool.namespace)
 
 
 def apply(pool, kind, name, /, **spec):
@@ -190,7 +175,7 @@ def test_helm_test_restores_its_table_and_leaves_nothing(
         kubectl.namespace("team") as team,
     ):
         release = Installation(
-            own_cluster, Helm(helm, tmp_path, own_cluster.kubeconfig), namespace, None
+            own_cluster, Helm(helm, tmp_path, own_cluster.kubeconfig), namespace
         )
         put_secret(release, "keys", {"keys": KEYS})
         put_secret(release, "store", CREDENTIALS)

@@ -1,72 +1,285 @@
-"""From a release, with its own chart and image, to today's: `helm upgrade`, under checked load."""
+"""From 0.5.0, with its own chart and image, to today's: `helm upgrade`, under checked load."""
 
 from __future__ import annotations
 
+import time
+
 import pytest
 
-from gateways import (
-    BOTO3_CLIENTS,
-    GRPC_CLIENTS,
-    MORE,
-    TABLE,
-    create_table,
-    flood_a_small_table,
-    gateway_of,
-    is_there,
-    wait_for_supervisor,
-)
-from installation import OLD_CLAIM, ROLES, ROLLED_SECONDS, installed_release
+import table_specs
+from example_trigger import apply_the_example
+from gateways import MORE, TABLE, create_table, flood_a_small_table, is_there
+from installation import POOL, ROLLED_SECONDS, Installation, archive_in, put_secret
 from operators import SETTLED_SECONDS
+from pools import LIFE_SECONDS, Pool
 from released import releases
-from support.blackbox import surely
-from support.machine.stalls import stalls_of
-from support.variants import thorough_but
-from testbed.chart import CHART, ZONES
+from resource_changes import an_object
+from samples.sample_regions import EU, REGION, US, certificates_of_the_page
+from stator_operator import naming
+from stator_operator.kubernetes.conditions import condition_of
+from support.backups.s3_server import CREDENTIALS, S3Server
+from support.blackbox import surely, wait_for
+from testbed.chart import CHART, RELEASE, Helm, HelmFailed
+from testbed.images import BUSYBOX, RELEASED
+from testbed.nodes import GATEWAY
+
+pytestmark = pytest.mark.timeout(3 * ROLLED_SECONDS, func_only=True)
+
+OLD_IMAGE = RELEASED.format(releases.LATEST)
+QUICK = {"settledSeconds": SETTLED_SECONDS}
+CONSENT = {"allowStopFor": "0.6.0"}
+OUTAGE_SECONDS_MAX = 120  # a minute, and the pods' start on a busy machine
 
 
-@pytest.fixture(params=thorough_but(releases.LATEST, releases.RELEASES))
-def installed(request, running_cluster, stator_image, helm3, tmp_path):
-    with installed_release(running_cluster, helm3, tmp_path, request.param) as made:
+@pytest.fixture
+def installed(own_cluster, stator_image, helm3, tmp_path):
+    """An installation that is yet to be applied. It is removed at the end."""
+    with own_cluster.kubectl.namespace("upgrade") as namespace:
+        made = Installation(own_cluster, Helm(helm3, tmp_path, own_cluster.kubeconfig), namespace)
         yield made
+        print(made.kubectl("get", "pods,storagepools", made.own), made.operator_log())
+        made.remove()
 
 
-@pytest.mark.timeout(2 * ROLLED_SECONDS, func_only=True)
-def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image, tmp_path):
-    volumes = installed.volumes()
-    if installed.has_old_record:
-        del volumes[OLD_CLAIM]
-    (pool,) = installed.kubectl.items("storagepools", installed.own)
-    is_enforcing = pool["spec"].get("enforceCapacity", False)
-    with gateway_of(installed.cluster, "default", installed.namespace) as gateway:
-        with gateway.client() as client:
-            wait_for_supervisor(client)
-            create_table(client)
-            surely(client.put_item, TableName=TABLE, Item={"pk": {"S": "before"}})
-        users = [] if installed.release == releases.FIRST else ["before"]  # It has no IAM.
+def old_chart():
+    return releases.source(releases.LATEST) / "charts" / "stator"
+
+
+def apply(pool, kind, spec, name="one"):
+    pool.kubectl.apply(an_object(kind, spec, name), namespace=pool.namespace)
+
+
+def until(pool, condition, *objects):
+    pool.kubectl.wait(f"condition={condition}", *objects, pool.own, seconds=LIFE_SECONDS)
+
+
+def status_of(pool, name):
+    return pool.kubectl.get(name, pool.own)["status"]
+
+
+def put_song(pool, artist):
+    with pool.client() as client:
+        surely(client.put_item, TableName="Music", Item={"Artist": {"S": artist}})
+
+
+def wait_for_songs(pool, *artists):
+    def are_there():
+        items = surely(client.scan, TableName="Music", ConsistentRead=True)["Items"]
+        return {each["Artist"]["S"] for each in items} == set(artists) or time.sleep(0.5)
+
+    with pool.client() as client:
+        wait_for(are_there, f"{pool.namespace} has {artists}", LIFE_SECONDS)
+
+
+def order_arrives(pool, client, product):
+    item = {"customerId": "ann", "orderId": product, "productId": product}
+    surely(client.put_item, TableName="Orders", Item={k: {"S": v} for k, v in item.items()})
+
+    def has_arrived():
+        log = pool.kubectl("logs", "deployment/order-handler", pool.own)
+        return f": {product}" in log or time.sleep(0.5)
+
+    wait_for(has_arrived, f"the order of {product} arrives", LIFE_SECONDS)
+
+
+def is_stopping(pool):
+    pods = pool.storage("pods").values()
+    is_old = (pod["spec"]["containers"][0]["image"] == OLD_IMAGE for pod in pods)
+    return not all(is_old) or any("deletionTimestamp" in pod["metadata"] for pod in pods) or None
+
+
+@pytest.fixture
+def regions(installed, tmp_path):
+    """Two Regions of 0.5.0 under one operator. The first has an archive."""
+    kubectl = installed.kubectl
+    certificates = certificates_of_the_page(tmp_path / "certificates", (EU, US))
+    with S3Server(tmp_path / "s3", GATEWAY) as store, kubectl.namespace("region") as other:
+        eu, us = Pool(installed.cluster, installed.namespace), Pool(installed.cluster, other)
+        for pool, name in ((eu, EU), (us, US)):
+            files = f"--from-file={certificates / name}"
+            kubectl("create", "secret", "generic", REGION["tlsSecretName"], files, pool.own)
+        put_secret(eu, "keys", {"keys": "5a" * 32})
+        put_secret(eu, "store", CREDENTIALS)
+        spec = {"archive": archive_in(store), "region": REGION}
+        namespaces = [eu.namespace, us.namespace]
+        installed.apply("install", old_chart(), OLD_IMAGE, spec, namespaces=namespaces, **QUICK)
+        us.make(region=REGION | {"name": US}, resources=POOL["resources"])
+        yield eu, us, {"spec": spec, "namespaces": namespaces, **QUICK}
+        kubectl.delete_pools(us.own)
+
+
+def test_pools_of_0_5_0_are_upgraded_with_a_short_stop(installed, regions, stator_image, tmp_path):
+    eu, us, values = regions
+    members = [
+        {"name": name, "endpoint": f"default-region.{pool.namespace}.svc:8002"}
+        for name, pool in ((EU, eu), (US, us))
+    ]
+    for pool in (eu, us):
+        apply(pool, "Table", table_specs.plain())
+        apply(pool, "GlobalTable", {"tableName": "Music", "regions": members})
+    eu.wait_until("Ready")
+    apply_the_example(eu, stator_image, tmp_path / "page")
+    with eu.gateway() as gateway, gateway.client() as client:
+        create_table(client)
+        surely(client.put_item, TableName=TABLE, Item={"pk": {"S": "before"}})
         with gateway.iam() as iam:
-            for user in users:
-                iam.create_user(UserName=user)
+            iam.create_user(UserName="before")
+        apply(eu, "Backup", {"tableName": TABLE})
+        until(eu, "Ready", "trigger/new-orders")
+        order_arrives(eu, client, "jam")
+        until(eu, "Succeeded", "backup/one")
+        until(eu, "Replicating", "globaltable/one")
+        put_song(us, "Nina")
+        wait_for_songs(eu, "Nina")
+        volumes, backup = installed.volumes(), status_of(eu, "backup/one")["backupArn"]
+        mapping = status_of(eu, "trigger/new-orders")["uuid"]
+        # The second Region stays old for now.
+        us.change(image=OLD_IMAGE)
+        old_pods = us.kubectl.items("pods", us.own)
 
-        with stalls_of(installed.namespace) as stalls, gateway.under_load(tmp_path, seed=1) as load:
+        with gateway.under_load(tmp_path, seed=1) as load:
+            installed.apply("upgrade", CHART, stator_image, top=CONSENT, **values)
+            wait_for(lambda: is_stopping(eu), "the pool stops", ROLLED_SECONDS)
+            installed.kill_operator()
+            installed.wait_until_all_run(stator_image)
             load.wait_for_success(60, MORE)
-            installed.apply("upgrade", CHART, stator_image, settledSeconds=SETTLED_SECONDS)
-            installed.wait_until_all_run(stator_image, ROLES, serving_min=len(ZONES) - 1)
-            load.wait_for_success(60, MORE)
-        print(f"at most {load.longest_pause(load.began):.1f} s without an acknowledged write")
+        outage = load.longest_pause(load.began)
+        print(f"{outage:.1f} s without an acknowledged write, with the operator killed")
+        assert outage < OUTAGE_SECONDS_MAX
 
-        # Stator answers no error. These clients repeat nothing, so when their gateway ends each
-        # may lose the request under way, and one more on a connection that came just too late.
-        failed = load.failed_without(stalls)
-        assert not {"InternalServerError", "ServiceUnavailable"} & {each.error for each in failed}
-        unknown = [each for each in failed if each.outcome == "unknown"]
-        assert len(unknown) <= 2 * (BOTO3_CLIENTS + GRPC_CLIENTS), load.errors
-        with gateway.client() as client:
-            assert is_there(client, "before")
-            wait_for_supervisor(client)
-            is_throttled = flood_a_small_table(client, "After") is not None
-            assert is_throttled == is_enforcing, "an upgrade throttles nobody who was not"
+        assert is_there(client, "before")
         with gateway.iam() as iam:
-            assert [each["UserName"] for each in surely(iam.list_users)["Users"]] == users
-    installed.kubectl.wait("condition=Ready", "tables", "--all", installed.own, seconds=60)
-    assert len(installed.kubectl.items("tables", installed.own)) == 2
+            assert [each["UserName"] for each in surely(iam.list_users)["Users"]] == ["before"]
+        order_arrives(eu, client, "tea")
+        restore = {"source": {"backup": "one"}, "tableName": "Restored", "pool": "default"}
+        apply(eu, "Restore", restore)
+
+        us.wait_until("Upgrading", "False", "UpgradeRefused")
+        put_song(eu, "Ella")
+        put_song(us, "Etta")
+        wait_for_songs(us, "Nina", "Etta")
+        uids = {each["metadata"]["uid"] for each in us.kubectl.items("pods", us.own)}
+        assert uids == {each["metadata"]["uid"] for each in old_pods}
+        for name in ("table/one", "globaltable/one"):
+            wait_for(lambda name=name: "until it is upgraded" in str(status_of(us, name)) or None, name)
+        assert us.events("OldRelease")
+
+        us.change(image=None)
+        until(eu, "Succeeded", "restore/one")
+        restored = surely(client.scan, TableName="Restored", ConsistentRead=True)["Items"]
+        assert restored == [{"pk": {"S": "before"}}]
+        assert flood_a_small_table(client, "After") is not None, "it throttles, as it did"
+    us.wait_until("Finalized", "True")
+    us.wait_until_well()
+    for pool in (eu, us):
+        wait_for_songs(pool, "Nina", "Ella", "Etta")
+        until(pool, "Replicating", "globaltable/one")
+    until(eu, "Ready", "tables", "--all")
+    until(eu, "Ready", "trigger/new-orders")
+    assert status_of(eu, "trigger/new-orders")["uuid"] == mapping
+    assert status_of(eu, "backup/one")["backupArn"] == backup
     assert installed.volumes() == volumes
+    assert condition_of(eu.kubectl.get("storagepool/default", eu.own), "Finalized")["message"][-1] == "4"
+
+
+@pytest.mark.thorough
+def test_the_operator_of_0_5_0_cannot_harm_an_upgraded_pool(installed, stator_image, tmp_path):
+    pool, kubectl = Pool(installed.cluster, installed.namespace), installed.kubectl
+
+    def workloads():
+        found = kubectl.items("statefulsets,deployments", "--selector=stator.dev/pool", pool.own)
+        return {each["metadata"]["uid"]: each["spec"] for each in found}
+
+    encrypted = {"encryption": {"keysSecretName": "keys"}}
+    put_secret(pool, "keys", {"keys": "5a" * 32})
+    installed.apply("install", old_chart(), OLD_IMAGE, encrypted, **QUICK)
+    installed.wait_until_all_run(OLD_IMAGE)
+    with pool.gateway() as gateway, gateway.client() as client:
+        create_table(client)
+        with gateway.under_load(tmp_path, seed=1) as load:
+            pods = pool.uids("pods")
+            put_secret(pool, "other-keys", {"keys": "6b" * 32})
+            wrong = {"encryption": {"keysSecretName": "other-keys"}}
+            installed.apply("upgrade", CHART, stator_image, wrong, top=CONSENT, **QUICK)
+            pool.wait_until("Upgrading", "False", "UpgradeRefused")
+            print(refusal := pool.events("UpgradeRefused")[0])
+            assert ("key" in refusal, pool.uids("pods")) == (True, pods)
+
+            installed.apply("upgrade", CHART, stator_image, encrypted, top=CONSENT, **QUICK)
+            installed.wait_until_all_run(stator_image)
+            pool.wait_until_well()
+            print(f"{load.longest_pause(load.began):.1f} s without an acknowledged write")
+
+            before, rollback = workloads(), ("rollback", RELEASE, "1", pool.own)
+            with pytest.raises(HelmFailed, match="is finalized, so an older release cannot open"):
+                installed.helm(*rollback)
+            installed.remove_rollback_protection()
+            installed.helm(*rollback)
+            pool.wait_until("Accepted", "False", "NameTaken")
+            pool.change(volume={"storageClassName": "another"}, podsPerZone=2)
+            pool.wait_until("Accepted", "False", "NameTaken")
+            kubectl("delete", "pod", pool.pod("zone-1"), pool.own)
+            pool.wait_until_ready(pool.pod("zone-1"))
+            load.wait_for_success(60, MORE)
+            assert workloads() == before
+            assert condition_of(kubectl.get("storagepool/default", pool.own), "FullyReplicated")[
+                "reason"
+            ] == "NotAsked", "no supervisor answers it"
+
+            pool.change(volume=POOL["volume"], podsPerZone=1)
+            pods = pool.uids("pods")
+            installed.apply("upgrade", CHART, stator_image, encrypted, top=CONSENT, **QUICK)
+            pool.wait_until_well()
+            assert pool.uids("pods") == pods
+
+
+@pytest.mark.thorough
+def test_pools_take_turns_and_a_faulty_image_reaches_only_one(installed, stator_image):
+    kubectl, own, image = installed.kubectl, installed.own, f"{stator_image}-later"
+    installed.cluster.tag(stator_image, image)
+    installed.apply("install", CHART, stator_image, **QUICK)
+    first, second = (Pool(installed.cluster, installed.namespace, it) for it in ("default", "b"))
+    second.make()
+    for pool in (first, second):
+        pool.wait_until_well()
+
+    def images():
+        """Those of each pool's pods."""
+        time.sleep(1)
+        found = {first.name: set(), second.name: set()}
+        for pod in kubectl.items("pods", f"--selector={naming.POOL_LABEL}", own):
+            if "deletionTimestamp" not in pod["metadata"]:
+                name = pod["metadata"]["labels"][naming.POOL_LABEL]
+                found[name].add(pod["spec"]["containers"][0]["image"])
+        return found
+
+    def mixed_pools():
+        found = images().values()
+        mixed = sum(len(each) > 1 for each in found)
+        assert mixed <= 1, found
+        return mixed
+
+    def are_upgraded():
+        return not mixed_pools() and all(it == {image} for it in images().values())
+
+    installed.apply("upgrade", CHART, image, **QUICK)
+    wait_for(lambda: mixed_pools() or None, "a pool rolls", ROLLED_SECONDS)
+    installed.kill_operator()
+    wait_for(lambda: are_upgraded() or None, "both are upgraded", 2 * ROLLED_SECONDS)
+    for pool in (first, second):
+        pool.wait_until_well()
+
+    storage = first.uids("pods")
+    first.change(image=BUSYBOX)
+    first.wait_until("Upgrading")
+    second.change(image=BUSYBOX)
+    first.wait_until("Upgrading", "True", "RollStalled")
+    second.wait_until("Upgrading", "False", "UpgradeQueued")
+    stalls = wait_for(lambda: first.events("RollStalled") or None, "the Event of the stall")
+    assert "the new pod default-" in stalls[0]
+    assert (first.uids("pods"), images()[second.name]) == (storage, {image})
+
+    for pool in (second, first):
+        pool.change(image=None)
+        pool.wait_until_well()
+    assert first.uids("pods") == storage

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from stator_operator import naming
 from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.planning.actions import Apply, DeleteClaim
 from stator_operator.pools.planning.plan import plan
@@ -35,5 +34,5 @@ def applied_sets(pool: Pool, world: ObservedPool) -> dict[str, int]:
     return {
         body["metadata"]["name"]: body["spec"]["replicas"]
         for body in bodies
-        if naming.ZONE_LABEL in body["metadata"]["labels"]
+        if body["kind"] == "StatefulSet"
     }

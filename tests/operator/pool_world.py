@@ -113,7 +113,7 @@ class PoolWorld:
 
     def carry_out(self, action: Action) -> None:
         match action:
-            case Apply(body) if naming.ZONE_LABEL in body["metadata"]["labels"]:
+            case Apply({"spec": {"selector": {"matchLabels": {naming.ZONE_LABEL: _}}}} as body):
                 self._apply(body)
             case Apply({"kind": "PodDisruptionBudget", "spec": spec, "metadata": metadata}):
                 if metadata["name"] == naming.storage_service_name(self.pool.name):
@@ -147,7 +147,7 @@ class PoolWorld:
         spec, metadata = body["spec"], body["metadata"]
         assert isinstance(spec, dict)
         assert isinstance(metadata, dict)
-        zone = metadata["labels"][naming.ZONE_LABEL]
+        zone = spec["selector"]["matchLabels"][naming.ZONE_LABEL]
         (claim,) = spec["volumeClaimTemplates"]
         size = claim["spec"]["resources"]["requests"]["storage"]
         present = self.sets.get(zone)

@@ -255,6 +255,7 @@
   - get
   - list
   - watch
+  - create
   - patch
   - delete
 - apiGroups:

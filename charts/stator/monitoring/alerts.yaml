@@ -143,7 +143,7 @@ groups:
         annotations:
           runbook_url: docs/production/playbook.md#statormessagetoolarge
           summary: Pod {{ $labels.namespace }}/{{ $labels.pod }} cannot send a large item to another pod.
-          description: "`kubectl stator status` names the other pod and the partition. If that pod runs an older release, finish the upgrade."
+          description: "`kubectl stator status` names the other pod and the partition."
       - alert: StatorObjectStoreFailing
         expr: max by (namespace, pod) (stator_problem{cause="ObjectStoreFailing"}) == 1
         for: 1m
@@ -215,6 +215,20 @@ groups:
           runbook_url: docs/production/playbook.md#statornostandby
           summary: Pool {{ $labels.namespace }}/{{ $labels.name }} has no second supervisor.
           description: If the leader's machine is lost, tables and users cannot be changed for minutes.
+      - alert: StatorPoolUnmanaged
+        expr: >-
+          max by (namespace, name)
+          (stator_operator_condition{kind="StoragePool", type="Managed"} == 0)
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          runbook_url: docs/production/playbook.md#statorpoolunmanaged
+          summary: Pool {{ $labels.namespace }}/{{ $labels.name }} is not managed until it is upgraded.
+          description: >-
+            Items are served. No user, key or policy object is applied or revoked, no scheduled backup
+            or export is made, no pod or volume is repaired or scaled, and no table, trigger, cache or
+            Region is changed. Its condition Upgrading says what the upgrade waits for.
       - alert: StatorUpgradeStopped
         expr: >-
           max by (namespace, name, reason)
@@ -229,7 +243,7 @@ groups:
       - alert: StatorUpgradeSlow
         expr: >-
           max by (namespace, name)
-          (stator_operator_condition_reason{kind="StoragePool", type="Upgrading", reason!~"RollStalled|UpgradePaused|UpgradeQueued"})
+          (stator_operator_condition_reason{kind="StoragePool", type="Upgrading", reason="UpgradeRolls"})
         for: 6h
         labels:
           severity: warning

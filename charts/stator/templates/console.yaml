@@ -1,5 +1,4 @@
-{{- /* `helm upgrade --reuse-values` brings none of these values from an older release. */}}
-{{- $console := default dict .Values.console }}
+{{- $console := .Values.console }}
 {{- if $console.enabled }}
 {{- if not .Values.pool.enabled }}
 {{- fail "console.enabled serves the chart's own pool: set pool.enabled, or use `kubectl stator console`" }}

@@ -7,7 +7,8 @@ metadata:
     {{- include "stator.labels" . | nindent 4 }}
     app.kubernetes.io/component: operator
   annotations:
-    # The newest format level that this release supports, for rollback-protection.yaml.
+    # The newest format level that this release supports, for rollback-protection.yaml and
+    # upgrade-consent.yaml.
     stator.dev/format-level: "4"
 spec:
   replicas: {{ .Values.operator.replicas }}
@@ -66,6 +67,9 @@ spec:
             - --workers={{ .Values.operator.workers }}
             {{- with .Values.operator.logLevel }}
             - --log-level={{ . }}
+            {{- end }}
+            {{- with .Values.allowStopFor }}
+            - --allow-stop-for={{ . }}
             {{- end }}
             - --image={{ include "stator.image" . }}
             - --image-pull-policy={{ .Values.image.pullPolicy }}

@@ -70,7 +70,7 @@
 {{- end }}
 {{- end }}
 {{- include "stator.setGateways" (dict "spec" $spec "there" $there "isNew" $isNew) }}
-{{- $account := default dict .Values.pool.serviceAccount }}
+{{- $account := .Values.pool.serviceAccount }}
 {{- if $account.create }}
 {{- $_ := set $spec "serviceAccountName" (default (printf "%s-pods" .Values.pool.name) $spec.serviceAccountName) }}
 {{- else if $account.annotations }}

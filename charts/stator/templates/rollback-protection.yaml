@@ -3,7 +3,6 @@
 # operator before it removes this policy, so a rollback fails here, before any pod is replaced.
 # A pool's level is the first number in the message of its condition Finalized. That condition's
 # status would not do, because it compares the level only with the release that the pool last ran.
-# Operators up to 0.4.0, of level 2, would also give a renamed Table a second pool, which is empty.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -27,11 +26,11 @@ spec:
         resourceNames: [{{ include "stator.operatorName" . }}]
   variables:
     - name: supported
-      expression: int(object.metadata.?annotations[?'stator.dev/format-level'].orValue('1'))
+      expression: int(object.metadata.?annotations[?'stator.dev/format-level'].orValue('0'))
     - name: isRollback
       expression: >-
         variables.supported <
-        int(oldObject.metadata.?annotations[?'stator.dev/format-level'].orValue('1'))
+        int(oldObject.metadata.?annotations[?'stator.dev/format-level'].orValue('0'))
   validations:
     - expression: >-
         !variables.isRollback || !params.?status.?conditions.orValue([]).exists(
@@ -39,15 +38,6 @@ spec:
       messageExpression: >-
         'the upgrade of pool ' + params.metadata.namespace + '/' + params.metadata.name +
         ' is finalized, so an older release cannot open its data: run helm upgrade again'
-      reason: Forbidden
-    - expression: >-
-        !variables.isRollback || variables.supported > 2
-        || !params.metadata.?ownerReferences.orValue([]).exists(
-        each, each.kind == 'Table' && each.name != params.metadata.name)
-      messageExpression: >-
-        'the Table of pool ' + params.metadata.namespace + '/' + params.metadata.name +
-        ' was renamed, so an older release would give it an empty pool: run helm upgrade again,' +
-        ' and give the Table the name of its pool before the next rollback'
       reason: Forbidden
 {{- /* A binding takes its parameters from one namespace. */}}
 {{- range default (list .Release.Namespace) .Values.operator.namespaces | uniq }}

@@ -1,7 +1,6 @@
 {{- if .Values.pool.enabled }}
-{{- /* `helm upgrade --reuse-values` brings none of these values from an older release. */}}
-{{- $test := default dict .Values.test }}
-{{- $seconds := default 180 $test.timeoutSeconds | int }}
+{{- $test := .Values.test }}
+{{- $seconds := int $test.timeoutSeconds }}
 {{- $certificate := dig "gateway" "tlsSecretName" "" .Values.pool.spec }}
 # What `helm test` runs. The finished pod stays until the next run, because `--logs` reads it.
 apiVersion: v1

@@ -51,6 +51,13 @@ def usable_pool(cache: Cache, body: Object | None, settings: PodSettings) -> Poo
     return pool
 
 
+def check_gateways(cache: Cache, pool: Object | None, deployment: Object | None) -> None:
+    """Raise Blocked unless the pool has gateways that this operator manages."""
+    if deployment is None or not naming.selects_min_release(deployment):
+        text = with_cause(f"the gateways of StoragePool {cache.pool} are awaited", pool)
+        raise Blocked("PoolStarts", text, passes=True)
+
+
 def check_names(children: list[Object], present: Children) -> None:
     """Raise Blocked if somebody else's object has the name of a child."""
     for each in children:

@@ -58,7 +58,10 @@ class CacheReconcile:
         self._pools[key] = cache.pool
         pool = await self._get(key, "StoragePool", cache.pool)
         try:
-            await self._make_children(key, cache, plan.usable_pool(cache, pool, self.settings))
+            usable = plan.usable_pool(cache, pool, self.settings)
+            of_pool = await self.observer.named(key.namespace, [release_carrier(usable)], {})
+            plan.check_gateways(cache, pool, of_pool.get(release_carrier(usable)))
+            await self._make_children(key, cache, usable, of_pool)
         except Blocked as blocked:
             held = blocked
         deployment = await self._get(key, "Deployment", cache.service)
@@ -68,7 +71,7 @@ class CacheReconcile:
         await self._report(key.namespace, cache.pool)
         return outcome.again
 
-    async def _make_children(self, key: Key, cache: Cache, pool: Pool) -> None:
+    async def _make_children(self, key: Key, cache: Cache, pool: Pool, of_pool: Children) -> None:
         """Apply the children.
 
         The Service comes before the certificate, which gets its name. Raises Blocked.
@@ -80,7 +83,6 @@ class CacheReconcile:
         await self._apply(key, others, present)
         if cache.tls_secret is not None:
             plan.check_certificate(cache, pool, await self._get(key, "Secret", cache.tls_secret))
-        of_pool = await self.observer.named(key.namespace, [release_carrier(pool)], {})
         if is_upgrade_due(pool, of_pool):  # Its nodes are upgraded in their pool's turn.
             deployment = with_present_template(deployment, present)
         await self._apply(key, [deployment], present)

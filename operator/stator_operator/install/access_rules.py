@@ -65,7 +65,8 @@ def served_rules() -> list[dict[str, Any]]:
         _rule("cert-manager.io", ("certificates",), ("get", "create", "patch", "delete")),
         _rule("", ("persistentvolumeclaims",), (*READ, "patch", "delete")),  # grow, go
         # Annotated, so that kubelets bring changed access keys; deleted if their machine is lost.
-        _rule("", ("pods",), (*READ, "patch", "delete")),
+        # Created to check a pool before an upgrade stops it.
+        _rule("", ("pods",), OWN),
         _rule("", ("pods/eviction",), ("create",)),
         _rule("policy", ("poddisruptionbudgets",), OWN),
         _rule("networking.k8s.io", ("networkpolicies",), OWN),

@@ -192,11 +192,12 @@ class KubernetesApi:
         uid: str,
         *,
         orphan: bool = False,
-        at_once: bool = False,
+        grace_seconds: int | None = None,
     ) -> None:
         """Delete the object with this uid, unless it is gone already. Raises ApiError.
 
-        With `orphan`, its children stay. With `at_once`, a pod goes although nobody has ended it.
+        With `orphan`, its children stay. With `grace_seconds` 0, a pod goes although nobody has
+        ended it.
         """
         options: Object = {
             "apiVersion": "v1",
@@ -204,8 +205,8 @@ class KubernetesApi:
             "preconditions": {"uid": uid},
             "propagationPolicy": "Orphan" if orphan else "Background",
         }
-        if at_once:
-            options["gracePeriodSeconds"] = 0
+        if grace_seconds is not None:
+            options["gracePeriodSeconds"] = grace_seconds
         self._count_write(kind)
         with suppress(NotFound, Conflict):
             await self._ask("DELETE", KINDS[kind].path(namespace, name), {}, options)

@@ -67,7 +67,7 @@ def with_cause(message: str, awaited: dict[str, Any] | None) -> str:
     """
     if awaited is None:
         return message
-    for type_ in ("Accepted", "Ready", "StandbyReady", "Succeeded"):
+    for type_ in ("Managed", "Accepted", "Ready", "StandbyReady", "Succeeded"):
         said = condition_of(awaited, type_)
         if said and said["status"] != "True" and said["message"]:
             return f"{message} ({awaited['kind']} {awaited['metadata']['name']}: {said['message']})"

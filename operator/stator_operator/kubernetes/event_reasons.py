@@ -85,6 +85,10 @@ EVENTS: Final[dict[str, EventType]] = {
     "CertificateAwaited": "Normal",
     "IssuerChanges": "Normal",
     # Upgrades.
+    "OldRelease": "Warning",
+    "StopNotAllowed": "Warning",
+    "UpgradeRefused": "Warning",
+    "UpgradeChecks": "Normal",
     "UpgradeQueued": "Normal",
     "UpgradeRolls": "Normal",
     "RollStalled": "Warning",

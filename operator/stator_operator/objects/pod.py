@@ -116,12 +116,12 @@ def pod_template(pool: Pool, labels: dict[str, str], peers: dict[str, str], spec
 def deployment(pool: Pool, own: Object, selector: dict[str, str], pod: Object, pods: int) -> Object:
     """Return a Deployment with the metadata `own`. It stops no pod before another is ready."""
     # These pods hold no data, and Kubernetes 1.34 refuses the copy of a pod with matchLabelKeys.
-    labels = own["labels"] | {"velero.io/exclude-from-backup": "true"}
+    labels = own["labels"] | naming.NOT_BACKED_UP
     spec = {
         "replicas": 0 if pool.is_suspended else pods,
         "revisionHistoryLimit": 3,
         "strategy": {"rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}},
-        "selector": {"matchLabels": selector},
+        "selector": {"matchLabels": selector | naming.MIN_RELEASE},
         "template": pod_template(pool, labels, selector, pod),
     }
     return new_object("Deployment", own, spec=spec)

@@ -39,10 +39,10 @@ def stateful_set(pool: Pool, zone: str, pods: int) -> Object:
     """Return the StatefulSet of a zone."""
     name = naming.stateful_set_name(pool.name, zone)
     own = pool.metadata(name, naming.STORAGE)
-    own["labels"][naming.ZONE_LABEL] = zone
     own["annotations"] = {naming.CLUSTER_ANNOTATION: pool.cluster_id}
     peers = naming.selector(pool.name, naming.STORAGE)
-    selector = {**peers, naming.ZONE_LABEL: zone}
+    # The set's own labels must lack the zone, for the reason in `migrations/short_stop.py`.
+    selector = {**peers, naming.ZONE_LABEL: zone, **naming.MIN_RELEASE}
     spec = {
         "replicas": pods,
         "serviceName": naming.storage_service_name(pool.name),
@@ -51,7 +51,7 @@ def stateful_set(pool: Pool, zone: str, pods: int) -> Object:
         "revisionHistoryLimit": 3,
         "persistentVolumeClaimRetentionPolicy": VOLUMES_STAY,
         "selector": {"matchLabels": selector},
-        "template": pod_template(pool, own["labels"], peers, _pod(pool, zone)),
+        "template": pod_template(pool, own["labels"] | selector, peers, _pod(pool, zone)),
         "volumeClaimTemplates": [volume_claim(pool, pool.volume_size, selector)],
     }
     return new_object("StatefulSet", own, spec=spec)

@@ -40,6 +40,7 @@ from stator_operator.pools.planning.actions import (
     Delete,
     DeleteClaim,
     GrowClaim,
+    LabelClaim,
     LowerClaim,
     MarkClaim,
     NodeAction,
@@ -48,6 +49,7 @@ from stator_operator.pools.planning.actions import (
     OrphanSet,
     Reason,
     RestartPod,
+    StopPod,
     Waiting,
 )
 from stator_operator.pools.supervisor_client import (
@@ -150,6 +152,11 @@ class Writer:
                 await self.api.annotate(kind, key.namespace, name, uid, annotations)
             case AnnotateClaim(name, uid, annotation, value):
                 await self.api.annotate(CLAIM, key.namespace, name, uid, {annotation: value})
+            case LabelClaim(name, uid, labels, annotations):
+                patch = {"metadata": {"uid": uid, "labels": labels, "annotations": annotations}}
+                await self.api.merge(CLAIM, key.namespace, name, patch)
+            case StopPod(name, uid, seconds):
+                await self.api.delete("Pod", key.namespace, name, uid, grace_seconds=seconds)
             case NotePoolKey(name, uid, secret):
                 note = {naming.POOL_KEY_ANNOTATION: secret}
                 await self.api.annotate(CLAIM, key.namespace, name, uid, note)
@@ -213,7 +220,7 @@ class Writer:
     async def _restart(self, key: Key, action: RestartPod) -> Waiting | None:
         """Restart a pod by eviction, so that the budget keeps all evictions to one at a time."""
         if action.at_once:
-            await self.api.delete("Pod", key.namespace, action.name, action.uid, at_once=True)
+            await self.api.delete("Pod", key.namespace, action.name, action.uid, grace_seconds=0)
             return None
         try:
             await self.api.evict(key.namespace, action.name, action.uid)

@@ -4,14 +4,13 @@ The field is a number and not a switch, so that one that stays in a chart's valu
 the next upgrade too. The supervisor refuses to raise the level while an old process runs.
 
 Invariant: the first number in the condition's message is the highest level that the data may have.
-The chart's `rollback-protection.yaml` reads it there, as every operator since 0.4.0 has written it.
+The chart's `rollback-protection.yaml` reads it there.
 """
 
 from __future__ import annotations
 
 from urllib.parse import urlencode
 
-from stator_core.format_level import FIRST
 from stator_operator.kubernetes.conditions import Condition, condition_of
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import PoolObservation
@@ -29,9 +28,9 @@ async def finalize(
     facts, wanted = found.facts or {}, pool.format_level
     if found.supervisor is None or facts.get("cluster_id") != pool.cluster_id:
         return _as_last_reported(found)
-    level, newest = facts.get("format_level", FIRST), facts.get("newest_format_level", FIRST)
+    level, newest = facts["format_level"], facts["newest_format_level"]
     if wanted <= level or pool.is_in_maintenance:
-        return level_conditions(level, newest)
+        return (level_condition(level, newest),)
     if is_upgrading:
         report.wait(Reason.FINALIZE_WAITS, f"format level {wanted} follows when all pods are new")
     elif wanted > newest:
@@ -51,19 +50,17 @@ async def finalize(
             return (Condition(FINALIZED, None, Reason.FINALIZE_WAITS, text),)
         else:
             level = wanted
-    return level_conditions(level, newest)
+    return (level_condition(level, newest),)
 
 
-def level_conditions(level: int, newest: int) -> tuple[Condition, ...]:
-    if newest == FIRST:  # The pool runs 0.3.0 or older, which has no levels.
-        return ()
+def level_condition(level: int, newest: int) -> Condition:
     if level >= newest:
-        return (Condition(FINALIZED, True, "NewestFormat", f"the data has format level {level}"),)
+        return Condition(FINALIZED, True, "NewestFormat", f"the data has format level {level}")
     text = (
         f"the data has format level {level}, so the upgrade can be rolled back. To finalize it for"
         f" good, set spec.formatLevel to {newest}"
     )
-    return (Condition(FINALIZED, False, "RollbackPossible", text),)
+    return Condition(FINALIZED, False, "RollbackPossible", text)
 
 
 def _path(pool: Pool) -> str:

@@ -77,7 +77,7 @@ def observed_pool(
     gateways = [each for each in pods if has_labels(each, gateway)]
     by_zone = {
         zone: found
-        for zone in (*pool.zones, *filter(None, map(_zone, sets)))
+        for zone in (*pool.zones, *filter(None, map(_selected_zone, sets)))
         for found in sets
         if found["metadata"]["name"] == naming.stateful_set_name(pool.name, zone)
     }
@@ -255,6 +255,12 @@ def _zone(body: Object) -> str:
     return zone
 
 
+def _selected_zone(stateful_set: Object) -> str:
+    labels = stateful_set["spec"].get("selector", {}).get("matchLabels", {})
+    zone: str = labels.get(naming.ZONE_LABEL, "")
+    return zone
+
+
 def _is_storage(pool: Pool, body: Object) -> bool:
     """Return whether this is a storage pod of the pool or its claim, by labels and name."""
     if not has_labels(body, naming.selector(pool.name, naming.STORAGE)):
@@ -265,7 +271,7 @@ def _is_storage(pool: Pool, body: Object) -> bool:
 
 
 def _observed_set(pool: Pool, zone: str, found: Object) -> ObservedSet:
-    ours = {**naming.selector(pool.name, naming.STORAGE), naming.ZONE_LABEL: zone}
+    ours = naming.selector(pool.name, naming.STORAGE)
     owner = controller(found)
     if owner is not None and is_same_owner(owner, pool.owner()):
         owner = pool.owner()  # It may have been an earlier pool of this name.
@@ -274,7 +280,7 @@ def _observed_set(pool: Pool, zone: str, found: Object) -> ObservedSet:
         zone=zone,
         uid=found["metadata"]["uid"],
         owner_uid=None if owner is None else owner["uid"],
-        is_ours=has_labels(found, ours) and size is not None,
+        is_ours=has_labels(found, ours) and _selected_zone(found) == zone and size is not None,
         pods=found["spec"].get("replicas", 1),
         volume_size=size or "0",
         is_ending=is_ending(found),

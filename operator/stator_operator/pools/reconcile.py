@@ -132,7 +132,9 @@ class PoolReconcile:
             return AGAIN_SECONDS
         if "zones" not in found.body["spec"]:
             return await self._choose_zones(found)
-        pool = self._pool(found)
+        return await self._manage(key, self._pool(found), found)
+
+    async def _manage(self, key: Key, pool: Pool, found: PoolObservation) -> float | None:
         observed = observed_pool(
             pool,
             found.children.values(),
@@ -168,20 +170,11 @@ class PoolReconcile:
             record = record_of(pool, observed, before)
             pool = replace(pool, pods_by_zone=record.pods)  # A new decision is written first.
             scaled = await self._scale(key, found, pool, observed, record)
-        obstacle = _obstacle(pool, found)
+        obstacle = obstacle_to_changes(pool, found)
         wanted = plan(pool, observed) if obstacle is None else Plan(waiting=(obstacle,))
         wanted.do(*tie_requests(found.of_kind("Pod")))
         wanted = with_release(pool, wanted, found.children, is_queued=roll.queued is not None)
-        found = await self._with_certificates(key, pool, found)
-        issued = certificates_of(pool, found.children)
-        secrets = plan_secrets(
-            pool, found.secrets, self.wall().timestamp(), observed.claims, issued
-        )
-        self.status_writer.metrics.pools[key.namespace, key.name] = PoolMetrics(
-            certificate_end(pool.name, found.secrets),
-            pool.tls.lifetime_seconds,
-            tuple(each.name for each in observed.claims),
-        )
+        found, secrets = await self._plan_secrets(key, pool, found, observed)
         done, retemplated = await self._carry_out(key, wanted, secrets, found)
         observed = with_new_templates(pool, observed, retemplated)
         left = what_is_left(pool, observed, found.children, has_new_templates=bool(retemplated))
@@ -240,14 +233,12 @@ class PoolReconcile:
         if (is_due or is_paused) and not is_upgrading:
             async with self._turns.lock:
                 why: str | None = "the upgrade begins when the pool can be changed again"
-                if not (pool.is_in_maintenance or _obstacle(pool, found)):
+                if not (pool.is_in_maintenance or obstacle_to_changes(pool, found)):
                     why = await self._turns.why_queued(found.body)
                 if why is not None:
                     return found, Roll(queued=why) if is_due else Roll(paused=why)
                 is_upgrading = True
-                text = f"the pool upgrades to {pool.image}"
-                turn = Condition(UPGRADING, True, Reason.UPGRADE_ROLLS, text)
-                found = replace(found, body=await self._say(found.body, turn))
+                found = replace(found, body=await self._take_turn(pool, found.body))
         if is_due:  # None of its pods is new yet.
             return found, Roll(is_upgrading=True, has_old_templates=True)
         present = found.children
@@ -256,6 +247,25 @@ class PoolReconcile:
         if is_upgrading and paused and not (pods or any(awaited_deployments(pool, present, ()))):
             return found, Roll(paused=paused)
         return found, Roll(is_upgrading, unhealthy=pods)
+
+    async def _take_turn(self, pool: Pool, body: Object) -> Object:
+        """Write that it is this pool's turn to upgrade. Return the object with that."""
+        text = f"the pool upgrades to {pool.image}"
+        return await self._say(body, Condition(UPGRADING, True, Reason.UPGRADE_ROLLS, text))
+
+    async def _plan_secrets(
+        self, key: Key, pool: Pool, found: PoolObservation, observed: ObservedPool
+    ) -> tuple[PoolObservation, Plan]:
+        """Plan the Secrets, and note the metrics. Also returns `found` with its Certificates."""
+        found = await self._with_certificates(key, pool, found)
+        issued = certificates_of(pool, found.children)
+        self.status_writer.metrics.pools[key.namespace, key.name] = PoolMetrics(
+            certificate_end(pool.name, found.secrets),
+            pool.tls.lifetime_seconds,
+            tuple(each.name for each in observed.claims),
+        )
+        now = self.wall().timestamp()
+        return found, plan_secrets(pool, found.secrets, now, observed.claims, issued)
 
     async def _with_certificates(
         self, key: Key, pool: Pool, found: PoolObservation
@@ -380,7 +390,7 @@ class PoolReconcile:
         return Plan(done, waiting), outcome.retemplated
 
 
-def _obstacle(pool: Pool, found: PoolObservation) -> Waiting | None:
+def obstacle_to_changes(pool: Pool, found: PoolObservation) -> Waiting | None:
     """Return why no pod or volume may be changed.
 
     Without its account, a pod would not come back.

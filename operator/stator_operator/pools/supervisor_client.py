@@ -22,7 +22,7 @@ from stator_core.json_types import Members
 from stator_core.tls_verification import explained
 from stator_operator import naming
 from stator_operator.certificates.supervisor_tls import Identity, IdentityRefused, context_of
-from stator_operator.kubernetes.kinds import Object, is_live
+from stator_operator.kubernetes.kinds import Object, has_labels, is_live
 from stator_operator.objects.supervisor import OPERATOR_PORT
 
 ANSWER_SECONDS_MAX = 5.0
@@ -61,8 +61,9 @@ def supervisor_address(
     """Return where the supervisor of this pod answers, or None if it does not run.
 
     An evicted pod goes on showing its address, which another pool's supervisor may have by now.
+    One without `MIN_RELEASE` speaks another protocol, and is never asked.
     """
-    if pod is None or not is_live(pod):
+    if pod is None or not is_live(pod) or not has_labels(pod, naming.MIN_RELEASE):
         return None
     host = pod.get("status", {}).get("podIP")
     if not host:

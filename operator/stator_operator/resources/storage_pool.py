@@ -10,7 +10,6 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, NotRequired, TypedDict
 
-from stator_core.format_level import FIRST
 from stator_operator import naming
 from stator_operator.resources.certificate_plan import DAY_SECONDS
 from stator_operator.resources.custom_resource import controller_reference
@@ -203,7 +202,7 @@ class Pool:
     tls: Tls
     annotations: dict[str, str]
     settings: PodSettings
-    format_level: int = FIRST  # the least that is wanted
+    format_level: int = 0  # the least that is wanted
     keeps_volumes: bool = True
     replace_after_seconds: int = 1_800
     is_suspended: bool = False
@@ -297,7 +296,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         tls=_tls(spec["tls"]),
         annotations=metadata.get("annotations", {}),
         settings=settings,
-        format_level=spec.get("formatLevel", FIRST),
+        format_level=spec.get("formatLevel", 0),
         keeps_volumes=volume["whenScaled"] == "Retain",
         replace_after_seconds=spec["replaceAfterSeconds"],
         is_suspended=spec["suspend"],

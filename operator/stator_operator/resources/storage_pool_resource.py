@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from stator_core.features.deleted_tables.period import KEPT_SECONDS_MAX
-from stator_core.format_level import FIRST, NEWEST
+from stator_core.format_level import NEWEST
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources.custom_resource import Column, Resource, Scale, condition
 from stator_operator.resources.pool_schema.archive import ARCHIVE
@@ -117,7 +117,7 @@ SPEC = Structure(
             "Finalizes an upgrade: once all pods are new, the data is raised to this format level."
             " That ends the possibility of a rollback. Lowering or removing it changes nothing."
             " A new pool begins at the newest level of its image, even if this is lower.",
-            FIRST,
+            1,
             NEWEST,
         ),
         "nodeSelector": TextByName("Further labels of the nodes that pods stand on.", 16, 63),

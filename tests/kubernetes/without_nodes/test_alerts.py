@@ -158,6 +158,7 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
         {STANDBY: "0x60", REPLICATED: "1x60"},
         {STANDBY: "0x60", REPLICATED: "-1x60"},
     ),
+    "StatorPoolUnmanaged": condition_cases("StoragePool", "Managed"),
     "StatorUpgradeStopped": (
         condition("StoragePool", "Upgrading", 0, "UpgradePaused"),
         condition("StoragePool", "Upgrading", 0, Reason.UPGRADE_QUEUED),

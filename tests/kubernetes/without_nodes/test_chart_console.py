@@ -22,9 +22,8 @@ def pod_of(objects):
     return the_one(objects, "Deployment", "-console")["spec"]["template"]
 
 
-@pytest.mark.parametrize("given", [{}, {"console": None}], ids=["new", "reused from a release"])
-def test_there_is_none_unless_it_is_asked_for(render, given):
-    assert [it for it in render(values() | given) if "console" in it["metadata"]["name"]] == []
+def test_there_is_none_unless_it_is_asked_for(render):
+    assert [it for it in render(values()) if "console" in it["metadata"]["name"]] == []
 
 
 def test_it_is_restricted_reached_by_its_service_and_let_in_by_the_gateways(render):

@@ -70,5 +70,4 @@ def test_the_test_pod_runs_a_valid_command_on_files_that_it_has(offline):
     }
     assert settings.endpoint_url == "https://shop-gateway.stator-system.svc:8000"
     assert (settings.timeout_seconds, pod["metadata"]["annotations"]["helm.sh/hook"]) == (7, "test")
-    assert of_kind(offline.render(values(test=None)), "Pod"), "as after --reuse-values"
     assert not of_kind(offline.render(values(pool={"enabled": False})), "Pod")

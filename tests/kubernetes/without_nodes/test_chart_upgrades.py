@@ -11,7 +11,7 @@ import json
 import pytest
 import yaml
 
-from released.releases import BELOW_NEWEST_LEVEL, FIFTH, FIRST, FOURTH, LATEST, LEVELS, source
+from released.releases import LATEST, source
 from resource_changes import table
 from samples.sample_pool import a_pool
 from stator_core.format_level import NEWEST
@@ -19,8 +19,7 @@ from stator_operator import naming
 from stator_operator.kubernetes.api import FIELD_MANAGER
 from stator_operator.kubernetes.conditions import merged
 from stator_operator.objects.stateful_set import volume_claim
-from stator_operator.pools.finalizing import level_conditions
-from stator_operator.resources.custom_resource import controller_reference
+from stator_operator.pools.finalizing import level_condition
 from support.blackbox import wait_for
 from support.variants import thorough_but
 from testbed.addons import admission
@@ -30,6 +29,8 @@ from testbed.kubectl import NUMBERS, KubectlFailed
 
 ENFORCE = "pool.spec.enforceCapacity"
 OPERATOR = "deployment/stator-operator"
+CONSENT = "--set=allowStopFor=0.6.0"
+OLDER_LEVEL = 3
 
 
 @pytest.fixture(scope="module")
@@ -40,15 +41,10 @@ def kubectl(api_server, tmp_path_factory):
     own.end()
 
 
-@pytest.fixture(params=thorough_but(LATEST, [FIRST, FOURTH, LATEST]))
-def older(request):
-    """The chart of a release."""
-    return source(request.param) / "charts/stator"
-
-
-def enforcement_of(chart):
-    """What a release's chart sets for a new pool. The first release has no such member."""
-    return None if FIRST in str(chart) else True
+@pytest.fixture
+def older():
+    """The chart of the latest release."""
+    return source(LATEST) / "charts/stator"
 
 
 class Release:
@@ -75,16 +71,16 @@ class Release:
     def patch(self, name, **spec):
         self.kubectl("patch", name, "--type=merge", "-p", json.dumps({"spec": spec}), self.own)
 
-    def report_level(self, level, *, newest):
+    def report_level(self, level):
         """Give the pool the condition that an operator would."""
-        conditions = merged(level_conditions(level, newest), [], 1, "2026-01-01T00:00:00Z")
+        conditions = merged([level_condition(level, level)], [], 1, "2026-01-01T00:00:00Z")
         status = f"--patch={json.dumps({'status': {'conditions': conditions}})}"
         words = "storagepool/default", "--subresource=status", "--type=merge", status, self.own
         self.kubectl("patch", *words)
 
-    def rollback_refusal(self, commit):
-        """What is said against the operator of that release. It is empty if nothing is."""
-        older = f"stator.dev/format-level={LEVELS[commit]}"
+    def rollback_refusal(self):
+        """What is said against the operator of the latest release. It is empty if nothing is."""
+        older = f"stator.dev/format-level={OLDER_LEVEL}"
         try:
             self.kubectl("annotate", OPERATOR, older, "--overwrite", "--dry-run=server", self.own)
         except KubectlFailed as refused:
@@ -128,11 +124,11 @@ def test_a_pool_that_kubectl_has_changed_stops_no_upgrade(release, older):
     release.patch("storagepool/default", volume={"size": "2Gi"}, **changes)
     changed = release.spec()
 
-    release.put("upgrade", CHART, "1Gi")
+    release.put("upgrade", CHART, "1Gi", CONSENT, "--reuse-values")
 
     assert release.spec() == changed
-    release.run("upgrade", CHART, "1Gi", "--reuse-values")
-    assert release.spec().get("enforceCapacity") is enforcement_of(older)
+    release.run("upgrade", CHART, "1Gi")
+    assert release.spec().get("enforceCapacity") is True
     release.run("upgrade", CHART, "1Gi", f"--set={ENFORCE}=true")
     forced = ()
     if release.helm("version", "--short").startswith("v4"):
@@ -207,7 +203,7 @@ def test_a_pool_that_an_older_release_left_is_taken_over(release, older):
     release.put("install", CHART, "1Gi", "--skip-crds")  # As the install page says.
 
     assert release.spec()["volume"]["size"] == "2Gi"
-    assert release.spec().get("enforceCapacity") is enforcement_of(older)
+    assert release.spec().get("enforceCapacity") is True
 
 
 @pytest.mark.thorough
@@ -257,26 +253,50 @@ def test_a_namespace_stays_while_a_table_in_it_is_protected(release, kubectl):
     assert refusal(kubectl, "empty") is None
 
 
+@pytest.mark.parametrize("release", thorough_but("Helm 4", ["Helm 3", "Helm 4"]), indirect=True)
+def test_an_upgrade_that_stops_pools_changes_nothing_without_consent(release, older):
+    def state():
+        kinds = "crd,deployments,storagepools,jobs,secrets,validatingadmissionpolicies"
+        found = (each["metadata"] for each in release.kubectl.items(kinds, release.own))
+        return {(each["uid"], each.get("generation")) for each in found}
+
+    def arguments():
+        pod = release.kubectl.get(OPERATOR, release.own)["spec"]["template"]["spec"]
+        return pod["containers"][0]["args"]
+
+    release.put("install", older, "1Gi")
+    before, upgrade = state(), ("upgrade", RELEASE, str(CHART), release.own)
+
+    for words in ((), ("--reuse-values",), ("--set=allowStopFor=0.7.0",)):
+        with pytest.raises(HelmFailed, match=r"nothing was changed.*--set allowStopFor=0\.6\.0"):
+            release.helm(*upgrade, *words)
+        assert state() == before
+
+    release.put("upgrade", CHART, "1Gi", CONSENT)
+    assert "--allow-stop-for=0.6.0" in arguments()
+    release.run("upgrade", CHART, "1Gi")
+    assert "--allow-stop-for=0.6.0" not in arguments()
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize("release", ["Helm 3", "Helm 4"], indirect=True)
-@pytest.mark.parametrize("commit", BELOW_NEWEST_LEVEL)
-def test_a_rollback_leaves_the_operator_alone_once_a_pool_is_finalized(release, commit):
+def test_a_rollback_leaves_the_operator_alone_once_a_pool_has_a_higher_level(release, older):
     kubectl, operator = release.kubectl, (OPERATOR, release.own)
 
     def is_guarded():
-        return "is finalized" in release.rollback_refusal(commit) or None
+        return "is finalized" in release.rollback_refusal() or None
 
-    release.put("install", source(commit) / "charts/stator", "1Gi")
-    release.put("upgrade", CHART, "1Gi")
-    release.report_level(NEWEST, newest=NEWEST)
+    release.put("install", older, "1Gi")
+    release.put("upgrade", CHART, "1Gi", CONSENT)
+    release.report_level(NEWEST)
     wait_for(is_guarded, "the policy is in force", 90)
-    release.report_level(LEVELS[commit], newest=2)  # as a pool that still runs 0.4.0
+    release.report_level(OLDER_LEVEL)  # as a pool that still waits for its upgrade
     wait_for(lambda: not is_guarded() or None, "the release's own level is no obstacle", 30)
     release.helm("rollback", RELEASE, "1", release.own)
-    release.put("upgrade", CHART, "1Gi", f"--set=pool.spec.formatLevel={NEWEST}")
+    release.put("upgrade", CHART, "1Gi", CONSENT)
     upgraded = kubectl.get(*operator)
 
-    release.report_level(LEVELS[commit] + 1, newest=NEWEST)
+    release.report_level(NEWEST)
 
     wait_for(is_guarded, "the policy is in force", 90)
     with pytest.raises(HelmFailed, match="is finalized, so an older release cannot open"):
@@ -285,27 +305,3 @@ def test_a_rollback_leaves_the_operator_alone_once_a_pool_is_finalized(release, 
     assert is_guarded()
     release.run("upgrade", CHART, "1Gi", f"--set=pool.spec.formatLevel={NEWEST}")
     assert release.spec()["formatLevel"] == NEWEST
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("release", ["Helm 4"], indirect=True)
-def test_a_rollback_is_refused_while_a_table_has_another_name_than_its_pool(release):
-    def give_pool_to(name):
-        body = table() | {"metadata": {"name": name}}
-        release.kubectl.apply(body, namespace=release.namespace)
-        uid = release.kubectl.get(f"table/{name}", release.own)["metadata"]["uid"]
-        owners = {"metadata": {"ownerReferences": [controller_reference("Table", name, uid)]}}
-        words = "storagepool/default", "--type=merge", f"--patch={json.dumps(owners)}"
-        release.kubectl("patch", *words, release.own)
-
-    release.put("install", source(FIFTH) / "charts/stator", "1Gi")
-    release.put("upgrade", CHART, "1Gi")
-    give_pool_to("renamed")
-
-    wait_for(lambda: release.rollback_refusal(FIFTH) or None, "the policy is in force", 90)
-    with pytest.raises(HelmFailed, match="was renamed, so an older release would give it an empty"):
-        release.helm("rollback", RELEASE, "1", release.own)
-    release.put("upgrade", CHART, "1Gi")
-    give_pool_to("default")
-    wait_for(lambda: not release.rollback_refusal(FIFTH) or None, "the names agree", 30)
-    release.helm("rollback", RELEASE, "1", release.own)

@@ -16,6 +16,7 @@ from stator_core.json_types import Members
 from stator_node.engine.transport.tls_files import TlsFiles, for_listening
 from stator_node.features.operator_api.http_messages import OperatorRequest
 from stator_node.features.operator_api.server import OperatorServer
+from stator_operator import naming
 from stator_operator.certificates.supervisor_tls import (
     Identity,
     IdentityRefused,
@@ -119,7 +120,11 @@ def test_a_pod_says_where_its_certificate_comes_from() -> None:
 
 def test_an_address_carries_what_is_shown_there() -> None:
     pod = {
-        "metadata": {"name": "pod", "namespace": "music", "labels": {"stator.dev/pool": "default"}},
+        "metadata": {
+            "name": "pod",
+            "namespace": "music",
+            "labels": naming.labels("default", naming.SUPERVISOR),
+        },
         "status": {"podIP": "10.0.0.9"},
     }
     identity = identity_of(tls_secret())

@@ -50,7 +50,7 @@ def test_every_child_may_be_deleted_because_openshift_demands_that_for_a_change_
     assert {KINDS[each].plural for each in (*CHILD_KINDS, *others)} <= deletable
 
 
-def test_pods_may_be_annotated_and_never_made() -> None:
+def test_pods_may_be_made_and_annotated_but_never_replaced() -> None:
     (rule,) = [rule for rule in RULES if "pods" in rule["resources"]]
 
-    assert rule["verbs"] == ["get", "list", "watch", "patch", "delete"]
+    assert rule["verbs"] == ["get", "list", "watch", "create", "patch", "delete"]

@@ -90,7 +90,8 @@ class OperatedPool:
         unused = {name for name in cluster.claims if name not in wanted}
         found = {
             "pods missing or left": wanted ^ cluster.pods.keys(),
-            "sets missing or left": set(pool.zones) ^ set(map(zone_of, cluster.sets.values())),
+            "sets missing or left": set(pool.zones)
+            ^ {zone_of(it["spec"]["template"]) for it in cluster.sets.values()},
             "pods down": [(it.name, it.obstacle) for it in self.seen.pods if not it.serves],
             "pods outdated": [it.name for it in self.seen.pods if not it.is_updated],
             "volumes differ": [it for it in wanted & cluster.claims.keys() if self._differs(it)],
@@ -125,7 +126,7 @@ class OperatedPool:
             self.say(action)
         match action:
             case actions.Apply(body):
-                if naming.ZONE_LABEL in body["metadata"]["labels"]:
+                if naming.ZONE_LABEL in body["spec"].get("selector", {}).get("matchLabels", {}):
                     cluster.apply_set(body)
                 elif body["kind"] == "PodDisruptionBudget" and "minAvailable" in body["spec"]:
                     cluster.min_available = body["spec"]["minAvailable"]

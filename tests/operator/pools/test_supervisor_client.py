@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from aiohttp import web
 
+from stator_operator import naming
 from stator_operator.pools.supervisor_client import (
     SupervisorAddress,
     SupervisorAway,
@@ -107,7 +108,11 @@ def test_who_may_be_no_longer_the_one_asks_for_nothing_but_facts() -> None:
 
 
 def pod(**status: Any) -> dict[str, Any]:
-    metadata = {"name": "pod", "namespace": "ours", "labels": {"stator.dev/pool": "one"}}
+    metadata = {
+        "name": "pod",
+        "namespace": "ours",
+        "labels": naming.labels("one", naming.SUPERVISOR),
+    }
     return {"metadata": metadata, "status": status}
 
 

@@ -73,6 +73,16 @@ class AnnotateClaim:
 
 
 @dataclass(frozen=True, slots=True)
+class LabelClaim:
+    """Give a claim labels and annotations, in one write."""
+
+    name: str
+    uid: str
+    labels: Mapping[str, str]
+    annotations: Mapping[str, str]
+
+
+@dataclass(frozen=True, slots=True)
 class Annotate:
     """Set annotations of this very object. None removes one."""
 
@@ -113,7 +123,14 @@ class OrphanSet:
 class Delete:
     """Delete an object, this very one, with its children. None of these kinds holds data."""
 
-    kind: Literal["Certificate", "HorizontalPodAutoscaler", "NetworkPolicy", "Pod", "StatefulSet"]
+    kind: Literal[
+        "Certificate",
+        "Deployment",
+        "HorizontalPodAutoscaler",
+        "NetworkPolicy",
+        "Pod",
+        "StatefulSet",
+    ]
     name: str
     uid: str
 
@@ -128,6 +145,15 @@ class RestartPod:
     name: str
     uid: str
     at_once: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class StopPod:
+    """Delete a pod, this very one, with this grace period and whatever its budget says."""
+
+    name: str
+    uid: str
+    grace_seconds: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,10 +186,12 @@ ObjectAction = (
     | MarkClaim
     | Annotate
     | AnnotateClaim
+    | LabelClaim
     | NotePoolKey
     | OrphanSet
     | Delete
     | RestartPod
+    | StopPod
 )
 NodeAction = DrainNode | KeepNode | GiveUpNode
 Action = ObjectAction | NodeAction | DeleteClaim
@@ -181,6 +209,7 @@ class Reason(StrEnum):
     SUPERVISOR_AWAY = "SupervisorAway"
     CERTIFICATE_AWAITED = "CertificateAwaited"
     ISSUER_CHANGES = "IssuerChanges"
+    UPGRADE_CHECKS = "UpgradeChecks"
     UPGRADE_PAUSED = "UpgradePaused"
     UPGRADE_QUEUED = "UpgradeQueued"
     UPGRADE_ROLLS = "UpgradeRolls"
@@ -208,7 +237,9 @@ class Reason(StrEnum):
     ROLL_STALLED = "RollStalled"
     SECRET_TAKEN = "SecretTaken"
     SERVICE_ACCOUNT_MISSING = "ServiceAccountMissing"
+    STOP_NOT_ALLOWED = "StopNotAllowed"
     SUPERVISOR_REFUSES = "SupervisorRefuses"
+    UPGRADE_REFUSED = "UpgradeRefused"
     VOLUME_TOO_SMALL = "VolumeTooSmall"
     ZONES_UNKNOWN = "ZonesUnknown"
 
@@ -223,6 +254,7 @@ PASSING = frozenset(
         Reason.SUPERVISOR_AWAY,
         Reason.CERTIFICATE_AWAITED,
         Reason.ISSUER_CHANGES,
+        Reason.UPGRADE_CHECKS,
         Reason.UPGRADE_PAUSED,
         Reason.UPGRADE_QUEUED,
         Reason.UPGRADE_ROLLS,
