@@ -174,9 +174,7 @@ def test_helm_test_restores_its_table_and_leaves_nothing(
         kubectl.namespace("tested") as namespace,
         kubectl.namespace("team") as team,
     ):
-        release = Installation(
-            own_cluster, Helm(helm, tmp_path, own_cluster.kubeconfig), namespace
-        )
+        release = Installation(own_cluster, Helm(helm, tmp_path, own_cluster.kubeconfig), namespace)
         put_secret(release, "keys", {"keys": KEYS})
         put_secret(release, "store", CREDENTIALS)
         spec = {

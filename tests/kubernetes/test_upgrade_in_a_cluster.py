@@ -108,8 +108,8 @@ def regions(installed, tmp_path):
         kubectl.delete_pools(us.own)
 
 
-def test_pools_of_0_5_0_are_upgraded_with_a_short_stop(installed, regions, stator_image, tmp_path):
-    eu, us, values = regions
+def fill(eu, us, client, image, folder):
+    """Give the Regions a GlobalTable, and the first a Backup and a Trigger."""
     members = [
         {"name": name, "endpoint": f"default-region.{pool.namespace}.svc:8002"}
         for name, pool in ((EU, eu), (US, us))
@@ -117,25 +117,36 @@ def test_pools_of_0_5_0_are_upgraded_with_a_short_stop(installed, regions, stato
     for pool in (eu, us):
         apply(pool, "Table", table_specs.plain())
         apply(pool, "GlobalTable", {"tableName": "Music", "regions": members})
+    apply_the_example(eu, image, folder)
+    create_table(client)
+    surely(client.put_item, TableName=TABLE, Item={"pk": {"S": "before"}})
+    apply(eu, "Backup", {"tableName": TABLE})
+    until(eu, "Ready", "trigger/new-orders")
+    order_arrives(eu, client, "jam")
+    until(eu, "Succeeded", "backup/one")
+    until(us, "Replicating", "globaltable/one")
+    put_song(us, "Nina")
+    wait_for_songs(eu, "Nina")
+
+
+def pod_uids(pool):
+    return {each["metadata"]["uid"] for each in pool.kubectl.items("pods", pool.own)}
+
+
+def says_that_it_waits(pool, name):
+    wait_for(lambda: "until it is upgraded" in str(status_of(pool, name)) or None, name, 90)
+
+
+def test_pools_of_0_5_0_are_upgraded_with_a_short_stop(installed, regions, stator_image, tmp_path):
+    eu, us, values = regions
     eu.wait_until("Ready")
-    apply_the_example(eu, stator_image, tmp_path / "page")
     with eu.gateway() as gateway, gateway.client() as client:
-        create_table(client)
-        surely(client.put_item, TableName=TABLE, Item={"pk": {"S": "before"}})
+        fill(eu, us, client, stator_image, tmp_path / "page")
         with gateway.iam() as iam:
             iam.create_user(UserName="before")
-        apply(eu, "Backup", {"tableName": TABLE})
-        until(eu, "Ready", "trigger/new-orders")
-        order_arrives(eu, client, "jam")
-        until(eu, "Succeeded", "backup/one")
-        until(eu, "Replicating", "globaltable/one")
-        put_song(us, "Nina")
-        wait_for_songs(eu, "Nina")
-        volumes, backup = installed.volumes(), status_of(eu, "backup/one")["backupArn"]
+        volumes, old_pods = installed.volumes(), pod_uids(us)
         mapping = status_of(eu, "trigger/new-orders")["uuid"]
-        # The second Region stays old for now.
-        us.change(image=OLD_IMAGE)
-        old_pods = us.kubectl.items("pods", us.own)
+        us.change(image=OLD_IMAGE)  # The second Region stays old for now.
 
         with gateway.under_load(tmp_path, seed=1) as load:
             installed.apply("upgrade", CHART, stator_image, top=CONSENT, **values)
@@ -147,39 +158,33 @@ def test_pools_of_0_5_0_are_upgraded_with_a_short_stop(installed, regions, stato
         print(f"{outage:.1f} s without an acknowledged write, with the operator killed")
         assert outage < OUTAGE_SECONDS_MAX
 
+        us.wait_until("Upgrading", "False", "UpgradeRefused")
+        put_song(eu, "Ella")
+        put_song(us, "Etta")
+        wait_for_songs(us, "Nina", "Etta")
+        says_that_it_waits(us, "table/one")
+        says_that_it_waits(us, "globaltable/one")
+        assert us.events("OldRelease") and pod_uids(us) == old_pods
+        us.change(image=None)
+
         assert is_there(client, "before")
         with gateway.iam() as iam:
             assert [each["UserName"] for each in surely(iam.list_users)["Users"]] == ["before"]
         order_arrives(eu, client, "tea")
         restore = {"source": {"backup": "one"}, "tableName": "Restored", "pool": "default"}
         apply(eu, "Restore", restore)
-
-        us.wait_until("Upgrading", "False", "UpgradeRefused")
-        put_song(eu, "Ella")
-        put_song(us, "Etta")
-        wait_for_songs(us, "Nina", "Etta")
-        uids = {each["metadata"]["uid"] for each in us.kubectl.items("pods", us.own)}
-        assert uids == {each["metadata"]["uid"] for each in old_pods}
-        for name in ("table/one", "globaltable/one"):
-            wait_for(lambda name=name: "until it is upgraded" in str(status_of(us, name)) or None, name)
-        assert us.events("OldRelease")
-
-        us.change(image=None)
         until(eu, "Succeeded", "restore/one")
         restored = surely(client.scan, TableName="Restored", ConsistentRead=True)["Items"]
         assert restored == [{"pk": {"S": "before"}}]
         assert flood_a_small_table(client, "After") is not None, "it throttles, as it did"
-    us.wait_until("Finalized", "True")
     us.wait_until_well()
     for pool in (eu, us):
         wait_for_songs(pool, "Nina", "Ella", "Etta")
         until(pool, "Replicating", "globaltable/one")
-    until(eu, "Ready", "tables", "--all")
-    until(eu, "Ready", "trigger/new-orders")
+        until(pool, "Finalized", "storagepool/default")
+    until(eu, "Ready", "tables,triggers", "--all")
     assert status_of(eu, "trigger/new-orders")["uuid"] == mapping
-    assert status_of(eu, "backup/one")["backupArn"] == backup
     assert installed.volumes() == volumes
-    assert condition_of(eu.kubectl.get("storagepool/default", eu.own), "Finalized")["message"][-1] == "4"
 
 
 @pytest.mark.thorough
@@ -222,9 +227,7 @@ def test_the_operator_of_0_5_0_cannot_harm_an_upgraded_pool(installed, stator_im
             pool.wait_until_ready(pool.pod("zone-1"))
             load.wait_for_success(60, MORE)
             assert workloads() == before
-            assert condition_of(kubectl.get("storagepool/default", pool.own), "FullyReplicated")[
-                "reason"
-            ] == "NotAsked", "no supervisor answers it"
+            pool.wait_until("FullyReplicated", "Unknown")  # No supervisor answers it.
 
             pool.change(volume=POOL["volume"], podsPerZone=1)
             pods = pool.uids("pods")

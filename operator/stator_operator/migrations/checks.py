@@ -1,8 +1,8 @@
 """The pods that try the new image before an old pool is stopped, and what they found. Pure.
 
 Beside each storage pod one runs `stator upgrade check` on that pod's volume, read-only and with its
-keys. On the pool's other machines one only shows that the image starts. Either leaves the image on
-its machine, which keeps the stop short.
+keys. On the pool's other machines one runs without a volume. All read the gateways' access keys,
+and leave the image on their machine, which keeps the stop short.
 
 Invariant: a pod's name is a digest of its spec, so no result counts for another image, volume or
 machine.
@@ -17,8 +17,10 @@ from datetime import datetime
 from stator_operator import naming
 from stator_operator.kubernetes.applied import digest
 from stator_operator.kubernetes.kinds import Object, is_ending, new_object
-from stator_operator.objects.pod import container, pod_spec
+from stator_operator.objects.gateway_deployment import ACCESS_KEYS_PATH
+from stator_operator.objects.pod import container, mount_secret, pod_spec
 from stator_operator.objects.pod_features import with_encryption
+from stator_operator.objects.secrets import ACCESS_KEYS_KEY
 from stator_operator.objects.stateful_set import DATA, DATA_PATH, FOLDER
 from stator_operator.pools.planning.actions import Create, Delete, Plan, Reason
 from stator_operator.pools.pod_reading import MESSAGE_CHARACTERS_MAX, MESSAGE_PREFIX, obstacle_of
@@ -84,18 +86,23 @@ def plan_checks(pool: Pool, checks: list[Check], pods: Iterable[Object], now: da
 
 def check_pod(pool: Pool, check: Check) -> Object:
     """Return the pod of a check. Its kubelet runs it again until it passes."""
-    only: Object = container(pool, CHECK, [], {})
+    keys = f"--access-keys={ACCESS_KEYS_PATH}/{ACCESS_KEYS_KEY}"
+    only = container(pool, CHECK, [], {})
+    only["args"] = [
+        "upgrade",
+        "check",
+        f"--folder={FOLDER}",
+        f"--cluster-id={pool.cluster_id}",
+        keys,
+    ]
     for member in _FOR_SERVERS:
         del only[member]
     # It must fit on a full machine, and a ResourceQuota may demand both requests and limits.
     only["resources"] = pool.resources | {"requests": {"cpu": "0", "memory": "0"}}
     spec = pod_spec(pool, [only], grace_seconds=1) | {"restartPolicy": "OnFailure"}
-    if check.claim is None:
-        only["args"] = ["upgrade", "check", "--help"]
-    else:
-        only["args"] = ["upgrade", "check", f"--folder={FOLDER}", f"--cluster-id={pool.cluster_id}"]
-        only["volumeMounts"] += [{"name": DATA, "mountPath": DATA_PATH, "readOnly": True}]
-        spec["volumes"].append({"name": DATA, "persistentVolumeClaim": {"claimName": check.claim}})
+    mount_secret(spec, naming.access_keys_secret_name(pool.name), ACCESS_KEYS_PATH)
+    if check.claim is not None:
+        _mount_claim(spec, check.claim)
         spec = with_encryption(pool, spec)
     if check.beside is not None:
         spec.pop("nodeSelector", None)
@@ -105,6 +112,12 @@ def check_pod(pool: Pool, check: Check) -> Object:
     own["labels"] = pool.pod_options.labels | own["labels"] | naming.NOT_BACKED_UP
     own["annotations"] = pool.pod_options.annotations
     return new_object("Pod", own, spec=spec)
+
+
+def _mount_claim(spec: Object, claim: str) -> None:
+    (only,) = spec["containers"]
+    only["volumeMounts"].append({"name": DATA, "mountPath": DATA_PATH, "readOnly": True})
+    spec["volumes"].append({"name": DATA, "persistentVolumeClaim": {"claimName": claim}})
 
 
 def _status_of(pod: Object) -> Object:

@@ -55,7 +55,6 @@ NODES = 3
 READY_SECONDS = 120.0
 STORAGE_CLASS = "zonal"
 MACHINE_CLASS = "of-one-machine"
-ANY_SIZE_CLASS = "of-any-size"
 PREFIX = "stator-test-"  # of the cgroups; then the process id of who made them
 # Programs of packages: where one is not there, no cluster can be.
 NEEDED = ("containerd", "ctr", "runc", "ip", "nft", "conntrack", "unshare", "nsenter", "setpriv")
@@ -229,7 +228,6 @@ class Cluster:
             },
             volumes.storage_class(STORAGE_CLASS),
             volumes.storage_class(MACHINE_CLASS, default=False, bound_to=volumes.MACHINE),
-            volumes.storage_class(ANY_SIZE_CLASS, default=False, size_min="0"),
         )
         proxy = self.folder / "proxy.json"
         proxy.write_text(

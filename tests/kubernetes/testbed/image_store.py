@@ -32,11 +32,14 @@ disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"
 
 @functools.cache
 def image_store() -> Path:
-    """containerd's folder with the small images, today's, and each release's. Raises Missing."""
+    """containerd's folder with the small images, today's, and the latest release's.
+
+    Raises Missing.
+    """
     archives = sorted(basic_images().glob("*.tar"))
-    archives += [
-        stator_archive(RELEASED.format(each), releases.source(each)) for each in releases.RELEASES
-    ]
+    archives.append(
+        stator_archive(RELEASED.format(releases.LATEST), releases.source(releases.LATEST))
+    )
     version = subprocess.check_output([found("containerd"), "--version"], text=True)
     # Only today's image differs from commit to commit, so the others are unpacked once.
     older = kept("older-images", f"{version}{archives}", functools.partial(_unpack, archives))

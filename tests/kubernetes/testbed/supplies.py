@@ -1,7 +1,7 @@
 """Everything that the tests take from a registry, had ahead: a cluster's network reaches none.
 
 A `Cluster` calls `fetch_all` before it makes its network. Run as a module, this is
-`make kubernetes-programs`, which builds the images of the project and its releases as well.
+`make kubernetes-programs`, which builds the images of the project and its latest release as well.
 """
 
 from __future__ import annotations

@@ -33,7 +33,7 @@ Object = dict[str, Any]
 
 
 def storage_class(
-    name: str, *, default: bool = True, bound_to: str = ZONE, size_min: str = SIZE_MIN
+    name: str, *, default: bool = True, bound_to: str = ZONE
 ) -> Object:
     """A class of such volumes; with `MACHINE`, of those that are lost with theirs."""
     default_class = {"storageclass.kubernetes.io/is-default-class": str(default).lower()}
@@ -42,7 +42,7 @@ def storage_class(
         "kind": "StorageClass",
         "metadata": {"name": name, "annotations": default_class},
         "provisioner": PROVISIONER,
-        "parameters": {BOUND_TO: bound_to, "sizeMin": size_min},
+        "parameters": {BOUND_TO: bound_to, "sizeMin": SIZE_MIN},
         "volumeBindingMode": "WaitForFirstConsumer",
         "allowVolumeExpansion": True,
         "reclaimPolicy": "Delete",

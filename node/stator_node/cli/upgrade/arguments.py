@@ -26,6 +26,7 @@ class CheckSettings:
     folder: Path
     cluster_id: str | None
     keys: KeySettings
+    access_keys: Path | None
 
 
 def _add_upgrade(parser: argparse.ArgumentParser) -> None:
@@ -42,6 +43,9 @@ def _add_check(parser: argparse.ArgumentParser) -> None:
         "--folder", type=Path, required=True, help="as its server has it, which may be running"
     )
     parser.add_argument("--cluster-id", help="the cluster that a node's directory must belong to")
+    parser.add_argument(
+        "--access-keys", type=Path, metavar="FILE", help="a file of keys that must be understood"
+    )
     key_flags.add(parser)
 
 
@@ -51,7 +55,7 @@ def _settings(
     if parsed.action != "check":
         return settings_from(UpgradeSettings, parsed)
     keys = key_flags.settings_of(parser, parsed)
-    return CheckSettings(parsed.folder, parsed.cluster_id, keys)
+    return CheckSettings(parsed.folder, parsed.cluster_id, keys, parsed.access_keys)
 
 
 def _run(settings: UpgradeSettings | CheckSettings) -> int:

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from stator_node import open_files
+from stator_node.api.access_keys import AccessKeysRefused, read_keys
 from stator_node.cli.upgrade.arguments import CheckSettings
 from stator_node.engine.storage.folder import FolderRefused, check_is_ours, data_folders
 from stator_node.features.encryption.flags import KeySettings
@@ -23,9 +24,24 @@ PAUSE_SECONDS: Final = 0.1
 
 def run(settings: CheckSettings) -> int:
     """Returns the exit code."""
-    if not settings.folder.exists():
+    obstacles = _obstacles_of_folder(settings) if settings.folder.exists() else []
+    try:
+        if settings.access_keys is not None:
+            read_keys(settings.access_keys)
+    except AccessKeysRefused as refusal:
+        obstacles.append(str(refusal))
+    for obstacle in obstacles:
+        print(f"stator: {obstacle}", file=sys.stderr)
+    if obstacles:
+        return 1
+    if settings.folder.exists():
+        print(f"Nothing stands in the way of migrating {settings.folder}.")
+    else:
         print(f"There is no {settings.folder}, so there is nothing to migrate.")
-        return 0
+    return 0
+
+
+def _obstacles_of_folder(settings: CheckSettings) -> list[str]:
     open_files.raise_limit()
     keys, paths = settings.keys.or_made_in(settings.folder), data_folders(settings.folder)
     obstacles = [found for path in paths if (found := _obstacle(path, keys))]
@@ -33,11 +49,7 @@ def run(settings: CheckSettings) -> int:
         checks.check_cluster(paths, settings.cluster_id)
     except FolderRefused as refusal:
         obstacles.append(str(refusal))
-    for obstacle in obstacles:
-        print(f"stator: {obstacle}", file=sys.stderr)
-    if not obstacles:
-        print(f"Nothing stands in the way of migrating {settings.folder}.")
-    return 1 if obstacles else 0
+    return obstacles
 
 
 def _obstacle(path: Path, keys: KeySettings) -> str | None:
