@@ -16,7 +16,6 @@ from released import releases
 from resource_changes import an_object
 from samples.sample_regions import EU, REGION, US, certificates_of_the_page
 from stator_operator import naming
-from stator_operator.kubernetes.conditions import condition_of
 from support.backups.s3_server import CREDENTIALS, S3Server
 from support.blackbox import surely, wait_for
 from testbed.chart import CHART, RELEASE, Helm, HelmFailed

@@ -35,7 +35,7 @@ BUILDER = "localhost/python-with-pip:{digest}"
 STATOR = "localhost/stator:test"
 RELEASED = "localhost/stator:{}"
 COMMAND_SECONDS = 1_800.0  # Compiling on a busy machine takes longest.
-ARCHIVES_KEPT = 8  # each release's, today's, and some of the last commits
+ARCHIVES_KEPT = 8  # the latest release's, today's, and some of the last commits
 # By the version of Python: the Debian that has it.
 SUITES = {"3.13": "trixie"}
 # What the base has besides the smallest Debian, and what it can do without.

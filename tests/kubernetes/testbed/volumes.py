@@ -32,9 +32,7 @@ CORE = "/api/v1"
 Object = dict[str, Any]
 
 
-def storage_class(
-    name: str, *, default: bool = True, bound_to: str = ZONE
-) -> Object:
+def storage_class(name: str, *, default: bool = True, bound_to: str = ZONE) -> Object:
     """A class of such volumes; with `MACHINE`, of those that are lost with theirs."""
     default_class = {"storageclass.kubernetes.io/is-default-class": str(default).lower()}
     return {
