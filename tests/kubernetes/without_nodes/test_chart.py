@@ -320,6 +320,9 @@ def test_every_value_is_in_the_schema_and_on_its_page() -> None:
 
     assert set(given) == set(schema["properties"]) - {"global"}
     for part, members in given.items():
+        if not isinstance(members, dict):
+            assert f"`{part}`" in page
+            continue
         assert set(members) == set(schema["properties"][part]["properties"]), part
         for name in members:
             assert f"`{part}.{name}`" in page
