@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import os
 import secrets
 import shutil
 import signal
@@ -23,6 +24,7 @@ from cluster.separate import CLUSTER_ID, ZONES, Process
 from cluster.zones import LAG_MAX, cluster_settings
 from stator_core.engine.throttling.refusals import ON_DEMAND_INDEX
 from stator_node.cli import cluster as cluster_command
+from support import forked
 from support.blackbox import ACCESS_KEY, REGION, SECRET, free_port, wait_for
 from support.service_clients import client_of
 
@@ -144,6 +146,11 @@ class Pod(Process):
         return "".join(each.read_text(errors="replace") for each in logs if each.exists())
 
     @property
+    def is_released(self):
+        """Whether it is of a release, which takes only that release's commands."""
+        return "released-" in self.environment.get("PYTHONPATH", "")
+
+    @property
     def runs(self):
         return not self.has_ended() and not self.is_frozen
 
@@ -262,8 +269,14 @@ class ZonedPool:
 
     def cluster(self, *words):
         """What `stator cluster` is told on the leader's folder. Raises NotDone."""
-        folder = f"--folder={self.leader().data}"
-        return cluster_command.ask(cluster_settings(*words, folder))
+        words = *words, f"--folder={(leader := self.leader()).data}"
+        if not leader.is_released:
+            return cluster_command.ask(cluster_settings(*words))
+        variables = {**os.environ, **leader.environment}
+        said = forked.run("cluster", *words, "--output=json", environment=variables)
+        if said.returncode:
+            raise cluster_command.NotDone(said.stderr)
+        return json.loads(said.stdout)
 
     def steer(self, *words):
         """A command that is safe to repeat, until it is done."""
