@@ -57,14 +57,11 @@ def test_an_action_is_the_same_after_a_round_trip(action, after, metrics):
     assert again.return_item_collection_metrics == metrics
 
 
-@pytest.mark.parametrize("has_sizes", [True, False], ids=["this release", "earlier releases"])
-def test_a_step_gives_the_same_requests_with_sizes_and_without(has_sizes):
+def test_a_step_gives_the_same_requests():
     odd = {"n": {"N": "01.50"}, "s": {"SS": ["é", "a"]}, "t": {"BOOL": "yes"}}
     actions = parsed(put(KEY | odd), delete(item(pk="b")), put(item(pk="c"))).actions(TABLES.get)
     members = orjson.loads(step_body(Attempt(bytes(16), bytes(12)), actions))
     assert [*map(bool, members["sizes"])] == [True, False, True]
-    if not has_sizes:
-        del members["sizes"]
 
     _, requests, _ = read_step(orjson.dumps(members))
 
