@@ -79,19 +79,15 @@ class StorageNodes(Protocol):
     @property
     def nodes(self) -> Mapping[str, NodeView]: ...
     def fresh(self) -> list[NodeView]: ...
-    def all_know(self, member: str) -> bool: ...
     def partitions_of(self, identifier: int, start: int, end: int) -> list[PartitionDescriptor]: ...
     def replicas_of(self, identifier: int) -> list[ReportedReplica]: ...
     def leaders_of(self, identifier: int) -> list[ReportedReplica]: ...
 
 
 class NoStorageNodes:
-    """The `StorageNodes` of one process. There are none, so none is older or behind."""
+    """The `StorageNodes` of one process, which has none."""
 
     nodes: Mapping[str, NodeView] = MappingProxyType({})
-
-    def all_know(self, member: str) -> bool:
-        return True
 
     def fresh(self) -> list[NodeView]:
         return []
@@ -140,7 +136,6 @@ class ControlRole(Role):
         self.life = life
         self.leadership = leadership
         self.format_level = level or StoredLevel()
-        life.format_level = lambda: self.format_level.number
         self.view = view
         self.clock = clock
         with cannot_start(PoolKeyRefused):

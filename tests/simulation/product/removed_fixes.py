@@ -1,4 +1,4 @@
-"""Proves the simulation's reach: it must find faults that releases have had, and planted ones.
+"""Proves the simulation's reach: it must find known faults, and planted ones.
 
 Each fix is taken out of a temporary copy of the source, and ordinary seeds are searched there. A
 fault counts as found if a seed fails with its `symptom` without the fix, and passes with the fix.

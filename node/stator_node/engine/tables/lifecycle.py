@@ -25,7 +25,6 @@ from stator_core.errors import LimitExceededException
 from stator_core.evidence import NoEvidence
 from stator_core.features.capacity.strict import change_limits, quotas
 from stator_core.features.capacity.strict.rules import EASY, Rules
-from stator_core.format_level import NEWEST
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX, TABLES_MAX
 from stator_core.model.evidence.indexes import (
     IndexDeletionRequested,
@@ -204,7 +203,6 @@ class TableLifecycle:
         self.check_vectors: Callable[[], None] = lambda: None
         # Raises DynamoDBError if there is no room for this new table, or for another index of it.
         self.check_growth: Callable[[Table], None] = lambda _: None
-        self.format_level: Callable[[], int] = lambda: NEWEST
         self.kept_seconds: Callable[[Cause], int] = lambda _: 0
         self.is_half_created: Callable[[Table], bool] = lambda _: False  # and so is not kept
         self.awaits_partitions: Callable[[Table], bool] = lambda _: False  # as a new table may

@@ -24,7 +24,6 @@ if TYPE_CHECKING:
 PUSH_DELTAS: Final = (
     "TellUsage"  # from gateways to their supervisor; no server knows this operation
 )
-COUNTS: Final = "counts"  # a member of the report of every node that has deltas
 FETCH_SECONDS_MAX: Final = 2.0
 
 

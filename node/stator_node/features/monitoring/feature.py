@@ -153,7 +153,6 @@ class Monitoring(Feature):
         node.sources.add_samples(lambda: host.meters.samples(held()))
         key_counters.attach(host.meters, node.sources)
         node.requests.register({OperationCode.USAGE: partial(delivery.answer, node.sources)})
-        node.requests.reported[delivery.COUNTS] = lambda: True
         role.add_metrics(host.meters.families)
         timings = NodeTimings(host)
         node.requests.register({OperationCode.TIMINGS: timings.answer})
