@@ -80,7 +80,7 @@ def parse_file(text: str, name: str) -> dict[str, AccessKey]:
         return _keys(_of_profiles(text, name))
     if _DOCUMENT.match(first):
         return _keys(_of_documents(text, name))
-    if _VARIABLE.match(first):
+    if _VARIABLE.match(first) and "aws_" in text.lower():
         return _keys(_of_shell(lines))
     if "access key id" in first.lower():
         return _keys(_of_table(lines))

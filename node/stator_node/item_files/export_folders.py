@@ -6,6 +6,7 @@ from pathlib import Path, PurePosixPath
 
 import orjson
 
+from stator_core import text_files
 from stator_core.features.migration.exports import FILES, SUMMARY
 from stator_node.item_files.rows import Unreadable
 
@@ -28,8 +29,12 @@ def data_files(path: Path) -> list[Path]:
     if len(found) > 1:
         raise Unreadable(f"It has {len(found)} exports. Name one, such as {min(found).parent}")
     (manifest,) = found
+    try:
+        lines = text_files.text_of(manifest.read_bytes()).split("\n")
+    except text_files.NotText as error:
+        raise Unreadable(f"{manifest}, {error}") from None
     files = []
-    for number, line in enumerate(manifest.read_bytes().splitlines(), 1):
+    for number, line in enumerate(lines, 1):
         try:
             if line.strip() and (entry := orjson.loads(line))["itemCount"]:
                 files.append(manifest.parent / "data" / PurePosixPath(entry["dataFileS3Key"]).name)

@@ -105,6 +105,7 @@ def test_a_stray_line_is_refused_wherever_it_stands(stray):
 @pytest.mark.parametrize(
     "text, reason",
     [
+        (f"sep=,\n{HEADER}A,hush", "line 1: .* Begin a comment with #"),
         (f"{HEADER}A,hush\nB,\n", "line 3: SecretAccessKey is missing"),
         (f"{HEADER}A,hush\nhush\n", "line 3: the header has 2 columns"),
         (f"{HEADER};A,hush\n", "line 2: an access key id begins"),

@@ -35,3 +35,10 @@ def test_nothing_is_guessed(tmp_path, names, said):
 
     with pytest.raises(Unreadable, match=said):
         data_files(tmp_path)
+
+
+def test_a_manifest_may_have_a_byte_order_mark(tmp_path):
+    manifest = export(tmp_path, "a")
+    manifest.write_text('{"itemCount": 1, "dataFileS3Key": "one.gz"}\r\n', "utf-16")
+
+    assert data_files(manifest) == [manifest.parent / "data" / "one.gz"]
