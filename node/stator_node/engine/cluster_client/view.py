@@ -170,22 +170,6 @@ class ClusterView(PartitionView):
         self.check_informed()
         return self.tables
 
-    def all_know(self, member: str) -> bool:
-        """Return whether all nodes' reports have this member, and so support its feature.
-
-        An older node that is silent counts only while it still belongs to some partition.
-        """
-        older = {
-            node.node_id
-            for node in self.nodes.values()
-            if node.report and member not in node.report
-        }
-        return not older or not any(
-            node.node_id in older
-            or any(of.descriptor.replica_on(old) for of in node.replicas.values() for old in older)
-            for node in self.fresh()
-        )
-
     def check_informed(self) -> None:
         """Raise ServiceUnavailable while there may be a partition that no pod has reported."""
         if not self._is_informed():

@@ -19,9 +19,6 @@ class Partitions:
     def __init__(self, ends, lost=None):
         self.view, self._known, self._ends, self._lost = self, (50, 100), ends, lost
 
-    def all_know(self, _ability):
-        return True
-
     def partition_of(self, _identifier, place):
         return SimpleNamespace(
             range=SimpleNamespace(end=min(it for it in self._known if it > place))
