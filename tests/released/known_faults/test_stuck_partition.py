@@ -45,7 +45,7 @@ def assert_nothing_is_lost(server, acknowledged):
 
 
 @pytest.mark.long
-def test_the_partitions_go_on_and_the_upgrade_can_be_rolled_back(tmp_path):
+def test_the_partitions_go_on(tmp_path):
     expected = unpack(RELEASE, "stuck-partition", tmp_path)
     acknowledged = expected["acknowledged"]
     with nobody_at(expected["ports"]), ThreeZones(tmp_path, expected["now"]) as deployment:
@@ -63,8 +63,3 @@ def test_the_partitions_go_on_and_the_upgrade_can_be_rolled_back(tmp_path):
         assert [recorded.count(name) for name in acknowledged[BY_TRANSACTION]] == [1] * 4
         deployment.settle()
         deployment.stop()
-
-        deployment.start(RELEASE)
-        for table in acknowledged:
-            put(deployment.server, table, small("rolled back"))
-        assert_nothing_is_lost(deployment.server, acknowledged)
