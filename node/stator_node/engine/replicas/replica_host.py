@@ -369,8 +369,11 @@ class ReplicaHost(Host):
             hosted = self.lifecycle.begin_empty(partition_id, decoded.receiver)
         self._peer_nodes[partition_id][decoded.sender] = node_id
         if hosted.replica_id == decoded.receiver:
-            if self.ticks.is_asleep and type(decoded) in (AppendEntries, Heartbeat, Quiesce):
-                self.ticks.add_follower(partition_id)
+            if self.ticks.is_asleep:
+                if type(decoded) in (AppendEntries, Heartbeat, Quiesce):
+                    self.ticks.add_follower(partition_id)
+                else:  # It may be about to lead, and then cannot wait for a follower's late tick.
+                    self.ticks.add(partition_id)
             try:
                 if self._may_work(hosted):
                     hosted.step(decoded)

@@ -82,7 +82,7 @@ def test_only_a_result_that_two_rounds_agree_on_counts(earlier, later, successor
 @in_virtual_time
 async def test_a_node_that_alone_cannot_reach_the_store_is_named_and_leads_no_more(fault, keys):
     async with archiving() as (cluster, it):
-        victim = cluster.leader()
+        victim, (term, _) = cluster.leader(), terms(cluster)
         victim.object_store.archive.before = fault
         await it.put(keys, "second")
         await asyncio.sleep(NOTICE_SECONDS)
@@ -90,6 +90,7 @@ async def test_a_node_that_alone_cannot_reach_the_store_is_named_and_leads_no_mo
         assert not any(each.raft.leads for each in victim.partitions.values())
 
         settled = terms(cluster)
+        assert settled[0] == term + 1  # The first successor has kept the lead.
         await it.put("a", "third")
         await it.check_history()
         await asyncio.sleep(20)
