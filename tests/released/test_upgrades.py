@@ -110,6 +110,9 @@ def test_every_feature_of_a_pool_holds_through_the_stop_and_through_a_roll(tmp_p
 
             site.change("migrated")
             restart(pool, pool.pods, NEXT_LEVEL)
+            assert site.other.stop() == 0
+            site.other.environment = NEXT_LEVEL
+            site.other.start()
             history.wait_for_success()
             site.all_subjects("check")
 
