@@ -22,7 +22,7 @@ def test_the_recording_has_both_faults_and_nothing_of_a_machine(tmp_path):
 
 
 @pytest.mark.long
-def test_the_indexes_become_right_unasked_and_the_upgrade_rolls_back(tmp_path):
+def test_the_indexes_become_right_unasked(tmp_path):
     expected = unpack(*RECORDING, tmp_path)
 
     def assert_right():
@@ -45,7 +45,3 @@ def test_the_indexes_become_right_unasked_and_the_upgrade_rolls_back(tmp_path):
             assert found["Ghost"] + found["Stale"] == len(wrong["ghosts"])
         assert_right()
         assert deployment.steering.status()["format_level"] == 4
-        deployment.stop()
-
-        deployment.start(RECORDING[0])
-        assert_right()

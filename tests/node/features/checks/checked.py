@@ -16,7 +16,6 @@ from stator_core.model.keys.key_format import HASH_SPACE, local_index_of
 from stator_node import maintenance
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds.index_feeder import SAVE_SECONDS
-from stator_node.engine.storage.stored_level import StoredLevel
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.features.checks.cluster import ClusterCalls
 from stator_node.features.checks.feature import add_checks
@@ -54,7 +53,7 @@ class Checked:
         self.execute = server.execute if self.is_cluster else server.call
         self.role, self.skipped = None, 0
 
-    async def start(self, level=2, ask_region=None):
+    async def start(self, ask_region=None):
         """Start the control role, or replace it."""
         if self.role:
             await self.role.stop()
@@ -68,7 +67,7 @@ class Checked:
         now = lambda: server.clock.now() + self.skipped
         role.clock = SimpleNamespace(now=now, monotonic=server.clock.monotonic)
         role.store, role.catalog, role.ask_region = server.store, server.catalog, ask_region
-        role.format_level, role.leadership = StoredLevel(level), Leadership(server.store)
+        role.leadership = Leadership(server.store)
         role.operations, role.listeners, role.reconcilers, self.role = {}, {}, {}, role
         role.before_undeletion = []
         add_checks(role, self.calls)

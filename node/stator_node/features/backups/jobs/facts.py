@@ -8,10 +8,16 @@ of shares.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, NotRequired, TypedDict
+from dataclasses import asdict, fields
+from typing import TYPE_CHECKING, Any, NotRequired, TypedDict, TypeVar
 
 from stator_core.json_types import Json
 from stator_node.features.backups.jobs.jobs import Job, Kind
+
+if TYPE_CHECKING:
+    from _typeshed import DataclassInstance
+
+S = TypeVar("S", bound="DataclassInstance")
 
 # How often a pool's restore has been begun. Its tables' restores note the try that started them.
 _Try = TypedDict("_Try", {"try": int}, total=False)
@@ -153,3 +159,18 @@ RestoreTask = Job[RestoreTaskFacts]
 ExportTask = Job[ExportTaskFacts]
 ImportTask = Job[ImportTaskFacts]
 BulkPutTask = Job[BulkPutTaskFacts]
+
+
+def shares_from(kind: type[S], job: ImportJob | BulkPutJob) -> list[S]:
+    """Return a job's shares as objects, without the members that their class lacks."""
+    names = {member.name for member in fields(kind)}
+    stored = job.facts.get("shares", ())
+    return [kind(**{name: share[name] for name in names & share.keys()}) for share in stored]
+
+
+def update_shares(job: ImportJob | BulkPutJob, shares: Sequence[DataclassInstance]) -> None:
+    """Put the shares into a job's facts, which keep the members that their class lacks."""
+    stored = dict(enumerate(job.facts.get("shares", ())))
+    job.facts["shares"] = [
+        stored.get(number, {}) | asdict(share) for number, share in enumerate(shares)
+    ]

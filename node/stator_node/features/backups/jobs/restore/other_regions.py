@@ -94,10 +94,7 @@ class RemoteSources:
     async def _call(self, region: str, **asked: Any) -> Members | None:
         answer = await self._ask(region, {MESSAGE: asked})
         if answer is not None and MESSAGE not in answer:
-            raise ValidationException(
-                f"Region {region} cannot be restored from: it has no archive, or runs an earlier "
-                "release"
-            )
+            raise ValidationException(f"Region {region} cannot be restored from: it has no archive")
         return answer and answer[MESSAGE]
 
 

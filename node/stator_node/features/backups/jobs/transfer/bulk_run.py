@@ -13,7 +13,7 @@ import asyncio
 import gzip
 from collections import Counter
 from contextlib import suppress
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from functools import partial
 from itertools import accumulate, pairwise
 from typing import Final
@@ -28,7 +28,12 @@ from stator_core.model.tables.table import Table, to_json
 from stator_node import machine
 from stator_node.engine.object_store.bucket import Bucket, Listed, Tagged
 from stator_node.features.backups.jobs.context import BackupContext
-from stator_node.features.backups.jobs.facts import BulkPutJob, BulkPutTaskFacts
+from stator_node.features.backups.jobs.facts import (
+    BulkPutJob,
+    BulkPutTaskFacts,
+    shares_from,
+    update_shares,
+)
 from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.transfer import bulk_task, import_run
 from stator_node.features.backups.jobs.transfer.transfers import (
@@ -68,7 +73,7 @@ class Share:
 
 
 def shares_of(job: BulkPutJob) -> list[Share]:
-    return [Share(**each) for each in job.facts.get("shares", ())]
+    return shares_from(Share, job)
 
 
 def check_repeatable(job: BulkPutJob, now: float) -> None:
@@ -263,7 +268,7 @@ class BulkRun:
             raise _Cancelled
 
     def _save(self) -> None:
-        self._job.facts["shares"] = [*map(asdict, self._shares)]
+        update_shares(self._job, self._shares)
         self._context.jobs.save(self._job)
 
     async def _upload(self, name: str, content: bytes) -> None:

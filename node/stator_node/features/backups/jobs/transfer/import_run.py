@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterable
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
 
@@ -24,6 +24,8 @@ from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.facts import (
     ImportJob,
     ImportTaskFacts,
+    shares_from,
+    update_shares,
 )
 from stator_node.features.backups.jobs.jobs import AnyJob, Jobs
 from stator_node.features.backups.jobs.tasks import Step
@@ -81,7 +83,7 @@ class Progress:
     @classmethod
     def of(cls, job: ImportJob) -> list[Progress]:
         """Return the progress of each share."""
-        return [cls(**each) for each in job.facts.get("shares", ())]
+        return shares_from(cls, job)
 
 
 def processed_bytes(job: ImportJob) -> int:
@@ -242,7 +244,7 @@ class ImportRun:
         done.rows, done.bytes_read, done.is_read = rows, bytes_read, is_read
 
     def _save(self) -> None:
-        self._job.facts["shares"] = [*map(asdict, self._shares)]
+        update_shares(self._job, self._shares)
         self._context.jobs.save(self._job)
 
     async def _log(self, share: int, wrong: list[Any]) -> None:
