@@ -52,7 +52,9 @@ class Installation:
         for pod in self.kubectl.items("pods", self.own):
             about, states = pod["metadata"], pod["status"].get("containerStatuses", [])
             if (role := about["labels"].get("app.kubernetes.io/component")) in ROLES:
-                assert not any(each["restartCount"] for each in states), pod["status"]
+                assert not any(each["restartCount"] for each in states), self.kubectl(
+                    "logs", about["name"], self.own
+                )
                 ready = any(each["ready"] for each in states) and "deletionTimestamp" not in about
                 found.append((role, pod["spec"]["containers"][0]["image"], ready))
         return sorted(found)
@@ -74,7 +76,7 @@ class Installation:
         machine.kill_container(name, "operator", self.namespace)
 
     def operator_log(self):
-        return self.kubectl("logs", f"deployment/{OPERATOR}", "--all-pods", "--tail=40", self.own)
+        return self.kubectl("logs", f"deployment/{OPERATOR}", "--all-pods", "--tail=15", self.own)
 
     def remove_rollback_protection(self):
         name = f"{self.namespace}-{RELEASE}-rollback"

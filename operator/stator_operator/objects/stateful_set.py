@@ -33,6 +33,7 @@ POD_INFO_PATH = "/etc/stator/pod"
 FENCE_FILE = "fenced"
 # Leaders go within seconds; the rest is for a disk that takes its time.
 GRACE_SECONDS = 60
+MEMORY_BYTES_MIN = 128 * 2**20  # that `--memory-request` takes
 
 
 def stateful_set(pool: Pool, zone: str, pods: int) -> Object:
@@ -59,7 +60,7 @@ def stateful_set(pool: Pool, zone: str, pods: int) -> Object:
 
 def _pod(pool: Pool, zone: str) -> Object:
     # The machine keeps a pod's request for it, but perhaps not up to its limit.
-    requested = int(amount(pool.resources["requests"]["memory"]))
+    requested = max(int(amount(pool.resources["requests"]["memory"])), MEMORY_BYTES_MIN)
     arguments = [
         "node",
         f"--folder={FOLDER}",

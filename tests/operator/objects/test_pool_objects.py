@@ -350,7 +350,9 @@ def test_the_pool_key_reaches_gateways_and_supervisors_and_no_storage_pod() -> N
         assert (volume["secret"]["secretName"], file.name) == ("default-pool-key", "keys")
 
 
-@pytest.mark.parametrize("requested, told", [("1Gi", 2**30), ("0.5Ti", 2**39), ("4e9", 4 * 10**9)])
+@pytest.mark.parametrize(
+    "requested, told", [("64Mi", 2**27), ("1Gi", 2**30), ("0.5Ti", 2**39), ("4e9", 4 * 10**9)]
+)
 def test_a_storage_pod_is_told_its_memory_request(requested, told):
     pool = a_pool(resources={"requests": {"memory": requested}, "limits": {"memory": "1Ti"}})
     (container,) = stateful_set(pool, "zone-1", 1)["spec"]["template"]["spec"]["containers"]
