@@ -205,15 +205,19 @@ def test_a_table_is_restored_to_a_moment_that_no_segment_had_yet(opened):
 
 def test_the_metrics_keep_their_types_and_labels(opened):
     delivered(opened, RETRYING, "waiting")
-    page = workloads.metrics_page(opened.metrics_url)
-    # Only a metric that has a series shows its labels.
-    series = {
-        f"metric {each}" for each in re.findall(r"^(\w+?)(?:_bucket)?[{ ]", page, re.MULTILINE)
-    }
-    then = {name: each for name, each in opened.expected["metrics"].items() if name in series}
 
-    assert any(name.startswith("metric stator_trigger_") for name in then)
-    assert narrowings(then, dict(surface.of_metrics(page))) == {}
+    def lost():
+        page = workloads.metrics_page(opened.metrics_url)
+        # Only a metric that has a series shows its labels.
+        names = re.findall(r"^(\w+?)(?:_bucket)?[{ ]", page, re.MULTILINE)
+        series = {f"metric {name}" for name in names}
+        then = {name: each for name, each in opened.expected["metrics"].items() if name in series}
+        assert any(name.startswith("metric stator_trigger_") for name in then)
+        return narrowings(then, dict(surface.of_metrics(page)))
+
+    with contextlib.suppress(AssertionError):  # A node's first maintenance brings some labels.
+        story.wait_until(lambda: not lost(), "the metrics have their series")
+    assert lost() == {}
 
 
 @pytest.mark.parametrize(

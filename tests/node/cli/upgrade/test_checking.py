@@ -7,15 +7,16 @@ import pytest
 from stator_node.cli import commands
 from stator_node.engine.storage.folder import locked
 from support.storage.damaged_files import flip
-from support.storage.earlier_folders import change_format, contents, recorded
+from support.storage.earlier_folders import change_format, recorded
 
 
 @pytest.fixture
 def check(capsys, tmp_path):
     def run(folder, *flags):
-        before = contents(tmp_path)
+        changed_at = lambda: {path: path.stat().st_mtime_ns for path in tmp_path.rglob("*")}
+        before = changed_at()
         code = commands.run(["upgrade", "check", f"--folder={folder}", *flags])
-        assert contents(tmp_path) == before
+        assert changed_at() == before
         return code, capsys.readouterr().err.splitlines()
 
     return run
