@@ -148,7 +148,7 @@ async def test_a_repeat_after_a_lost_answer_a_split_and_a_new_leader_leaves_late
             hosted.commit, partial(memo_sweep._held_by, hosted), later, host.stamps
         )
         kept = hosted.commit.store.cursor("transactions", *memo_sweep._held_by(hosted))
-        assert len(list(kept)) == 2  # marks alone
+        assert len(list(kept)) == 1  # the share's mark alone
 
 
 @in_a_pool
