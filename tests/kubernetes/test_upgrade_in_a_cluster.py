@@ -16,6 +16,7 @@ from released import releases
 from resource_changes import an_object
 from samples.sample_regions import EU, REGION, US, certificates_of_the_page
 from stator_operator import naming
+from stator_operator.migrations.checks import CHECK
 from support.backups.s3_server import CREDENTIALS, S3Server
 from support.blackbox import surely, wait_for
 from testbed.chart import CHART, RELEASE, Helm, HelmFailed
@@ -201,15 +202,14 @@ def test_the_operator_of_0_5_0_cannot_harm_an_upgraded_pool(installed, stator_im
     with pool.gateway() as gateway, gateway.client() as client:
         create_table(client)
         with gateway.under_load(tmp_path, seed=1) as load:
-            pods = pool.uids("pods")
-            put_secret(pool, "other-keys", {"keys": "6b" * 32})
-            wrong = {"encryption": {"keysSecretName": "other-keys"}}
-            installed.apply("upgrade", CHART, stator_image, wrong, top=CONSENT, **QUICK)
-            pool.wait_until("Upgrading", "False", "UpgradeRefused")
-            print(refusal := pool.events("UpgradeRefused")[0])
-            assert ("key" in refusal, pool.uids("pods")) == (True, pods)
-
+            pods, line = pool.uids("pods"), " ".join(gateway.key)
+            put_secret(pool, "default-access-keys", {"access-keys": f"{line}\nThat is all.\n"})
             installed.apply("upgrade", CHART, stator_image, encrypted, top=CONSENT, **QUICK)
+            pool.wait_until("Upgrading", "False", "UpgradeRefused")
+            assert "line 2" in pool.events("UpgradeRefused")[0] and pool.uids("pods") == pods
+
+            put_secret(pool, "default-access-keys", {"access-keys": line})
+            kubectl("delete", "pods", f"--selector={naming.COMPONENT_LABEL}={CHECK}", pool.own)
             installed.wait_until_all_run(stator_image)
             pool.wait_until_well()
             print(f"{load.longest_pause(load.began):.1f} s without an acknowledged write")
