@@ -95,7 +95,7 @@ class ReplicaHost(Host):
         self.writes_in_flight = WritesInFlight()
         self.stamps = HybridClock()
         self.knows_time = True  # `time_keeping.py` clears it while the pod starts
-        self.doubts_time: Callable[[], bool] = bool  # whether a write would be dated by a guess
+        self.doubts_time: Callable[[], bool] = lambda: False  # A write would be dated by a guess.
         self.problems = Problems()
         self.meters = Meters(clock)
         self.node_id = links.hello.sender_id

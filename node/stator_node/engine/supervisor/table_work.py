@@ -195,7 +195,9 @@ class ClusterTableWork:
                 return
             await self._pause()
 
-    async def _tell_leaders(self, table: Table, is_outdated: Callable[[], bool] = bool) -> None:
+    async def _tell_leaders(
+        self, table: Table, is_outdated: Callable[[], bool] = lambda: False
+    ) -> None:
         describe = self._supervisor.descriptions.describe
         while not (is_outdated() or await describe(table)):  # Each try sends it.
             await self._pause()

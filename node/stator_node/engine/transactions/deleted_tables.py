@@ -119,7 +119,7 @@ async def until_settled(
     copies: Callable[[], Copies],
     describe: Callable[[], Awaitable[bool]],
     is_recovering: Callable[[], Awaitable[bool]],
-    must_close_stream: Callable[[], bool] = bool,
+    must_close_stream: Callable[[], bool] = lambda: False,
 ) -> None:
     """Notify the partitions of a table that it is DELETING, and wait until no decision is open.
 

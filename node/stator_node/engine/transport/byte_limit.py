@@ -13,7 +13,9 @@ SCARCE_BYTES_PER_SECOND: Final = 16 << 20
 class ByteLimit:
     """Transfers wait in the order in which they ask."""
 
-    def __init__(self, now: Callable[[], float], is_scarce: Callable[[], bool] = bool) -> None:
+    def __init__(
+        self, now: Callable[[], float], is_scarce: Callable[[], bool] = lambda: False
+    ) -> None:
         """`is_scarce` says whether clients are waiting for a CPU."""
         self.bytes_per_second: int | None = None  # None: a limit only while clients wait
         self._now = now

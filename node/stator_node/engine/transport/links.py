@@ -73,7 +73,7 @@ class Links:
         `patience` multiplies the times for connecting and for silence, where peers are far away.
         """
         self.patience = patience
-        self.is_idle: Callable[[], bool] = bool  # whether every second PING may be skipped
+        self.is_idle: Callable[[], bool] = lambda: False  # Every second PING may be skipped.
         self.grace_seconds = 0.0  # added to timeouts while most peers are slow: `starvation.py`
         self.hello = hello
         self.format_level = OLDEST  # the cluster's, as far as this process has learned it
